@@ -69,16 +69,22 @@ class Cluster:
     eventually_async = staticmethod(_waiting.eventually_async)
 
     def __init__(
-        self, nodes: int | None = None, directory: str | Path = ".", options: Iterable[str] = (), fail_on_crash: bool = False
+        self,
+        nodes: int | None = None,
+        directory: str | Path = ".",
+        options: Iterable[str] = (),
+        fail_on_crash: bool = False,
+        client_faults: bool = False,
     ) -> None:
         self.project = Path(directory).resolve(strict=True)
         options = split(options) if isinstance(options, str) else options
         words = [*options, *(["--fail-on-crash"] if fail_on_crash else []), *([] if nodes is None else [str(nodes)])]
+        words += ["--client-faults"] if client_faults else []
         self._run = Run(words, self.project, _calls.variables())
         try:
             formed = self._run.answer()
             if formed["intercepts"]:
-                _calls.lead_to_copy(self._run)
+                _calls.lead_to_copy(self._run, is_required="--client-faults" in words)
         except BaseException:
             self._run.abandon()
             raise
@@ -168,7 +174,7 @@ class Cluster:
             raise LookupError(f"there is no node {number!r}; the nodes have the numbers {list(nodes)}")
         return nodes[number]
 
-    def partition(self, *groups: Iterable[int] | str) -> None:
+    def partition(self, *groups: Iterable[int | str] | str) -> None:
         """Cuts the links between the groups or roles; a single group is cut off from all other nodes."""
         self.command("partition", *(group if isinstance(group, str) else ",".join(map(str, group)) for group in groups))
 

@@ -41,8 +41,8 @@ def variables() -> dict[str, str]:
     return {_VARIABLE: _interceptor} if _interceptor else {}
 
 
-def lead_to_copy(run: Run) -> None:
-    """Raises SupervisorError if that is not possible, and a test could reach the user's running cluster."""
+def lead_to_copy(run: Run, is_required: bool) -> None:
+    """Raises SupervisorError if that is not possible, and is required or a test could reach the user's running cluster."""
     global _interceptor, _obstacle_of_children
     with _lock:
         try:
@@ -53,6 +53,8 @@ def lead_to_copy(run: Run) -> None:
             obstacle = _obstacle_of_children
         except (ImportError, OSError, SupervisorError) as error:
             obstacle = f"cannot intercept the calls of Python: {error}"
+            if is_required:
+                raise SupervisorError(f"faults cannot reach the client: {obstacle}") from None
     if obstacle and (refusal := run.ask("refusal", because=obstacle)["text"]):
         raise SupervisorError(refusal)
 

@@ -17,7 +17,7 @@ _told: list[str] = []
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    config.addinivalue_line("markers", "cluster(nodes, directory, options, fail_on_crash): changes the fixture `cluster`")
+    config.addinivalue_line("markers", "cluster(nodes, directory, options, fail_on_crash, client_faults): changes the fixture `cluster`")
     config.pluginmanager.register(_Summary())
     before, Cluster.tell = Cluster.tell, _told.append
     config.add_cleanup(lambda: setattr(Cluster, "tell", before))
@@ -41,7 +41,7 @@ def _marked_arguments(item: pytest.Item) -> dict[str, Any]:
     """Merges the markers of a test, its class and its module. For each argument, the closest one wins."""
     arguments: dict[str, Any] = {}
     for marker in reversed(list(item.iter_markers("cluster"))):
-        arguments.update(zip(("nodes", "directory", "options", "fail_on_crash"), marker.args), **marker.kwargs)
+        arguments.update(zip(("nodes", "directory", "options", "fail_on_crash", "client_faults"), marker.args), **marker.kwargs)
     return arguments
 
 

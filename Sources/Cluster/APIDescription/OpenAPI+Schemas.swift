@@ -77,9 +77,9 @@ extension OpenAPI {
                 "unapplied_configuration": ["anyOf": [text, ["type": "null"]]], "sample": ["type": "object"],
                 "maelstrom": object(["messages": count, "stale_answers": count, "changes": count]),
                 "lateness": object(["messages": count, "late": count, "late_seconds": ["type": "number"]]),
-                "has_pools": flag, "takes_submissions": flag, "wire_pid": count,
+                "has_pools": flag, "takes_submissions": flag, "wire_pid": count, "client_faults": flag,
             ],
-            optional: ["sample", "maelstrom", "lateness", "wire_pid"]
+            optional: ["sample", "maelstrom", "lateness", "wire_pid", "client_faults"]
         )
     }
 
@@ -132,7 +132,8 @@ extension OpenAPI {
     private static var link: JSONValue { object(["peer": text, "bytes_sent": count, "bytes_received": count]) }
 
     private static let occasionalNodeMembers = [
-        "maelstrom_id", "slow_start", "nat", "gateway", "region", "uplink_bytes_per_second", "role", "index",
+        "maelstrom_id", "slow_start", "nat", "gateway", "region", "uplink_bytes_per_second",
+        "downlink_bytes_per_second", "role", "index",
         "waits_for",
     ]
 
@@ -150,6 +151,7 @@ extension OpenAPI {
             "memory_bytes": optional("integer"), "directory": text, "maelstrom_id": text, "id": optional("string"),
             "role": text, "index": count, "waits_for": list(text),
             "nat": text, "gateway": text, "region": text, "uplink_bytes_per_second": count,
+            "downlink_bytes_per_second": count,
             "bytes_sent": optional("integer"), "bytes_received": optional("integer"),
             "traffic": ["type": ["array", "null"], "items": link],
         ]

@@ -50,6 +50,9 @@ package struct APIError: Error, Equatable, Sendable, CustomStringConvertible {
         APIError(.nodeNotFound, "there is no \(Int(name) == nil ? "" : "node-")\(name) in this cluster")
     }
 
+    package static let noClient =
+        "this cluster has no client; give it one with: supervisor run --client-faults -- COMMAND"
+
     package init(parsing bytes: some Sequence<UInt8>) throws(DocumentError) {
         try self.init(try FieldReader(parsing: bytes))
     }

@@ -49,6 +49,8 @@ struct SharedParts {
         )
         mesh = MeshWatch(Mesh(plan), nodes, network, waiters)
         syncs = Syncs(nodes, network, waiters)
+        // `run` sees in the status whether this has worked.
+        if copy?.enclosure.hasClient == true { DaemonLog.noting(network.admitClient) }
         network.allowsSlowDisks = !hasLives
         nodes.options.warnsOfKills = !hasLives
         followFiles(plan.allowsPowerCuts)

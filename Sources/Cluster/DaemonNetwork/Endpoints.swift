@@ -2,6 +2,8 @@ import ClusterConfig
 import ControlAPI
 import EventLoop
 import Supervision
+import WireCalls
+import WireModel
 
 /// What the network knows of a node.
 final class Endpoint {
@@ -26,10 +28,24 @@ final class Endpoint {
 /// The input of the network, which all its parts read: the nodes, and the faults between them.
 final class Endpoints {
     private var byName: [String: Endpoint] = [:]
-    var faults = Faults()
+    var faults = Faults() {
+        didSet { slowedSenders = faults.slowedSenders }
+    }
+    private(set) var slowedSenders: Set<String> = []
 
     /// Ordered by number.
     private(set) var all: [Endpoint] = []
+
+    /// Returns how long a SYN and its answer take.
+    func roundTrip(of dial: Dial) -> Duration {
+        if dial.from == dial.to { return .zero }
+        let (from, to) = dial.names
+        let delay =
+            faults.impairment(from: from, to: to).delayMilliseconds
+            + faults.impairment(from: to, to: from).delayMilliseconds
+        guard let one = byName[from], let other = byName[to] else { return .milliseconds(delay) }
+        return one.settings.place.roundTrip(to: other.settings.place) + .milliseconds(delay)
+    }
 
     subscript(name: String) -> Endpoint? {
         get { byName[name] }

@@ -11,13 +11,18 @@ extension Network {
     /// Replaces the faults. If a link has healed, aborts the `connect` calls that hang on it, so that the programs dial
     /// again.
     package func apply(_ faults: Faults) {
+        let slowedBefore = endpoints.slowedSenders
         endpoints.faults = faults
+        let resized = slowedBefore.symmetricDifference(endpoints.slowedSenders)
+        connector.handshakes.faultsChanged()
+        warnOfOutsideServers()
         links.faultsChanged()
         connector.contacts.faultsChanged()
         wire.process.send(.faults(faults))
         let healed = connector.hanging.removeHealed(under: faults)
         for calls in intercepted.all {
             if let sockets = healed[calls.node] { calls.endConnections(sockets) }
+            if resized.contains(calls.node) { calls.resizeSendBuffers() }
         }
     }
 

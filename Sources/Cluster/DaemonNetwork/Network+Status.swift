@@ -1,4 +1,5 @@
 import Basics
+import ClusterConfig
 import ControlAPI
 
 /// What `status` says about the network.
@@ -14,12 +15,14 @@ extension Network {
     package func describe(in status: inout ClusterStatus) {
         let remarks = book.remarks
         status.unreached = intercepted.notes + notesOnOldWire + remarks.filter(\.limitsFaults).map(\.text)
+        if let noteOnOutsideServers { status.unreached.append(noteOnOutsideServers) }
+        status.hasClient = hasClient
         status.caveats = remarks.filter { !$0.limitsFaults }.map(\.text) + links.overflows
         if let obstacle = wire.obstacle {
             status.notes.append("messages and faults need the connections of the nodes to be observed: \(obstacle)")
         }
         status.notes += notesOnUnguarded + status.unreached + status.caveats
-        status.notes += lateness.notes(now: loop.now) + links.fullUplinks
+        status.notes += lateness.notes(now: loop.now) + links.fullLines
         if hasWire { status.wirePID = wire.process.pid.map(Int.init) }
         if endpoints.all.contains(where: \.settings.place.delaysMessages) { status.lateness = lateness.total }
         guard intercepts else { return }
@@ -27,7 +30,29 @@ extension Network {
         for (index, node) in status.nodes.enumerated() { status.nodes[index].listens = open.described(of: node.number) }
     }
 
+    func warnOfOutsideServers() {
+        guard !hasWarnedOfOutsideServers, let noteOnOutsideServers else { return }
+        hasWarnedOfOutsideServers = true
+        report(.warning(noteOnOutsideServers, node: nil))
+    }
+
+    /// Nil unless a fault or the network makes such a server nearer than the nodes are to each other.
+    private var noteOnOutsideServers: String? {
+        guard !faults.isEmpty || book.places.values.contains(where: \.delaysMessages) else { return nil }
+        let uses = book.outsideServers
+        if uses.isEmpty { return nil }
+        let nodes = NodeName.text(of: Set(uses.map(\.node)).map(NodeName.name))
+        let servers = ReadableText.few(Set(uses.map { "\($0.address)" }).sorted())
+        return "\(nodes) dialled \(servers) outside the cluster; that traffic has no distance and crosses partitions, "
+            + "unless you run the server as a node"
+    }
+
     private var notesOnOldWire: [String] {
+        if hasWire, wire.process.revision < .congestionWindows,
+            book.places.values.contains(where: { $0.downlinkBytesPerSecond != nil })
+        {
+            return ["the upgrade has kept an older wire process, which knows no downlinks; \(WireSupervisor.renewal)"]
+        }
         guard hasWire, wire.process.revision < .datagrams else { return [] }
         return ["the upgrade has kept an older wire process, which carries no datagrams; \(WireSupervisor.renewal)"]
     }

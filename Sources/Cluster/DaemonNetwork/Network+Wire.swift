@@ -112,8 +112,8 @@ extension Network {
         case .book(let change): DaemonLog.noting { apply(try BookChange(change)) }
         case .sendsDatagrams(let from, let to, let areTyped):
             links.sendsDatagrams(from: from, to: to, areTyped: areTyped)
-        case .overflowed(let from, let to, let count, let atUplink):
-            links.overflowed(from: from, to: to, count: count, atUplink: atUplink)
+        case .overflowed(let from, let to, let count, let reason):
+            links.overflowed(from: from, to: to, count: count, reason: reason)
         case .lateness(let late): lateness.reported(late, now: loop.now)
         case .relaying(let id, let from, let to): links.adopt(id, from: from, to: to)
         case .synced(let request):
@@ -144,6 +144,7 @@ extension Network {
         case .crossed(let id, let crossing?): connector.guarded.opened(id, crossing)
         default: book.apply(change)
         }
+        if case .usedOutsideServer = change, !isInHandover { warnOfOutsideServers() }
     }
 
     /// Finishes a start or a takeover, once the wire process has returned everything that it kept.

@@ -14,9 +14,10 @@ import WireModel
 //     Network        is told of nodes and faults, keeps them in Endpoints, and reports a NetworkEvent
 //     Wire/          WireSupervisor starts the wire process or takes it over; WireRecovery repairs what has happened
 //                    while no daemon ran
-//     Calls/         NodeCalls receives the suspended calls of one node; the target WireCalls answers them
+//     Calls/         NodeCalls receives the suspended calls of one node; the target WireCalls answers them;
+//                    ClientGate takes those of the client
 //     Connections/   Connector refuses, holds or relays one connection, as the pure ConnectRules decide; GuardedDials
-//                    leads it through NATs and firewalls
+//                    leads it through NATs and firewalls, and Handshakes lets it take a round trip
 //     Links/         RelayedLinks turns connections and datagrams into the links of the mesh
 //     Disks/         NodeDisk delays or fails a node's file calls, FileTraps suspends chosen ones, and PageCache tracks
 //                    what a power cut would lose
@@ -46,6 +47,8 @@ package final class Network {
     /// The latest sync request, and the latest one that the wire process has answered.
     var syncs = (requested: 0, answered: 0)
     var hasReaders = false
+    var hasWarnedOfOutsideServers = false
+    private var clientGate: ClientGate?
     /// Whether the wire process is still reporting what it has kept from an earlier daemon.
     var isInHandover = false
 
@@ -60,6 +63,7 @@ package final class Network {
         book.changed = { [unowned self] change in
             connector.guarded.tables.apply(change)
             wire.share(change)
+            if case .usedOutsideServer = change { warnOfOutsideServers() }
         }
     }
 
@@ -73,6 +77,16 @@ package final class Network {
     package func follow(_ plan: ClusterPlan) {
         self.plan = plan
         connector.follow(plan)
+    }
+
+    // MARK: The client
+
+    package var hasClient: Bool { clientGate != nil }
+
+    /// Makes the command of `run` a member of the network.
+    package func admitClient() throws(SystemCallError) {
+        clientGate = try ClientGate(layout, connector, wire.process)
+        book.record(.added(node: NodeName.clientNumber, ports: []))
     }
 
     // MARK: Nodes

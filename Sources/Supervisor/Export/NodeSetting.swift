@@ -28,7 +28,7 @@ enum NodeSetting: String, CaseIterable {
     case stopSignal = "stop.signal", stopTimeout = "stop.timeout"
     case readiness = "health.ready", startup = "health.startup", hangs = "health.timeout"
     case links = "mesh.links", startOrder = "mesh.start"
-    case firewall = "public", regions, uplink, jitter, nat, natTimeout = "nat_timeout"
+    case firewall = "public", regions, uplink, downlink, jitter, nat, natTimeout = "nat_timeout"
 
     enum Fate: Equatable {
         /// The node behaves as under `up`.
@@ -93,6 +93,7 @@ enum NodeSetting: String, CaseIterable {
             )
         case (.regions, _): fate(unreal, if: place.region != nil)
         case (.uplink, _): fate(unreal, if: place.uplinkBytesPerSecond != nil)
+        case (.downlink, _): fate(unreal, if: place.downlinkBytesPerSecond != nil)
         case (.jitter, _): fate(unreal, if: place.jitter > .zero)
         case (.nat, _): fate(unreal, if: place.nat != nil)
         case (.natTimeout, _): fate(unreal, if: place.natTimeout != NetworkPlace().natTimeout)

@@ -1,3 +1,4 @@
+import ClusterConfig
 import CommandKit
 import ControlAPI
 
@@ -53,6 +54,14 @@ struct FaultChange {
                 }
             }
         }
+    }
+
+    /// Returns what the new faults do not reach. The status names servers outside the cluster only once there is a fault.
+    func limits(after before: ClusterStatus) throws(Failure) -> [String] {
+        guard before.wirePID != nil, before.mesh.faults.isEmpty else { return before.unreached }
+        let after = try client.status()
+        return after.unreached.isEmpty && !after.mesh.faults.nodes.contains(NodeName.client)
+            ? before.limitsOfFaults : after.unreached
     }
 
     /// Prints the new faults as JSON, or the lines for people. Then warns of the traffic that they do not reach.

@@ -21,7 +21,8 @@ extension Verb {
             Replaces the faults of the link, in both directions unless --one-way is given. Without options it shows them.
             Lists such as 1,3 or 2-5, and `all`, select several links. `heal A B` clears the faults.
 
-            Under --packet-loss every message over TCP arrives, but late. Built-in nodes need `wire: all` for that.
+            Under --packet-loss every message over TCP arrives, but late. Built-in nodes need `wire: all` for that,
+            and for TCP's handshake and slow start under --delay.
             Nothing sends a lost UDP datagram again, and only datagrams can be duplicated or reordered.
 
             \(Link.networks) Other options replace a part of that.
@@ -46,7 +47,7 @@ enum Link {
         "imitate a network: " + TypicalNetwork.allCases.map(\.rawValue).joined(separator: ", ")
     )
     static let delay = CommandOption("delay", value: "TIME", "delay each message, such as 50ms; up to 1m")
-    static let rate = CommandOption("rate", value: "SIZE", "let this many bytes pass in a second, such as 100KB/s")
+    static let rate = CommandOption("rate", value: "SIZE", "limit the rate, such as 100KB/s or 40Mbit/s")
     static let packetLoss = CommandOption("packet-loss", value: "SHARE", "lose this share of the packets, such as 10%")
     static let messageLoss = CommandOption("message-loss", value: "SHARE", "lose this share of the messages")
     static let loss = CommandOption("loss", value: "SHARE", "now --message-loss")
@@ -87,7 +88,7 @@ enum Link {
         try change.show(
             faults,
             lines,
-            unreached: before.limitsOfFaults + (needsDatagrams ? withoutDatagrams(ends, before) : [])
+            unreached: try change.limits(after: before) + (needsDatagrams ? withoutDatagrams(ends, before) : [])
         )
         if let doubt = invocation.arguments[drop].flatMap(doubt) { invocation.console.note(doubt) }
     }
@@ -229,7 +230,7 @@ extension LinkOrder {
         if bytes == 0 { throw .usage("--rate 0 would let nothing pass; to cut the link, use --down", of: verb) }
         let rates = LinkImpairment.rates
         let range = "from \(ReadableText.rate(rates.lowerBound)) to \(ReadableText.rate(rates.upperBound))"
-        throw .usage("--rate takes bytes per second such as 100KB/s, \(range), not \"\(text)\"", of: verb)
+        throw .usage("--rate takes a rate such as 100KB/s or 40Mbit/s, \(range), not \"\(text)\"", of: verb)
     }
 
     private static func drops(_ arguments: ParsedArguments, of verb: Verb) throws(Failure) -> [MessageDrop] {
@@ -255,8 +256,8 @@ struct LinkEnds: Equatable {
 
     /// Reads two operands, each a node, a list of nodes separated by commas, or `all`.
     init(_ operands: [String], of verb: Verb) throws(Failure) {
-        from = try NodeSelection([operands[0]], of: verb)
-        to = try NodeSelection([operands[1]], of: verb)
+        from = try NodeSelection([operands[0]], of: verb, orClient: true)
+        to = try NodeSelection([operands[1]], of: verb, orClient: true)
         if case .names(let one) = from, case .names(let other) = to, one == other, one.count == 1 {
             throw .usage("\(one[0]) has no link to itself", of: verb)
         }
@@ -265,7 +266,8 @@ struct LinkEnds: Equatable {
     /// Throws if the cluster lacks one of the nodes.
     func check(in status: ClusterStatus) throws(Failure) {
         let all = status.nodes.map(\.name)
-        let missing = (from.names(outOf: all) + to.names(outOf: all)).filter { !all.contains($0) }
+        let members = status.members
+        let missing = (from.names(outOf: all) + to.names(outOf: all)).filter { !members.contains($0) }
         if !missing.isEmpty { throw .noNodes(missing) }
     }
 

@@ -46,7 +46,7 @@ enum Partition {
             let verbs = bridges.count == 1 ? "is in no group and stays" : "are in no group and stay"
             lines.append("\(ReadableText.list(bridges)) \(verbs) linked with all")
         }
-        try change.show(faults, lines, unreached: before.limitsOfFaults)
+        try change.show(faults, lines, unreached: try change.limits(after: before))
     }
 
     /// Returns the full names of the nodes of each group.
@@ -64,7 +64,7 @@ enum Partition {
             let nodes = text.split { $0 == "," || $0 == " " }
             if nodes.isEmpty { throw Failure.usage("a group has no nodes", of: verb) }
             var names: [String] = []
-            for node in nodes { names += try NodeSelection.names(String(node), of: verb) }
+            for node in nodes { names += try NodeSelection.names(String(node), of: verb, orClient: true) }
             return names
         }
     }

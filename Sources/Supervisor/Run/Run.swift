@@ -25,7 +25,8 @@ extension Verb {
         operands: "[N] -- COMMAND…",
         operandCount: 0...Int.max,
         options: [
-            RunReview.failOnCrash, FailedRun.output, TemporaryMesh.freePorts, TemporaryMesh.copy, TestNetwork.direct,
+            TestNetwork.clientFaults, RunReview.failOnCrash, FailedRun.output, TemporaryMesh.freePorts,
+            TemporaryMesh.copy, TestNetwork.direct,
             Run.fixture,
         ],
         details: """
@@ -36,6 +37,9 @@ extension Verb {
             The command finds the nodes in SUPERVISOR_NODES (host:port,…), a named port in a variable such as
             SUPERVISOR_NODES_CLIENT, and the control socket in SUPERVISOR_SOCKET. Verbs that it runs without -C act on the
             copy, and an address that a node gives it leads there too.
+
+            With --client-faults, `link`, `partition`, `heal` and `messages` know the command as `client`, as in
+            `link client 1 --delay 300ms`. Only faults that name it affect it.
             """,
         examples: [
             ("run -- go test -count=1 ./...", "Go's cache would miss a changed node"),
@@ -127,6 +131,7 @@ struct Run {
         var plan = original
         try plan.setNodes(count, from: "`run`")
         invocation.noteUnused(by: plan, in: layout)
+        let hasClient = try TestNetwork.wantsClient(for: plan, invocation)
         let failedRun = try FailedRun(beside: layout, invocation)
         let test = try invocation.arguments.number(Self.fixture, in: 1...Int(Int32.max), of: invocation.verb)
         mark = try reporting(TestMark(on: test.map(Int32.init) ?? CurrentProcess.pid, of: layout))
@@ -135,7 +140,8 @@ struct Run {
             forCommand: plan,
             in: layout,
             copyingWhole: try TemporaryMesh.wholePaths(invocation),
-            onFreePorts: invocation.arguments.has(TemporaryMesh.freePorts)
+            onFreePorts: invocation.arguments.has(TemporaryMesh.freePorts),
+            hasClient: hasClient
         )
         network = TestNetwork(of: mesh, beside: layout, original, invocation.arguments)
         let coverage = CoverageFiles(of: mesh, for: layout, by: plan)
@@ -183,6 +189,13 @@ struct Run {
                 error.exitCode == .someOnly ? .failed : error.exitCode,
                 "the command has not run: \(error.message)",
                 advice: advice.joined(separator: "\n")
+            )
+        }
+        if mesh.enclosure.hasClient, !status.hasClient || status.wirePID == nil {
+            throw Failure(
+                .failed,
+                "the command has not run, because the daemon cannot carry its traffic",
+                advice: status.notes.first
             )
         }
         review.begin()

@@ -10,6 +10,7 @@ import WireCalls
 /// Keeps a test from the user's own cluster: has ``TestCalls`` translate its addresses, or else refuses to start it.
 final class TestNetwork {
     static let direct = CommandOption("direct", "translate no address for the command, even beside your own cluster")
+    static let clientFaults = CommandOption("client-faults", "let faults reach the command, under the name `client`")
     /// Larger files are data, and no place for a hard-coded port.
     private static let maxSearchedBytes = 256 << 10
 
@@ -28,10 +29,31 @@ final class TestNetwork {
         self.arguments = arguments
     }
 
+    /// Returns whether the command is to be the cluster's client, and throws if it cannot.
+    static func wantsClient(for plan: ClusterPlan, _ invocation: Invocation) throws(Failure) -> Bool {
+        guard invocation.arguments.has(clientFaults) else { return false }
+        if invocation.arguments.has(direct) {
+            throw .usage(
+                "--client-faults has to intercept the command's calls; leave out --direct",
+                of: invocation.verb
+            )
+        }
+        if plan.roleNames.contains(NodeName.client) {
+            throw Failure(.configuration, "--client-faults needs the name `client`; rename that role in cluster.yaml")
+        }
+        guard plan.carrier.hasConnections else {
+            throw Failure(.configuration, "these nodes have no sockets; leave out --client-faults")
+        }
+        return true
+    }
+
     /// Returns nil if the test's calls need not, may not or cannot be intercepted. Built-in nodes on free ports announce
     /// only actual addresses.
     func testedCopy(_ status: ClusterStatus) -> TestedCopy? {
-        guard !arguments.has(Self.direct), mesh.obstacle == nil, plan.runsOwnPrograms || mesh.translatesPorts else {
+        let hasClient = mesh.enclosure.hasClient
+        guard !arguments.has(Self.direct), mesh.obstacle == nil,
+            hasClient || plan.runsOwnPrograms || mesh.translatesPorts
+        else {
             return nil
         }
         var loopback = mesh.loopback
@@ -41,7 +63,9 @@ final class TestNetwork {
         {
             loopback = Loopback(hosts: HostBlock(base: address))
         }
-        return TestedCopy(loopback, of: original.directory, translatesPorts: mesh.translatesPorts)
+        var copy = TestedCopy(loopback, of: original.directory, translatesPorts: mesh.translatesPorts)
+        if hasClient { copy.clientOf = mesh.layout.directory }
+        return copy
     }
 
     /// Prepares this process to answer the calls of a command; nil if they are not to be intercepted.

@@ -107,7 +107,13 @@ package struct TemporaryMesh {
     /// Creates the directory for `run`: the user's cluster with all its policies, but without its pools.
     ///
     /// - Parameter onFreePorts: whether the user says that the program takes all ports from cluster.yaml.
-    package init(forCommand plan: ClusterPlan, in layout: Layout, copyingWhole wholes: [String], onFreePorts: Bool)
+    package init(
+        forCommand plan: ClusterPlan,
+        in layout: Layout,
+        copyingWhole wholes: [String],
+        onFreePorts: Bool,
+        hasClient: Bool = false
+    )
         throws(Failure)
     {
         // Built-in nodes read only their own folders, so a large project costs them nothing.
@@ -116,7 +122,17 @@ package struct TemporaryMesh {
         let contents =
             needsFiles
             ? CopyContents(of: layout, plan, copyingWhole: wholes, into: room) : CopyContents(nothingOf: layout)
-        try self.init(plan, .run, from: plan, in: layout, contents, onFreePorts: onFreePorts || Self.canMove(plan))
+        var own = plan
+        if hasClient, !plan.observesConnections { own.wire = .all }
+        try self.init(
+            own,
+            .run,
+            from: plan,
+            in: layout,
+            contents,
+            onFreePorts: onFreePorts || Self.canMove(plan),
+            hasClient: hasClient
+        )
     }
 
     /// Creates the directory for a plan that needs none of the user's files, and no interception; nothing runs in it yet.
@@ -146,13 +162,17 @@ package struct TemporaryMesh {
         in layout: Layout,
         _ contents: CopyContents,
         snapshot: String? = nil,
-        onFreePorts: Bool = false
+        onFreePorts: Bool = false,
+        hasClient: Bool = false
     ) throws(Failure) {
         self.purpose = purpose
         self.contents = contents
         obstacle = plan.wire == .off ? "`wire: off` in cluster.yaml forbids it" : Self.obstacleOfMachine
         if let obstacle, plan.hosts == .separate {
             throw Failure(.configuration, "`hosts: separate` needs the wire, which cannot run here: \(obstacle)")
+        }
+        if let obstacle, hasClient {
+            throw Failure(.configuration, "--client-faults needs the wire, which cannot run here: \(obstacle)")
         }
         var own = own
         // The copy's cluster.yaml spells out the default known peers, and must not name a private node among them.
@@ -169,7 +189,7 @@ package struct TemporaryMesh {
         let root = try reporting(TemporaryRoot(for: purpose.rawValue))
         self.root = root
         do {
-            enclosure = try Enclosure(in: root.path, around: contents, loopbackPort: closedPort)
+            enclosure = try Enclosure(in: root.path, around: contents, loopbackPort: closedPort, hasClient: hasClient)
         } catch {
             try reporting(root.delete())
             throw Failure(error)

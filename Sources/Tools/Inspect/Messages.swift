@@ -48,7 +48,7 @@ enum Messages {
         let count = try arguments.numberOrAll(Self.count, of: invocation.verb)
         let layout = try invocation.layout()
         if !filter.nodes.isEmpty {
-            let known = try ControlClient(invocation).status().nodes.map(\.name)
+            let known = try ControlClient(invocation).status().members
             let missing = filter.nodes.filter { !known.contains($0) }
             // An unknown node is a usage error here, unlike in other verbs. Scripts may rely on that exit code.
             if !missing.isEmpty { throw Failure.noNodes(missing).exiting(with: .usage) }
@@ -146,7 +146,9 @@ struct MessageFilter {
     init(_ arguments: ParsedArguments, of verb: Verb, expanding expand: ([String]) throws(Failure) -> [String] = { $0 })
         throws(Failure)
     {
-        ends = arguments.operands.isEmpty ? nil : try NodeSelection(expand(arguments.operands), of: verb).typedNames
+        ends =
+            arguments.operands.isEmpty
+            ? nil : try NodeSelection(expand(arguments.operands), of: verb, orClient: true).typedNames
         type = arguments[Messages.type]?.lowercased()
         link = try arguments[Messages.link].map { text throws(Failure) in
             try Self.link(text, of: verb, expanding: expand)
@@ -158,12 +160,16 @@ struct MessageFilter {
     private static func link(_ text: String, of verb: Verb, expanding expand: ([String]) throws(Failure) -> [String])
         throws(Failure) -> NodePair
     {
-        func number(_ end: String) -> Int? { (try? expand([end]).first).flatMap(NodeName.number(in:)) }
+        func name(_ end: String) -> String? {
+            (try? expand([end]).first).flatMap {
+                $0 == NodeName.client ? $0 : NodeName.number(in: $0).map(NodeName.name(of:))
+            }
+        }
         for dash in text.indices where text[dash] == "-" {
             let (one, other) = (String(text[..<dash]), String(text[text.index(after: dash)...]))
-            guard let first = number(one), let second = number(other) else { continue }
-            if first == second { throw .usage("\(NodeName.name(of: first)) has no link to itself", of: verb) }
-            return NodePair(NodeName.name(of: first), NodeName.name(of: second))
+            guard let first = name(one), let second = name(other) else { continue }
+            if first == second { throw .usage("\(first) has no link to itself", of: verb) }
+            return NodePair(first, second)
         }
         throw .usage("--link takes two nodes such as 1-2, not \"\(text)\"", of: verb)
     }

@@ -15,7 +15,7 @@ MANUAL = sorted(ROOT.glob("docs/**/*.md"))
 PAGES = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", ROOT / "Examples/README.md", ROOT / "Packaging/README.md", *MANUAL]
 MAX_WORDS = 2500
 MAX_REFERENCE_WORDS = 3500
-MAX_MANUAL_WORDS = 42_400
+MAX_MANUAL_WORDS = 43_000
 
 
 def without_code(page: Path) -> str:

@@ -237,3 +237,12 @@ class TestTrace:
 
     def test_it_follows_one_transaction(self, cluster: Cluster) -> None:
         assert cluster.run("send", "--trace", "-").returncode == WRONG_USAGE
+
+
+@pytest.mark.skipif(CHROMIUM is None, reason="no Chromium")
+def test_the_page_of_a_failed_run_knows_the_client(cluster, tmp_path):
+    script = f"curl -s ${{SUPERVISOR_NODES%%,*}}/status; {SUPERVISOR} partition client,1 2,3; exit 1"
+    cluster.run("run", "--client-faults", "--output", tmp_path / "runs", "--", "sh", "-c", script)
+    with tab(tmp_path / "profile") as page:
+        page.open((tmp_path / "runs/1/run.html").as_uri())
+        page.wait("document.body.innerText.includes('Partitioned client 1 | 2 3')")

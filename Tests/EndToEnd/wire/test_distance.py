@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import signal
+import socket
 import time
 
 import pytest
@@ -114,6 +115,7 @@ def test_built_in_nodes_and_later_ones_have_a_distance(new_cluster):
     cluster.do("send", '{"far": true}')
     cluster.wait_until_converged()
     assert f'"latency_seconds":{ONE_WAY}' in cluster.do("messages", "-n", "all", "--json")
+    assert "outside the cluster" not in cluster.do("bench", "broadcast", "--seconds", 1)
 
 
 @pytest.mark.parametrize("words", ["kill 2 --power", "remove 2"])
@@ -121,6 +123,80 @@ def test_a_machine_that_is_gone_stops_sending(tmp_path, words):
     with running(tmp_path, 2, LINKLESS + "power_cuts: true\nnetwork: {uplink: 1KB/s}\n") as hosts:
         one, two = hosts
         connect(two, one)
-        two("c.sendall(bytes(500_000))")
+        two("c.sendall(bytes(50_000))")
         hosts.do(words)
         assert one("error_of(c.makefile('rb').read)") == "ECONNRESET"
+
+
+@pytest.mark.parametrize("timeout", [None, 10], ids=["blocking", "nonblocking"])
+@pytest.mark.parametrize("listens", [True, False])
+def test_a_dial_and_its_refusal_take_a_round_trip(hosts, listens, timeout):
+    one, two, _ = hosts
+    port = two(f"listener = socket.create_server(({two.host!r}, 0)); listener.getsockname()[1]")
+    if not listens:
+        two("listener.close()")
+    hosts.do("link 1 2 --delay 100ms --one-way")
+    began = time.monotonic()
+    result = one(f"error_of(lambda: socket.create_connection({(two.host, port)}, {timeout}).getpeername())")
+    assert result == ([two.host, port] if listens else "ECONNREFUSED")
+    assert time.monotonic() - began >= 2 * ONE_WAY + 0.1
+
+
+def test_healing_hastens_a_handshake_and_a_full_window(hosts):
+    one, two, _ = hosts
+    connect(one, two)
+    hosts.do("link 1 2 --delay 1m")
+    one(f"c.sendall(bytes(50_000)); c.close(); late = socket.socket(); late.setblocking(False); late.connect_ex({two.address})")
+    hosts.do("heal")
+    assert two("len(c.makefile('rb').read())") == 50_000
+    assert one("late.settimeout(TIMEOUT); late.recv(6).decode()") == "node-2"
+
+
+def test_a_megabyte_takes_seven_flights(hosts):
+    one, two, _ = hosts
+    connect(one, two)
+    began = time.monotonic()
+    one("in_background(c.sendall, bytes(range(250)) * 4_000)")
+    assert two("c.makefile('rb').read(1_000_000) == bytes(range(250)) * 4_000")
+    assert time.monotonic() - began >= 13 * ONE_WAY
+
+
+@pytest.mark.parametrize("network, words", [("{uplink: 8kbit/s}", "status"), ("{}", "link 1 2 --rate 8kbit/s")])
+def test_both_ends_of_a_slow_line_block_early(tmp_path, network, words):
+    with running(tmp_path, 2, f"{LINKLESS}network: {network}\n") as hosts:
+        connect(*hosts)
+        hosts.do(words)
+        for node in hosts:
+            assert node("c.settimeout(0.5); error_of(lambda: c.sendall(bytes(400_000)))") == "TimeoutError"
+        hosts.do("heal")
+        assert bool(node("c.getsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT)")) == ("uplink" in network)
+
+
+def test_senders_share_a_downlink(tmp_path):
+    with running(tmp_path, 3, LINKLESS + "overrides: {node-1: {downlink: 0.8Mbit/s}}\n") as hosts:
+        one, two, three = hosts
+        connect(two, one, "a")
+        connect(three, one, "b")
+        began = time.monotonic()
+        two("a.sendall(bytes(40_000)); a.close()")
+        three("b.sendall(bytes(40_000)); b.close()")
+        assert one("[len(link.makefile('rb').read()) for link in (a, b)]") == [40_000, 40_000]
+        assert time.monotonic() - began >= 0.8
+        two(f"for _ in range(40): inbox.sendto(bytes(50_000), {one.address})")
+        lost = [message for message in hosts.messages() if message.get("reason") == "the queue of node-1's downlink was full"]
+        assert f"node-1 was sent too much for its downlink, which has dropped {len(lost)} datagrams" in hosts.synced_status()["notes"]
+
+
+@pytest.mark.parametrize("kind", ["SOCK_STREAM", "SOCK_DGRAM"])
+def test_a_server_outside_is_named_while_that_matters(tmp_path, kind):
+    with running(tmp_path, 2) as hosts, socket.socket(type=getattr(socket, kind)) as server:
+        server.bind(("127.0.0.1", 0))
+        if kind == "SOCK_STREAM":
+            server.listen()
+        hosts.nodes[0](f"c = socket.socket(type=socket.{kind}); c.connect({server.getsockname()}); c.send(b'hello')")
+        note = f"node-1 dialled 127.0.0.1:{server.getsockname()[1]} outside the cluster"
+        for _ in range(2):
+            assert hosts.synced_status()["unreached"] == []
+            assert note in hosts.do("partition 1 2") and note in hosts.do("status")
+            hosts.do("heal")
+        assert hosts.do("events").count(note) == 1

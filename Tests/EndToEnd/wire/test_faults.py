@@ -312,7 +312,7 @@ class TestRefusals:
     def test_wrong_options_say_what_to_type(self, mesh: Cluster) -> None:
         for options, words in (
             (("--rate", "0"), "use --down"),
-            (("--rate", "8Mbit/s"), "such as 100KB/s"),
+            (("--rate", "8Mb/s"), "such as 100KB/s"),
             (("--like", "5g"), "wifi, 4g, transatlantic, satellite"),
             (("--first", "2"), "--drop TRANSACTION --first 2"),
             (("--silent",), "--down --silent"),

@@ -218,6 +218,24 @@ def test_a_nat_hairpins(world, server):
         assert node("listener.accept()[1][0]") == outer[0]
 
 
+@pytest.mark.parametrize("kind", ["restricted", "port-restricted"])
+def test_a_hairpin_has_to_be_punched_like_any_hole(world, server, kind):
+    node = behind(world, kind)
+    node("own, second = udp(), udp()")
+    outer, other = mapped(node, server()), mapped(node, server(), "second")
+    assert node(f"second.sendto(b'dropped', {outer}); own.sendto(b'back', {other}); take(second)") == [["back", *outer]]
+    assert node(f"second.sendto(b'round', {outer}); take(own)") == [["round", *other]]
+
+
+def test_a_dropped_dial_is_shown_with_its_reason(world):
+    public, hidden = world.nodes[:2]
+    gateway = world.synced_status()["nodes"][1]["gateway"]
+    for host, reason in [(hidden.host, "this is its inner address"), (gateway, "has no mapping at this port")]:
+        public(f"begin(0, {(host, 9)}).close()")
+        [message] = world.messages("--type", "SYN", "--grep", f"dial to {host}:9$")
+        assert (message["from"], message["to"], message["lost"]) == ("node-1", "node-2", True) and reason in message["reason"]
+
+
 def test_broadcasts_do_not_cross(world):
     nodes = world.nodes[:2]
     for node in nodes:

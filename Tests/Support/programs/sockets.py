@@ -248,6 +248,7 @@ def connection(way, source, blocks):
     client = client_for(TCP, way[1], source)
     client.setblocking(blocks)
     client.connect((way[1], port))
+    client.wait(select.POLLOUT)
     accepted = server.accept()
     client.setblocking(True)
     for end in server, client, accepted:

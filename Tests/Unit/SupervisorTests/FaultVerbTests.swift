@@ -110,10 +110,10 @@ import Testing
     @Test func aRateThatIsNoneIsExplained() throws {
         let zero = #expect(throws: Failure.self) { try impairment("--rate 0") }
         #expect(zero?.message == "--rate 0 would let nothing pass; to cut the link, use --down")
-        let bits = #expect(throws: Failure.self) { try impairment("--rate 8Mbit/s") }
+        let bits = #expect(throws: Failure.self) { try impairment("--rate 8Mb/s") }
         #expect(
             bits?.message
-                == "--rate takes bytes per second such as 100KB/s, from 100 B/s to 1 TB/s, not \"8Mbit/s\""
+                == "--rate takes a rate such as 100KB/s or 40Mbit/s, from 100 B/s to 1 TB/s, not \"8Mb/s\""
         )
     }
 

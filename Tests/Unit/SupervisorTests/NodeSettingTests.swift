@@ -37,6 +37,7 @@ struct NodeSettingTests {
         case .firewall: ["place.isPublic", "isPrivateByRequest"]
         case .regions: ["place.region"]
         case .uplink: ["place.uplinkBytesPerSecond"]
+        case .downlink: ["place.downlinkBytesPerSecond"]
         case .jitter: ["place.jitter"]
         case .nat: ["place.nat"]
         case .natTimeout: ["place.natTimeout"]

@@ -6,8 +6,8 @@ import Glibc
 /// Such a name leaves no file behind, and does not depend on the length of TMPDIR. Any user can connect to it, so both
 /// ends check the other.
 package struct LocalService: ~Copyable {
-    /// Enough for two paths.
-    private static let maxPacketBytes = 16 << 10
+    /// Enough for a datagram and its addresses.
+    private static let maxPacketBytes = 68 << 10
 
     /// The listener, or one end of a connection.
     package let socket: FileDescriptor

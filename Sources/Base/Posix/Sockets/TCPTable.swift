@@ -81,6 +81,13 @@ package struct TCPSocket: Equatable, Sendable {
         }
     }
 
+    /// Calls ``FileDescriptor/limitUnsentBytes(_:)`` for those sockets of a process that this one may take.
+    package static func limitUnsentBytes(_ isLimited: Bool, heldBy pid: Int32) {
+        for (number, _) in sockets(heldBy: pid) {
+            try? FileDescriptor.taken(number, from: pid).limitUnsentBytes(isLimited)
+        }
+    }
+
     /// Returns the numbers and inodes of a process's sockets.
     private static func sockets(heldBy pid: Int32) -> [(number: Int32, inode: UInt64)] {
         let folder = "/proc/\(pid)/fd"

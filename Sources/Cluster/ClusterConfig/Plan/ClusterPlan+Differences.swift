@@ -51,6 +51,7 @@ extension NodeSettings {
         keys["nat"] = place.nat.map { .string($0.rawValue) }
         keys["network"] = .string(
             "\(place.region?.rawValue ?? "") \(place.uplinkBytesPerSecond ?? 0) \(place.jitter) \(place.natTimeout)"
+                + (place.downlinkBytesPerSecond.map { " \($0)" } ?? "")
         )
         keys["mesh"] = [
             "topology": .string(mesh.topology.rawValue), "degree": .number(JSONNumber(mesh.degree)),

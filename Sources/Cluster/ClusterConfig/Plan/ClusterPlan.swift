@@ -235,6 +235,7 @@ package struct NodeOverride: Equatable, Sendable {
     package var nat: NATKind?
     package var region: Region?
     package var uplinkBytesPerSecond: Int?
+    package var downlinkBytesPerSecond: Int?
     /// Whether the node speaks WebSocket; one that does not speaks plain HTTP and must be public.
     package var usesWebSocket: Bool? = true
     /// The port that replaces the node's default port. It does not affect the named ports.
@@ -256,6 +257,7 @@ package struct NodeOverride: Equatable, Sendable {
         complete.nat = nat ?? role.nat
         complete.region = region ?? role.region
         complete.uplinkBytesPerSecond = uplinkBytesPerSecond ?? role.uplinkBytesPerSecond
+        complete.downlinkBytesPerSecond = downlinkBytesPerSecond ?? role.downlinkBytesPerSecond
         return complete
     }
 }

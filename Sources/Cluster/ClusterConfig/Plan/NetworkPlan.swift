@@ -5,6 +5,7 @@ package struct NetworkPlan: Equatable, Sendable {
     /// The nodes get these in turn, by their numbers. A region that is listed twice gets twice as many.
     package var regions: [Region] = []
     package var uplinkBytesPerSecond: Int?
+    package var downlinkBytesPerSecond: Int?
     package var jitter: Duration = .zero
     package var natTimeout = NetworkPlace().natTimeout
 
@@ -17,6 +18,7 @@ package struct NetworkPlan: Equatable, Sendable {
         place.natTimeout = natTimeout
         place.region = override.region ?? (regions.isEmpty ? nil : regions[(number - 1) % regions.count])
         place.uplinkBytesPerSecond = override.uplinkBytesPerSecond ?? uplinkBytesPerSecond
+        place.downlinkBytesPerSecond = override.downlinkBytesPerSecond ?? downlinkBytesPerSecond
         place.jitter = jitter
         return place
     }
@@ -25,7 +27,7 @@ package struct NetworkPlan: Equatable, Sendable {
 extension ClusterPlan {
     package var hasNAT: Bool { (overrides.values + roles.map(\.network)).contains { $0.nat != nil } }
 
-    /// Whether any node, existing or not, has a NAT, a region, an uplink or jitter.
+    /// Whether any node, existing or not, has a NAT, a region, a limited line or jitter.
     package var hasNetwork: Bool {
         hasNAT || (overrides.values + allRoles.map(\.network)).contains { network.place(of: 1, $0).delaysMessages }
     }

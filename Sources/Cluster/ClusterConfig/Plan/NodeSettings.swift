@@ -3,7 +3,14 @@ import Supervision
 
 /// Converts between node numbers and names: 3 and `node-3`.
 package enum NodeName {
+    /// The command of `run --client-faults`, which has links like a node.
+    package static let client = "client"
+    package static let clientNumber = 0
+
     package static func name(of number: Int) -> String { "node-\(number)" }
+
+    /// Returns the name of a node or of the client.
+    package static func member(_ number: Int) -> String { number == clientNumber ? client : name(of: number) }
 
     /// Returns the number in `node-3` or `3`; nil for any other text, and for a number outside 1 to 1000.
     package static func number(in text: String) -> Int? {

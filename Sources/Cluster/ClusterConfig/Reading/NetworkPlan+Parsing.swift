@@ -6,6 +6,7 @@ extension NetworkPlan {
     private static let keys: ConfigKeys = [
         ("regions", "The regions that the nodes get in turn, or world for all of them."),
         ("uplink", "The rate that all links of a node share for sending."),
+        ("downlink", "The rate that all links of a node share for receiving."),
         ("jitter", "Each message takes up to this much longer."),
         ("nat_timeout", "How long a NAT keeps a mapping that its node does not use."),
     ]
@@ -19,7 +20,8 @@ extension NetworkPlan {
         } else if section.value("regions", as: .word("world, or a list such as \(example)", among: ["world"])) != nil {
             regions = Region.allCases
         }
-        uplinkBytesPerSecond = section.value("uplink", as: .uplink)
+        uplinkBytesPerSecond = section.value("uplink", as: .rate)
+        downlinkBytesPerSecond = section.value("downlink", as: .rate)
         jitter = section.value("jitter", as: .duration(.zero ... .seconds(10)), default: jitter)
         natTimeout = section.value("nat_timeout", as: .duration(ConfigLimits.period), default: natTimeout)
     }
@@ -28,6 +30,7 @@ extension NetworkPlan {
     var json: JSONValue {
         var members: JSONObject = ["regions": .strings(regions.map(\.rawValue))]
         members["uplink"] = uplinkBytesPerSecond.map { .string(RateFormat.text($0)) }
+        members["downlink"] = downlinkBytesPerSecond.map { .string(RateFormat.text($0)) }
         members["jitter"] = .string(DurationFormat.text(jitter))
         members["nat_timeout"] = .string(DurationFormat.text(natTimeout))
         return .object(members)
@@ -66,13 +69,13 @@ extension ClusterPlan {
 }
 
 extension ConfigValueKind<Int> {
-    static var uplink: Self {
-        Self(expectation: "bytes per second such as 100KB/s or 1MB/s, from 100B/s to 1TB/s") {
+    static var rate: Self {
+        Self(expectation: "a rate such as 100KB/s or 40Mbit/s, from 100B/s to 1TB/s") {
             .string(pattern: RateFormat.pattern)
         } parse: { scalar in
             // A bare number could mean bits as well as bytes.
             guard scalar.word != nil, let rate = RateFormat.parse(scalar.text) else { return nil }
-            return NetworkPlace.uplinks.contains(rate) ? rate : nil
+            return NetworkPlace.rates.contains(rate) ? rate : nil
         }
     }
 }

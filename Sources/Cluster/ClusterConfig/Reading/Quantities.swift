@@ -37,15 +37,18 @@ package enum ByteSizeFormat {
     package static func text(_ bytes: Int) -> String { units.text(bytes) ?? "0B" }
 }
 
-/// Rates in cluster.yaml and on the command line: a size for each second, such as `100KB/s`.
+/// Rates in cluster.yaml and on the command line: a size for each second, such as `100KB/s` or `40Mbit/s`.
 package enum RateFormat {
-    static var pattern: String { "[0-9.]+ ?([kKMGT]i?)?B(/s)?" }
+    private static let bits = Units([("Gbit", 125_000_000), ("Mbit", 125_000), ("kbit", 125), ("Kbit", 125)])
+
+    static var pattern: String { "[0-9.]+ ?(([kKMGT]i?)?B|[kKMG]bit)(/s)?" }
 
     /// Returns the bytes per second, or nil if the text is not a rate.
     package static func parse(_ text: String) -> Int? {
         // The status writes `100 kB/s`, with a space.
-        let size = text.split(separator: " ").joined()
-        return ByteSizeFormat.parse(size.hasSuffix("/s") ? String(size.dropLast(2)) : size)
+        let rate = text.split(separator: " ").joined()
+        let size = rate.hasSuffix("/s") ? String(rate.dropLast(2)) : rate
+        return ByteSizeFormat.parse(size) ?? bits.parse(size)
     }
 
     package static func text(_ bytesPerSecond: Int) -> String { ByteSizeFormat.text(bytesPerSecond) + "/s" }

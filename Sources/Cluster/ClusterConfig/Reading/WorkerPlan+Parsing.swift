@@ -124,6 +124,7 @@ extension NodeOverride {
         ("nat", "The kind of NAT that the node is behind. It needs separate hosts."),
         ("region", "The node's region, instead of its turn in network.regions."),
         ("uplink", "The node's rate for sending, instead of network.uplink."),
+        ("downlink", "The node's rate for receiving, instead of network.downlink."),
     ]
     private static let programKeys: ConfigKeys = [
         ("command", "The program and its arguments, instead of worker.command."),
@@ -153,7 +154,8 @@ extension NodeOverride {
         usesWebSocket = section.value("websocket", as: .boolean) ?? fallback
         nat = section.value("nat", as: .oneOf)
         region = section.value("region", as: .oneOf)
-        uplinkBytesPerSecond = section.value("uplink", as: .uplink)
+        uplinkBytesPerSecond = section.value("uplink", as: .rate)
+        downlinkBytesPerSecond = section.value("downlink", as: .rate)
         if nat != nil, usesWebSocket == false {
             let message = "\(path) is behind a NAT and without WebSocket, so no node could reach it; delete one of them"
             problems.report(message, at: section.position(of: "websocket"))

@@ -185,6 +185,7 @@ extension NodeOverride {
         members["nat"] = nat.map { .string($0.rawValue) }
         members["region"] = region.map { .string($0.rawValue) }
         members["uplink"] = uplinkBytesPerSecond.map { .string(RateFormat.text($0)) }
+        members["downlink"] = downlinkBytesPerSecond.map { .string(RateFormat.text($0)) }
         members["command"] = command.map(JSONValue.strings)
         members["env"] = .variables(environment)
         return members

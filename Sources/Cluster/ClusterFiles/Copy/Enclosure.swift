@@ -30,6 +30,8 @@ package struct Enclosure: Sendable {
     package private(set) var barrier: WriteBarrier?
     /// A port of the machine that stays closed for the copy's own loopback; nil if it has none.
     package let loopbackPort: UInt16?
+    /// Whether the command of `run` is a member of the network.
+    package let hasClient: Bool
 
     /// The folder that stands for `/` in the copy.
     package var mirror: String { "\(root)/mesh" }
@@ -40,7 +42,10 @@ package struct Enclosure: Sendable {
     var cacheFolder: String { "\(temporaryFolder)/.cache" }
 
     /// Makes the best barrier that this system offers, and describes it in `root` for the daemon.
-    package init(in root: String, around contents: CopyContents, loopbackPort: UInt16? = nil) throws(SystemCallError) {
+    package init(in root: String, around contents: CopyContents, loopbackPort: UInt16? = nil, hasClient: Bool = false)
+        throws(SystemCallError)
+    {
+        self.hasClient = hasClient
         self.loopbackPort = loopbackPort
         self.root = root
         originals = contents.originals
@@ -54,7 +59,7 @@ package struct Enclosure: Sendable {
             "originals": .array(originals.map(JSONValue.string)), "writable": .array(writable.map(JSONValue.string)),
             "aliases": .array(aliases.map { [.string($0.key), .string($0.value)] }),
             "barrier": .optional(barrier?.kind.rawValue, JSONValue.string),
-            "loopback": .optional(loopbackPort, JSONValue.integer),
+            "loopback": .optional(loopbackPort, JSONValue.integer), "client": .bool(hasClient),
         ]
         try File.create("\(root)/\(Self.fileName)", with: description.bytes())
         try Directory.create(temporaryFolder)
@@ -73,6 +78,7 @@ package struct Enclosure: Sendable {
         self.originals = originals
         aliases = pairs.reduce(into: [:]) { $0[$1.first ?? ""] = $1.last }
         loopbackPort = (try? fields?.integer("loopback")).flatMap(UInt16.init(exactly:))
+        hasClient = fields?.json("client")?.bool == true
         let kind = fields?.json("barrier")?.string.flatMap(WriteBarrier.Kind.init)
         barrier = try kind.map { kind throws(SystemCallError) in
             try WriteBarrier(kind, protecting: originals, except: writable)

@@ -47,6 +47,9 @@ package struct Faults: Equatable, Sendable {
         return down.union(impaired).sorted()
     }
 
+    /// The nodes whose messages to some other node have a delay or a rate.
+    package var slowedSenders: Set<String> { Set(impairments.filter { $1.values.contains(where: \.takesTime) }.keys) }
+
     /// All nodes that a fault names.
     package var nodes: Set<String> {
         var nodes = Set(partition.joined()).union(impairments.keys)
@@ -189,6 +192,8 @@ package struct LinkImpairment: Hashable, Sendable {
     }
 
     package static let none = LinkImpairment()
+
+    package var takesTime: Bool { delayMilliseconds > 0 || bytesPerSecond != nil }
 
     /// Whether any of the faults affects only datagrams.
     package var needsDatagrams: Bool { duplication > 0 || reordering > 0 }

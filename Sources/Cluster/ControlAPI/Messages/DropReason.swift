@@ -1,4 +1,4 @@
-/// Why the network has dropped a packet without any fault. The numbers take three bits in a ``MessageBatch``.
+/// Why the network has dropped a packet without any fault. The numbers take four bits in a ``MessageBatch``.
 package enum DropReason: UInt8, Error, CaseIterable, Sendable {
     case unsolicited = 1
     case innerAddress
@@ -7,6 +7,7 @@ package enum DropReason: UInt8, Error, CaseIterable, Sendable {
     case unknownPort
     case noFreePort
     case uplinkFull
+    case downlinkFull
 
     package func text(from sender: String, to receiver: String) -> String {
         switch self {
@@ -17,6 +18,7 @@ package enum DropReason: UInt8, Error, CaseIterable, Sendable {
         case .unknownPort: "\(receiver)'s NAT expects nothing from this port"
         case .noFreePort: "\(sender)'s NAT cannot open another port"
         case .uplinkFull: "the queue of \(sender)'s uplink was full"
+        case .downlinkFull: "the queue of \(receiver)'s downlink was full"
         }
     }
 }

@@ -13,8 +13,10 @@ package struct MessageBatch: Sendable {
 
     /// Set in the length of the text if four bytes of latency follow the header. Earlier releases never set it.
     fileprivate static let latencyFlag: UInt16 = 1 << 15
+    /// The ninth bit of the marks, which also stands in the length of the text.
+    fileprivate static let ninthMarkFlag: UInt16 = 1 << 14
 
-    /// What else is known of a message. The values share a byte with ``Header/isLost``, which has the lowest bit.
+    /// What else is known of a message. The lower eight bits share a byte with ``Header/isLost``, which has the lowest bit.
     package struct Marks: OptionSet, Hashable, Sendable {
         package static let datagram = Marks(rawValue: 2)
         package static let duplicated = Marks(rawValue: 4)
@@ -22,19 +24,19 @@ package struct MessageBatch: Sendable {
         /// The entry has the first bytes of the message in place of a text.
         package static let binary = Marks(rawValue: 16)
         /// The bits that hold ``reason``.
-        package static let anyReason = Marks(rawValue: 7 << 5)
+        package static let anyReason = Marks(rawValue: 15 << 5)
 
-        package let rawValue: UInt8
+        package let rawValue: UInt16
 
-        package init(rawValue: UInt8) {
+        package init(rawValue: UInt16) {
             self.rawValue = rawValue
         }
 
         package init(_ reason: DropReason) {
-            rawValue = reason.rawValue << 5
+            rawValue = UInt16(reason.rawValue) << 5
         }
 
-        package var reason: DropReason? { DropReason(rawValue: rawValue >> 5) }
+        package var reason: DropReason? { DropReason(rawValue: UInt8(truncatingIfNeeded: rawValue >> 5)) }
     }
 
     /// The numbers of an entry.
@@ -107,8 +109,9 @@ package struct MessageBatch: Sendable {
         append(UInt64(clamping: header.bytes))
         append(UInt32(clamping: header.count))
         append(UInt32(clamping: header.delayMicroseconds))
-        append(UInt16(text.count) | (header.latencyMicroseconds > 0 ? Self.latencyFlag : 0))
-        bytes.append(header.marks.rawValue | (header.isLost ? 1 : 0))
+        let ninthMark = header.marks.rawValue > 0xFF ? Self.ninthMarkFlag : 0
+        append(UInt16(text.count) | ninthMark | (header.latencyMicroseconds > 0 ? Self.latencyFlag : 0))
+        bytes.append(UInt8(truncatingIfNeeded: header.marks.rawValue) | (header.isLost ? 1 : 0))
         bytes.append(UInt8(min(from.utf8.count, Self.maxNameLength)))
         bytes.append(UInt8(min(to.utf8.count, Self.maxNameLength)))
         bytes.append(UInt8(type.count))
@@ -166,9 +169,10 @@ package struct MessageBatchReader {
         let microseconds = take(Int64.self)
         let (bytes, count, delay) = (take(UInt64.self), take(UInt32.self), take(UInt32.self))
         let (length, flags) = (take(UInt16.self), take(UInt8.self))
-        let textCount = Int(length & ~MessageBatch.latencyFlag)
+        let textCount = Int(length & ~(MessageBatch.latencyFlag | MessageBatch.ninthMarkFlag))
         let hasLatency = length & MessageBatch.latencyFlag != 0
-        let marks = MessageBatch.Marks(rawValue: flags & ~1)
+        let ninthMark: UInt16 = length & MessageBatch.ninthMarkFlag == 0 ? 0 : 0x100
+        let marks = MessageBatch.Marks(rawValue: ninthMark | UInt16(flags & ~1))
         let (fromCount, toCount, typeCount) = (take(UInt8.self), take(UInt8.self), take(UInt8.self))
         guard
             count > 0, textCount <= MessageBatch.maxTextBytes,

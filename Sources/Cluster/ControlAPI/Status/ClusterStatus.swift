@@ -40,6 +40,8 @@ package struct ClusterStatus: Equatable, Sendable {
     package var lateness: Lateness?
     /// The wire process, if one runs. It counts the bytes of all nodes, and its successor begins at 0.
     package var wirePID: Int?
+    /// Whether faults may name `client`, the command of `run --client-faults`.
+    package var hasClient = false
     /// Whether the nodes keep pools of transactions. If not, text for people leaves out pools and convergence.
     package var hasPools = true
     /// Whether anything suggests that the nodes understand `supervisor send`.
@@ -74,6 +76,7 @@ package struct ClusterStatus: Equatable, Sendable {
         pipeTraffic = try fields.optional("maelstrom", fields.object).map(PipeTraffic.init)
         lateness = try fields.optional("lateness", fields.object).map(Lateness.init)
         wirePID = try fields.optionalInteger("wire_pid")
+        hasClient = try fields.optional("client_faults", fields.bool) ?? false
         hasPools = try fields.optional("has_pools", fields.bool) ?? takesTransactions
         takesSubmissions = try fields.optional("takes_submissions", fields.bool) ?? true
     }
@@ -89,6 +92,7 @@ package struct ClusterStatus: Equatable, Sendable {
         ]
         (members["sample"], members["maelstrom"]) = (sample, pipeTraffic?.json)
         members["lateness"] = lateness?.json
+        if hasClient { members["client_faults"] = true }
         members["wire_pid"] = wirePID.map(JSONValue.integer)
         return .object(members)
     }

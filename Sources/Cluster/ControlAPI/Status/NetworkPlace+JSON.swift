@@ -8,7 +8,8 @@ extension NetworkPlace {
         nat = try fields.optionalCase("nat")
         natTimeout = .seconds(try fields.double("nat_timeout_seconds"))
         region = try fields.optionalCase("region")
-        uplinkBytesPerSecond = try fields.optionalInteger("uplink_bytes_per_second", in: Self.uplinks)
+        uplinkBytesPerSecond = try fields.optionalInteger("uplink_bytes_per_second", in: Self.rates)
+        downlinkBytesPerSecond = try fields.optionalInteger("downlink_bytes_per_second", in: Self.rates)
         jitter = .seconds(try fields.double("jitter_seconds"))
     }
 
@@ -18,6 +19,7 @@ extension NetworkPlace {
             "nat_timeout_seconds": .seconds(natTimeout / .seconds(1)),
             "region": .optional(region?.rawValue, JSONValue.string),
             "uplink_bytes_per_second": .optional(uplinkBytesPerSecond, JSONValue.integer),
+            "downlink_bytes_per_second": .optional(downlinkBytesPerSecond, JSONValue.integer),
             "jitter_seconds": .seconds(jitter / .seconds(1)),
         ]
     }

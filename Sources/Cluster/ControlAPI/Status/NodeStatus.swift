@@ -30,6 +30,7 @@ package struct NodeStatus: Equatable, Sendable {
     package var gateway: String?
     package var region: Region?
     package var uplinkBytesPerSecond: Int?
+    package var downlinkBytesPerSecond: Int?
     /// The names of the node's peers, or addresses of those outside the cluster; nil if unknown.
     package var peers: [String]?
     /// The number of transactions in the node's pool; nil if unknown.
@@ -99,7 +100,8 @@ package struct NodeStatus: Equatable, Sendable {
         nat = try fields.optionalCase("nat")
         gateway = try fields.optional("gateway", fields.string)
         region = try fields.optionalCase("region")
-        uplinkBytesPerSecond = try fields.optionalInteger("uplink_bytes_per_second", in: NetworkPlace.uplinks)
+        uplinkBytesPerSecond = try fields.optionalInteger("uplink_bytes_per_second", in: NetworkPlace.rates)
+        downlinkBytesPerSecond = try fields.optionalInteger("downlink_bytes_per_second", in: NetworkPlace.rates)
         peers = try fields.optional("peers", fields.strings)
         transactions = try fields.optionalInteger("transactions")
         isSlowToStart = try fields.optional("slow_start", fields.bool) ?? false
@@ -150,6 +152,7 @@ package struct NodeStatus: Equatable, Sendable {
         members["gateway"] = gateway.map(JSONValue.string)
         members["region"] = region.map { .string($0.rawValue) }
         members["uplink_bytes_per_second"] = uplinkBytesPerSecond.map(JSONValue.integer)
+        members["downlink_bytes_per_second"] = downlinkBytesPerSecond.map(JSONValue.integer)
         members["maelstrom_id"] = protocolID.map(JSONValue.string)
         return .object(members)
     }

@@ -15,7 +15,8 @@ extension ControlServer {
             throw APIError(.conflict, "the faults have changed since they were read; read them again and retry")
         }
         for name in wanted.nodes.sorted(by: NodePair.isBefore) where parts.nodes[name]?.name != name {
-            throw APIError.noNode(name)
+            guard name == NodeName.client else { throw APIError.noNode(name) }
+            guard network.hasClient else { throw APIError(.nodeNotFound, APIError.noClient) }
         }
         if !wanted.isEmpty { try network.require(for: "faults") }
         if !wanted.areBasic, let note = status.noteOnOldWorkers { throw APIError(.conflict, note) }

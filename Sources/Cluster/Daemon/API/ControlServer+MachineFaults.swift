@@ -80,9 +80,7 @@ extension ControlServer {
         )
         cut.begin { [self] in
             for node in nodes {
-                if node.settings.place.uplinkBytesPerSecond != nil {
-                    network.book.record(.unplugged(node: node.number))
-                }
+                network.book.record(.unplugged(node: node.number))
                 node.report(.changed)
             }
             cluster.saver.saveChanges()

@@ -1,3 +1,4 @@
+import ClusterConfig
 import ControlAPI
 import Posix
 
@@ -46,7 +47,7 @@ final class ClusterFaults {
     /// Restores the faults of an earlier daemon, without those of nodes that are gone.
     func restore(_ recorded: Faults) {
         current = recorded
-        for name in recorded.nodes where nodes[name] == nil { current.forget(name) }
+        for name in recorded.nodes where nodes[name] == nil && name != NodeName.client { current.forget(name) }
         changed(current)
     }
 

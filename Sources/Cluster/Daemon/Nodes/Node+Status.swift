@@ -26,6 +26,7 @@ extension Node {
         if status.nat != nil { status.gateway = services.loopback.gateways?.host(of: number) }
         status.region = settings.place.region
         status.uplinkBytesPerSecond = settings.place.uplinkBytesPerSecond
+        status.downlinkBytesPerSecond = settings.place.downlinkBytesPerSecond
         if case .known(let id) = settings.id { status.id = id }
         status.pid = lifecycle.process == nil ? nil : process.map { Int($0.pid) }
         status.address = settings.isPublic ? settings.address : nil

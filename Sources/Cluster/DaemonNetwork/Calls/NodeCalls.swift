@@ -56,6 +56,11 @@ final class NodeCalls: EventSource {
         ProcessTree.members(under: pid).reduce(0) { $0 + TCPSocket.end(sockets, heldBy: $1) }
     }
 
+    /// Lets the writes of the node's processes block as early as on a slow line, or as late as on the loopback.
+    func resizeSendBuffers() {
+        for member in ProcessTree.members(under: pid) { TCPSocket.limitUnsentBytes(sendsSlowly, heldBy: member) }
+    }
+
     // MARK: Answering
 
     override func ready(_ readiness: Readiness) {
@@ -200,6 +205,10 @@ final class NodeCalls: EventSource {
 }
 
 extension NodeCalls: NodeTraffic {
+    var sendsSlowly: Bool {
+        all.endpoints.slowedSenders.contains(node) || all.book.places.values.contains(where: \.delaysMessages)
+    }
+
     func connect(
         _ socket: borrowing FileDescriptor,
         _ dial: Dial,
@@ -212,12 +221,12 @@ extension NodeCalls: NodeTraffic {
     /// The daemon must not overtake datagrams that the wire process delays. It delays none without faults, traps or a network.
     func isClear(_ route: DatagramRoute) -> Bool {
         all.endpoints.faults.isEmpty && all.traps.isEmpty && wire.revision >= .byteCounts
-            && all.book.places[route.from]?.delaysMessages != true
+            && all.book.places[route.from]?.delaysMessages != true && all.book.places[route.to]?.delaysMessages != true
     }
 
     func carry(_ payload: UnsafeRawBufferPointer, _ route: DatagramRoute) -> Bool {
         guard all.wire.sharesBook else {
-            let to = NodeName.name(of: route.to)
+            let to = NodeName.member(route.to)
             guard all.endpoints.faults.isCut(node, to) else { return true }
             all.connector.contacts.cut(from: node, to: to)
             return false

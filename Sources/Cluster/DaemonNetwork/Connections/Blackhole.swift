@@ -1,4 +1,5 @@
 import Posix
+import WireCalls
 
 /// A listener that never accepts and whose queue is full, so that the kernel ignores every further attempt to connect.
 final class Blackhole {
@@ -7,9 +8,10 @@ final class Blackhole {
     private let first: FileDescriptor
     private let second: FileDescriptor
 
-    init(_ family: SocketAddress.IPFamily) throws(SystemCallError) {
-        listener = try StreamSocket.makeSharing(for: family.loopback)
-        try listener.bind(to: family.loopback)
+    /// - Parameter dialled: only the port differs from this address, so the kernel chooses the same source address.
+    init(insteadOf dialled: SocketAddress) throws(SystemCallError) {
+        listener = try StreamSocket.makeSharing(for: dialled.asPeer)
+        try listener.bind(to: dialled.asPeer.with(port: 0))
         try listener.listen(backlog: 0)
         address = try listener.localAddress()
         first = try StreamSocket.make(for: address)
@@ -18,14 +20,44 @@ final class Blackhole {
         _ = try second.connect(to: address)
     }
 
-    /// Completes an attempt that hangs here, and returns this process's end of the connection.
-    ///
-    /// Accepting would have to wait until the kernel repeats the SYN. Dialling back from the same port takes no time,
-    /// because the two attempts meet in a simultaneous open (RFC 9293, section 3.5).
-    func complete(attemptFrom source: SocketAddress) throws(SystemCallError) -> FileDescriptor {
-        let socket = try StreamSocket.makeSharing(for: address)
-        try socket.bind(to: address)
-        _ = try socket.connect(to: source)
-        return socket
+    /// A program's socket that hangs here until it is completed.
+    struct Attempt {
+        let inode: UInt64
+        /// The answer to the program's call; nil if the kernel has to finish it.
+        let result: InterceptedCall.Result?
+        private let blackhole: Blackhole
+        private let source: SocketAddress
+
+        /// - Parameter port: the port from which an unbound socket should connect.
+        init(
+            _ socket: borrowing FileDescriptor,
+            _ dial: Dial,
+            from port: UInt16? = nil,
+            at blackhole: Blackhole,
+            _ book: AddressBook
+        ) throws(SystemCallError) {
+            self.blackhole = blackhole
+            result = try socket.preferring(port: port) { () throws(SystemCallError) in
+                try socket.connectInstead(to: blackhole.address.mapped(like: dial.dialled))
+            }
+            inode = try TCPSocket.inode(of: socket)
+            source = try socket.localAddress().unmapped
+            try book.note(socket, dialled: dial.dialled, actual: blackhole.address)
+        }
+
+        func isWaiting() throws(SystemCallError) -> Bool {
+            try TCPSocket.isConnecting(inode, from: source, to: blackhole.address)
+        }
+
+        /// Returns this process's end of the connection.
+        ///
+        /// Accepting would have to wait until the kernel repeats the SYN. Dialling back from the same port takes no time,
+        /// because the two attempts meet in a simultaneous open (RFC 9293, section 3.5).
+        func complete() throws(SystemCallError) -> FileDescriptor {
+            let socket = try StreamSocket.makeSharing(for: blackhole.address)
+            try socket.bind(to: blackhole.address)
+            _ = try socket.connect(to: source)
+            return socket
+        }
     }
 }

@@ -15,6 +15,7 @@ final class Connector {
     let endpoints: Endpoints
     let report: (NetworkEvent) -> Void
     let redirection: Redirection
+    let handshakes: Handshakes
     let links: RelayedLinks
     private(set) lazy var guarded = GuardedDials(self)
     var rules: ConnectRules
@@ -36,6 +37,7 @@ final class Connector {
         endpoints = links.endpoints
         report = links.report
         redirection = Redirection(loop, book)
+        handshakes = Handshakes(loop, endpoints, book)
         rules = ConnectRules(start: plan.mesh.start)
     }
 
@@ -58,7 +60,10 @@ final class Connector {
         let cut = endpoints.faults.cut(from, to)
         if cut != nil { contacts.cut(from: from, to: to) }
         switch rules.connectCalled(from: from, to: to, cut: cut, isStarting: isStarting) {
-        case .refuse: answer(dial.refuse(socket))
+        case .refuse: answer(refuse(socket, dial))
+        // The daemon cannot abort the client's attempts at healing, so they go on then.
+        case .hang where dial.from == NodeName.clientNumber && handshakes.hasRoom:
+            try dialAfterHandshake(socket, dial, answer: answer)
         case .hang:
             hanging.add(socket: try TCPSocket.inode(of: socket), from: from, to: to)
             try redirection.hang(socket, insteadOf: dial.dialled, answer: answer)
@@ -73,20 +78,24 @@ final class Connector {
         answer: (InterceptedCall.Result?) -> Void
     ) throws(SystemCallError) {
         let (from, to) = dial.names
+        // A port that the program has bound can only be shared during its call, so such a dial reaches its target at once.
+        if takesTime(dial), dial.source.port == 0, dial.hasListener {
+            return try dialAfterHandshake(socket, dial, answer: answer)
+        }
         let target: FileDescriptor?
         do {
             target = try Self.reachTarget(of: dial, for: socket)
         } catch let error where error.isConnectionRefused {
-            if from == to { return answer(dial.refuse(socket)) }
+            if from == to || from == NodeName.client { return answer(refuse(socket, dial)) }
             report(.refusedDial(node: to, at: dial.target, from: from))
             guard stepAfterRefusal(from: from, to: to, at: dial.target) == .hold else {
-                return answer(dial.refuse(socket))
+                return answer(refuse(socket, dial))
             }
             target = nil
             explainHolding(from: from, to: to)
         }
         guard let target else {
-            return try redirection.redirect(socket, insteadOf: dial.dialled, answer: answer) { [weak self] program in
+            return try redirect(socket, dial, answer: answer) { [weak self] program in
                 self?.hold(program, dial)
             }
         }
@@ -103,7 +112,7 @@ final class Connector {
         // Both programs see the same port as the source of the connection.
         let port = dial.source.port == 0 ? try target.localAddress().port : nil
         let box = DescriptorBox(target)
-        try redirection.redirect(socket, insteadOf: dial.dialled, from: port, answer: answer) { [weak self] program in
+        try redirect(socket, dial, from: port, answer: answer) { [weak self] program in
             guard let self, let target = box.take() else { return }
             relay(program, target, dial)
         }
@@ -125,6 +134,65 @@ final class Connector {
         wire.send(.relay(id: id, from: from, to: to), owning: [dialler.take(), accepter.take()])
         links.opened(id, from: from, to: to)
         if let crossing = dial.crossing { guarded.opened(id, crossing) }
+    }
+
+    // MARK: The handshake
+
+    /// An older wire process delays the first bytes instead.
+    private func takesTime(_ dial: Dial) -> Bool {
+        endpoints.roundTrip(of: dial) > .zero && handshakes.hasRoom && wire.revision >= .congestionWindows
+    }
+
+    /// Connects a program's socket to this process, after the link's round trip.
+    private func redirect(
+        _ socket: borrowing FileDescriptor,
+        _ dial: Dial,
+        from port: UInt16? = nil,
+        answer: (InterceptedCall.Result?) -> Void,
+        accepted: @escaping (consuming FileDescriptor) -> Void
+    ) throws(SystemCallError) {
+        guard takesTime(dial) || isCut(dial) else {
+            return try redirection.redirect(
+                socket,
+                insteadOf: dial.dialled,
+                from: port,
+                answer: answer,
+                accepted: accepted
+            )
+        }
+        let attempt = try Blackhole.Attempt(
+            socket,
+            dial,
+            from: port,
+            at: try redirection.blackhole(for: dial.dialled),
+            book
+        )
+        answer(attempt.result)
+        handshakes.wait(for: dial) { if try attempt.isWaiting() { accepted(try attempt.complete()) } }
+    }
+
+    /// Dials the target only when the program is connected, so that the target never sees an abandoned attempt.
+    private func dialAfterHandshake(
+        _ socket: borrowing FileDescriptor,
+        _ dial: Dial,
+        answer: (InterceptedCall.Result?) -> Void
+    ) throws(SystemCallError) {
+        try redirect(socket, dial, answer: answer) { [weak self] program in
+            // Setting the option cannot fail.
+            if let self, dial.hasListener, !isCut(dial) { hold(program, dial) } else { try? program.resetWhenClosed() }
+        }
+    }
+
+    /// Refuses a dial after the link's round trip, and returns the answer to the call. A dial from a port on which the
+    /// program listens cannot wait.
+    private func refuse(_ socket: borrowing FileDescriptor, _ dial: Dial) -> InterceptedCall.Result? {
+        guard takesTime(dial), let refusal = try? LateRefusal(of: socket, dial) else { return dial.refuse(socket) }
+        handshakes.wait(for: dial, then: refusal.refuse)
+        return refusal.result
+    }
+
+    private func isCut(_ dial: Dial) -> Bool {
+        !endpoints.faults.isEmpty && endpoints.faults.isCut(dial.names.from, dial.names.to)
     }
 
     // MARK: What the rules ask
@@ -181,7 +249,9 @@ final class Connector {
 }
 
 extension Dial {
-    var names: (from: String, to: String) { (NodeName.name(of: from), NodeName.name(of: to)) }
+    var names: (from: String, to: String) { (NodeName.member(from), NodeName.name(of: to)) }
+
+    var hasListener: Bool { (try? TCPSocket.inode(serving: target, .tcp)) != nil }
 
     /// Returns the daemon's half of the connection; nil if the target has not answered yet.
     func ifEstablished(_ socket: consuming FileDescriptor) throws(SystemCallError) -> FileDescriptor? {

@@ -13,22 +13,12 @@ final class GuardedDials {
     /// A program's socket that waits for an answer to its SYN. Without this object, the kernel refuses its next SYN.
     private final class Pending {
         var dial: Dial
-        let blackhole: Blackhole
-        let inode: UInt64
-        let local: SocketAddress
+        let socket: Blackhole.Attempt
 
-        init(_ dial: Dial, _ socket: borrowing FileDescriptor, at blackhole: Blackhole) throws(SystemCallError) {
+        init(_ dial: Dial, _ socket: Blackhole.Attempt) {
             self.dial = dial
-            self.blackhole = blackhole
-            inode = try TCPSocket.inode(of: socket)
-            local = try socket.localAddress().unmapped
+            self.socket = socket
         }
-
-        func isWaiting() throws(SystemCallError) -> Bool {
-            try TCPSocket.isConnecting(inode, from: local, to: blackhole.address)
-        }
-
-        func complete() throws(SystemCallError) -> FileDescriptor { try blackhole.complete(attemptFrom: local) }
     }
 
     /// How often a pending dial tries again. The kernel repeats its SYN after a second, and then learns of a refusal.
@@ -59,9 +49,11 @@ final class GuardedDials {
         var dial = dial
         do throws(DropReason) {
             try tables.cross(&dial, now: loop.now)
-        } catch .innerAddress {
-            return try connector.redirection.hang(socket, insteadOf: dial.dialled, answer: answer)
         } catch {
+            report(dial, droppedFor: error)
+            if error == .innerAddress {
+                return try connector.redirection.hang(socket, insteadOf: dial.dialled, answer: answer)
+            }
             return try keepPending(socket, dial, answer: answer)
         }
         // The peer's dial has reached a listener on this port first, and two ports can have only one connection.
@@ -82,6 +74,23 @@ final class GuardedDials {
         try connector.relay(socket, to: target, dial, answer: answer)
     }
 
+    /// Shows the first SYN of a dial among the messages, as lost.
+    private func report(_ dial: Dial, droppedFor reason: DropReason) {
+        let header = MessageBatch.Header(
+            microseconds: Timestamp.microsecondsNow(),
+            bytes: 0,
+            isLost: true,
+            marks: .init(reason)
+        )
+        var batch = MessageBatch()
+        Array("SYN".utf8).withUnsafeBytes { type in
+            Array("dial to \(dial.dialled.unmapped)".utf8).withUnsafeBytes {
+                batch.append(header, from: dial.names.from, to: dial.names.to, type: type, text: $0)
+            }
+        }
+        connector.report(.messages(batch.bytes))
+    }
+
     // MARK: Pending dials
 
     private func keepPending(
@@ -95,25 +104,22 @@ final class GuardedDials {
             book.remark(text, on: [dial.from], limitsFaults: false)
             return try connector.redirection.hang(socket, insteadOf: dial.dialled, answer: answer)
         }
-        let blackhole = try Blackhole(dial.dialled.ipFamily)
-        let result = try socket.connectInstead(to: blackhole.address.mapped(like: dial.dialled))
-        try book.note(socket, dialled: dial.dialled, actual: blackhole.address)
-        let attempt = try Pending(dial, socket, at: blackhole)
-        answer(result)
-        awaitRetry(of: attempt)
+        let hanging = try Blackhole.Attempt(socket, dial, at: try Blackhole(insteadOf: dial.dialled), book)
+        answer(hanging.result)
+        awaitRetry(of: Pending(dial, hanging))
     }
 
     private func awaitRetry(of attempt: Pending) {
-        pending[attempt.inode] = attempt
+        pending[attempt.socket.inode] = attempt
         loop.schedule(after: Self.retryInterval) { [weak self, weak attempt] in
             guard let self, let attempt else { return }
-            pending[attempt.inode] = nil
+            pending[attempt.socket.inode] = nil
             DaemonLog.noting { try retry(attempt) }
         }
     }
 
     private func retry(_ attempt: Pending) throws(SystemCallError) {
-        guard try attempt.isWaiting() else { return }
+        guard try attempt.socket.isWaiting() else { return }
         let (from, to) = attempt.dial.names
         guard !connector.endpoints.faults.isCut(from, to), (try? tables.cross(&attempt.dial, now: loop.now)) != nil
         else {
@@ -124,7 +130,7 @@ final class GuardedDials {
             var target = try completeOpposite(of: dial)
             if target == nil { target = try dial.ifEstablished(try dial.beginConnecting(to: dial.target)) }
             guard let target else { return awaitRetry(of: attempt) }
-            connector.relay(try attempt.complete(), target, dial)
+            connector.relay(try attempt.socket.complete(), target, dial)
         } catch let error where error.isConnectionRefused {
             // The attempt is no longer pending, so the program gets the refusal, too.
         }
@@ -134,8 +140,8 @@ final class GuardedDials {
     private func completeOpposite(of dial: Dial) throws(SystemCallError) -> FileDescriptor? {
         guard let crossing = dial.crossing else { return nil }
         for attempt in pending.values where attempt.dial.crossing?.opposes(crossing) == true {
-            pending[attempt.inode] = nil
-            if try attempt.isWaiting() { return try attempt.complete() }
+            pending[attempt.socket.inode] = nil
+            if try attempt.socket.isWaiting() { return try attempt.socket.complete() }
         }
         return nil
     }

@@ -134,7 +134,7 @@ final class Redirection {
         answer(try socket.connectInstead(to: blackhole(for: wanted).address.mapped(like: wanted)))
     }
 
-    private func blackhole(for wanted: SocketAddress) throws(SystemCallError) -> Blackhole {
+    func blackhole(for wanted: SocketAddress) throws(SystemCallError) -> Blackhole {
         if let known = blackholes[wanted.unmapped] { return known }
         // Beyond the limit, addresses share a blackhole. Closing an old one would refuse the attempts that hang there.
         if blackholes.count >= Self.maxListeners,
@@ -142,7 +142,7 @@ final class Redirection {
         {
             return other.value
         }
-        let blackhole = try Blackhole(wanted.ipFamily)
+        let blackhole = try Blackhole(insteadOf: wanted)
         blackholes[wanted.unmapped] = blackhole
         return blackhole
     }

@@ -1,4 +1,5 @@
 import Basics
+import ClusterConfig
 import ControlAPI
 import EventLoop
 import Supervision
@@ -11,9 +12,9 @@ final class RelayedLinks {
     private typealias Ends = LinkHistory.Ends
 
     private static let maxFindings = 4
-    /// How many round trips pass before a connection counts as a link: one for TCP, one for an upgrade or TLS, and one for
+    /// How many round trips follow TCP's own before a connection counts as a link: one for an upgrade or TLS, and one for
     /// the programs' greetings. Otherwise `up` would call a mesh formed in which no byte has arrived yet.
-    private static let roundTripsToLink = 3
+    private static let roundTripsToLink = 2
 
     let loop: EventLoop
     let endpoints: Endpoints
@@ -25,8 +26,9 @@ final class RelayedLinks {
     private var datagrams: [Ends: Bool] = [:]
     /// How many datagrams were dropped since the faults have last changed, because too many waited.
     private var overflow: [Ends: Int] = [:]
-    /// How many datagrams each node's uplink has dropped since the node's process has started.
+    /// How many datagrams each node's lines have dropped since the node's process has started.
     private var uplinkDrops: [String: Int] = [:]
+    private var downlinkDrops: [String: Int] = [:]
     private(set) var hasSeenWebSocket = false
     /// Whether nodes have spoken anything but WebSocket and HTTP, the two protocols that carry transactions.
     private(set) var hasSeenOtherProtocol = false
@@ -60,8 +62,8 @@ final class RelayedLinks {
     }
 
     func opened(_ id: Int, from: String, to: String) {
-        // The wire also carries connections from a NAT to programs that are no nodes.
-        if from == to { return }
+        // The wire also carries connections from a NAT to programs that are no nodes, and those of the client.
+        if from == to || from == NodeName.client { return }
         let ends = Ends(from: from, to: to)
         let connection = LinkHistory.Connection(ends: ends, openedAt: loop.now)
         if connections.updateValue(connection, forKey: id) == nil { counts[ends, default: 0] += 1 }
@@ -104,19 +106,23 @@ final class RelayedLinks {
         report(.link(from: from, to: to, isOpen: true))
     }
 
-    func overflowed(from: String, to: String, count: Int, atUplink: Bool) {
-        if !atUplink {
-            overflow[Ends(from: from, to: to), default: 0] += count
-        } else if pids[from] != nil {
-            uplinkDrops[from, default: 0] += count
+    func overflowed(from: String, to: String, count: Int, reason: DropReason?) {
+        switch reason {
+        case .uplinkFull: if pids[from] != nil { uplinkDrops[from, default: 0] += count }
+        case .downlinkFull: if pids[to] != nil { downlinkDrops[to, default: 0] += count }
+        default: overflow[Ends(from: from, to: to), default: 0] += count
         }
     }
 
-    /// What `status` says about nodes that send more than their uplink takes.
-    var fullUplinks: [String] {
-        uplinkDrops.sorted(on: \.value, by: >).prefix(Self.maxFindings).map { node, count in
-            "\(node) has sent faster than its uplink, which has dropped \(ReadableText.count(count, "datagram"))"
+    /// What `status` says about nodes that have more traffic than their lines take.
+    var fullLines: [String] {
+        func notes(_ drops: [String: Int], _ cause: String) -> [String] {
+            drops.sorted(on: \.value, by: >).prefix(Self.maxFindings).map { node, count in
+                "\(node) \(cause), which has dropped \(ReadableText.count(count, "datagram"))"
+            }
         }
+        return notes(uplinkDrops, "has sent faster than its uplink")
+            + notes(downlinkDrops, "was sent too much for its downlink")
     }
 
     /// What `status` says about datagrams that no fault has meant to lose.
@@ -158,6 +164,7 @@ final class RelayedLinks {
         if let before = pids[name], before != pid {
             history.exited(name, now: loop.now)
             uplinkDrops[name] = nil
+            downlinkDrops[name] = nil
             expire { $0.from == name || $0.to == name }
         }
         pids[name] = pid

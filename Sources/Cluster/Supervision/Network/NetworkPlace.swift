@@ -1,7 +1,7 @@
 /// Where a node is in the network, and how it is connected. Unlike a fault, this stays when the cluster is healed.
 package struct NetworkPlace: Equatable, Sendable {
-    /// The range of an uplink, in bytes per second.
-    package static let uplinks = 100...1_000_000_000_000
+    /// The range of an uplink or a downlink, in bytes per second.
+    package static let rates = 100...1_000_000_000_000
 
     /// False if a firewall lets in only the answers to what the node has sent.
     package var isPublic = true
@@ -11,6 +11,8 @@ package struct NetworkPlace: Equatable, Sendable {
     package var region: Region?
     /// The rate that all links of the node share for sending; nil for no limit.
     package var uplinkBytesPerSecond: Int?
+    /// The same for receiving.
+    package var downlinkBytesPerSecond: Int?
     /// The most by which a message from the node takes longer than usual.
     package var jitter: Duration = .zero
 
@@ -19,8 +21,10 @@ package struct NetworkPlace: Equatable, Sendable {
     /// Whether other nodes reach the node at its own address.
     package var canBeDialled: Bool { isPublic && nat == nil }
 
-    /// Whether messages from the node take time.
-    package var delaysMessages: Bool { region != nil || uplinkBytesPerSecond != nil || jitter > .zero }
+    /// Whether messages from or to the node take time.
+    package var delaysMessages: Bool {
+        region != nil || uplinkBytesPerSecond != nil || downlinkBytesPerSecond != nil || jitter > .zero
+    }
 }
 
 /// The four kinds of NAT that RFC 3489, section 5, names.

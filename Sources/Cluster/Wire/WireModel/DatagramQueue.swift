@@ -81,7 +81,7 @@ package struct DatagramQueue {
             return .passes
         }
         if isCut { link.note(.cut) }
-        let isLost = isCut || link.losesDatagram(type: type)
+        let isLost = isCut || link.losesDatagram(type: type, ofBytes: bytes.count)
         if isLost || usedBytes + Self.cost(ofBytes: bytes.count) > Self.maxBytes {
             context.report(datagram: bytes, type: type, isLost: true)
             return isLost ? .isLost : .overflows

@@ -11,7 +11,7 @@ package struct LinkConditions {
     /// How many messages of each type in ``LinkImpairment/drops`` were dropped.
     private var dropped: [Int]
     /// When the link has transmitted everything that was sent so far; matters only if its rate is limited.
-    private var freeAt = Instant.origin
+    private(set) var freeAt = Instant.origin
 
     /// - Parameters:
     ///   - seed: decides, together with the nodes' names, which messages are lost.

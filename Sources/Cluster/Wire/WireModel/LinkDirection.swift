@@ -4,20 +4,25 @@ import ControlAPI
 /// One direction between two nodes. All connections between them share it, so that a limited rate holds for them
 /// together, and the first messages of a type are counted over reconnects.
 package final class LinkDirection {
-    /// How long TCP waits before it sends a lost segment again. Each further loss doubles it.
-    private static let retransmission = Duration.milliseconds(200)
-    /// How often TCP sends a segment again before it gives up (tcp_retries2).
-    private static let maxRetransmissions = 15
+    /// The payload of an IPv4 fragment on Ethernet, and the part of it that UDP's header takes in the first.
+    private static let fragmentBytes = 1_480
+    private static let udpHeaderBytes = 8
 
     package let from: String
     package let to: String
     /// The bytes that ``from`` has sent, and those that were delivered to ``to``.
     package var bytes = ByteCounts()
     /// Nil if the network takes no time. The arrivals that this type returns leave that time out.
-    package var path: NetworkPath?
+    package var path: NetworkPath? {
+        didSet { if path != nil { isSlow = true } }
+    }
     /// Nil without faults.
     package private(set) var conditions: LinkConditions?
-    /// The faults that the latest ``apply(_:seed:)`` has replaced.
+    /// Whether connections need a ``TCPSender``, because of a distance, a rate or loss.
+    package private(set) var isSlow = false
+    /// The delay that a fault gives the opposite direction.
+    private var returnDelay = Duration.zero
+    /// The faults that the latest ``apply(_:back:seed:)`` has replaced.
     private var replaced = LinkImpairment.none
     /// A bit for each effect that faults have had since ``takeContacts()``.
     private var effects: UInt8 = 0
@@ -28,7 +33,11 @@ package final class LinkDirection {
     }
 
     /// Replaces the faults.
-    package func apply(_ impairment: LinkImpairment, seed: UInt64) {
+    ///
+    /// - Parameter back: those of the opposite direction.
+    package func apply(_ impairment: LinkImpairment, back: LinkImpairment = .none, seed: UInt64) {
+        returnDelay = .milliseconds(back.delayMilliseconds)
+        isSlow = path != nil || impairment.takesTime || impairment.loss > 0 || returnDelay > .zero
         replaced = conditions?.impairment ?? .none
         let isOver = impairment == .none
         conditions = isOver ? nil : LinkConditions(impairment, seed: seed, from: from, to: to, replacing: conditions)
@@ -61,8 +70,11 @@ package final class LinkDirection {
     }
 
     /// Decides whether a datagram is lost. Nothing sends it again, whatever ``LinkImpairment/retransmits`` says.
-    func losesDatagram(type: UnsafeRawBufferPointer) -> Bool {
-        noting(.loss, if: conditions?.drops(type: type) == true || conditions?.drawLoss() == true)
+    /// Packet loss takes a datagram with any of its fragments (RFC 8085, section 3.2).
+    func losesDatagram(type: UnsafeRawBufferPointer, ofBytes count: Int) -> Bool {
+        let packets = retransmits ? (count + Self.udpHeaderBytes - 1) / Self.fragmentBytes + 1 : 1
+        let isDropped = conditions?.drops(type: type) == true
+        return noting(.loss, if: isDropped || (0..<packets).contains { _ in conditions?.drawLoss() == true })
     }
 
     /// Decides whether a fault with a probability hits the next datagram.
@@ -78,12 +90,6 @@ package final class LinkDirection {
         noting(.loss, if: message.bytes.withUnsafeBytes { conditions?.drops(type: $0.messageType) ?? false })
     }
 
-    /// Returns when a part of a WebSocket frame arrives.
-    func frameArrival(ofBytes count: Int, now: Instant) -> Instant {
-        let stalls = conditions?.impairment.retransmits == true
-        return stalls ? streamArrival(ofBytes: count, now: now) : arrival(ofBytes: count, now: now)
-    }
-
     /// Returns when bytes that are sent now arrive.
     func arrival(ofBytes count: Int, now: Instant) -> Instant {
         guard let arrival = conditions?.arrival(ofBytes: count, now: now) else { return now }
@@ -94,9 +100,7 @@ package final class LinkDirection {
     /// Returns when everything that is on its way has arrived at the latest, if no more is sent; by now if the link has
     /// no faults.
     package func latestArrival(now: Instant) -> Instant {
-        guard var conditions else { return now }
-        if conditions.impairment.loss == 1 { return .distantFuture }
-        return conditions.arrival(ofBytes: 0, now: now)
+        losesEverything ? .distantFuture : arrivalOfQueue(now: now)
     }
 
     /// Returns when a waiting part of a byte stream arrives, now that the faults were replaced.
@@ -111,19 +115,33 @@ package final class LinkDirection {
         return min(arrival, max(now + (arrival - now - saved), latestArrival(now: now)))
     }
 
-    /// Returns when a part of a byte stream arrives. Programs never see such a part missing: TCP sends it again, and
-    /// everything behind it waits.
-    func streamArrival(ofBytes count: Int, now: Instant) -> Instant {
-        var arrival = arrival(ofBytes: count, now: now)
-        if noting(.loss, if: conditions?.impairment.loss == 1) { return .distantFuture }
-        var wait = Self.retransmission
-        for _ in 0..<Self.maxRetransmissions {
-            guard noting(.loss, if: conditions?.drawLoss() == true) else { break }
-            arrival = arrival + wait
-            wait *= 2
-        }
-        return arrival
+    // MARK: TCP
+
+    /// The time that an acknowledgement takes back to the sender.
+    package var returnTime: Duration { returnDelay + (path?.distance ?? .zero) }
+
+    var roundTrip: Duration {
+        .milliseconds(conditions?.impairment.delayMilliseconds ?? 0) + (path?.distance ?? .zero) + returnTime
     }
+
+    /// The lower rate of a fault and the downlink. Bytes queue for these two after they were read.
+    var queueRate: Int? {
+        let downlink = path?.downlink?.bytesPerSecond
+        return conditions?.impairment.bytesPerSecond.map { min($0, downlink ?? .max) } ?? downlink
+    }
+
+    var queuesEmptyAt: Instant { max(conditions?.freeAt ?? .origin, path?.downlink?.freeAt ?? .origin) }
+
+    /// Returns when the faults' rate and delay let the last byte arrive.
+    func arrivalOfQueue(now: Instant) -> Instant {
+        conditions.map { max(now, $0.freeAt) + .milliseconds($0.impairment.delayMilliseconds) } ?? now
+    }
+
+    var losesEverything: Bool { conditions?.impairment.loss == 1 }
+    var retransmits: Bool { conditions?.impairment.retransmits == true }
+
+    /// Decides how many times in a row a segment is lost.
+    func drawLosses(upTo limit: Int) -> Int { (0..<limit).first { _ in conditions?.drawLoss() != true } ?? limit }
 }
 
 extension FaultContact.Effect {

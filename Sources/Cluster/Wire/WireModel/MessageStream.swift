@@ -11,9 +11,10 @@ import WebSocket
 //     DatagramQueue     does the same job for the datagrams from one node to another
 //     StreamContext     gives both the time, and the three parts that they share:
 //       LinkDirection     the faults from one node to another; its LinkConditions decide about loss and delay
-//                         and its NetworkPath, with the sender's Uplink, about the time that the network takes
+//                         and its NetworkPath, with an Uplink and a Downlink, about the time that the network takes
 //       ArmedTraps        the traps that wait for a message
 //       MessageRecorder   gathers the reports for the daemon
+//     TCPSender         paces a MessageStream on a slow link with a CongestionWindow, and repairs its losses
 //     TypeMember        finds the type of a JSON message, and EmbeddedText the words in a binary one
 //     Repetitions       finds and slows an endless loop of transactions
 //     NameQuery         reads a question to a name server, and writes the answer
@@ -98,7 +99,7 @@ package struct MessageStream {
         send: Send
     ) {
         if form == .webSocket { return receiveFrames(bytes, context, send) }
-        let arrival = context.link.streamArrival(ofBytes: bytes.count, now: context.now)
+        let arrival = context.arrival(ofBytes: bytes.count)
         let delayed = context.arriving(at: arrival)
         if form == nil { open(with: UnsafeRawBufferPointer(bytes), delayed) }
         if form == .http, side == .dialler, !hasRequest { hideFields(in: bytes) }
@@ -368,7 +369,7 @@ package struct MessageStream {
                 // Not WebSocket after all, or an extension that we do not know.
                 passing.flush(send)
                 form = .bytes
-                let arrival = context.link.streamArrival(ofBytes: unread.count, now: context.now)
+                let arrival = context.arrival(ofBytes: unread.count)
                 release(send, arrival)
                 return send(UnsafeRawBufferPointer(unread), arrival, nil)
             }
@@ -393,7 +394,7 @@ package struct MessageStream {
         var arrival = now
         switch unitFate {
         case .passes:
-            arrival = link.frameArrival(ofBytes: piece.bytes.count, now: now)
+            arrival = context.arrival(ofBytes: piece.bytes.count)
             if endsMessage, let caught = context.springTraps(frames.text) {
                 passing.flush(send)
                 held.append(contentsOf: piece.bytes)
@@ -408,7 +409,7 @@ package struct MessageStream {
                 held = []
                 unitFate = .isLost
             } else {
-                arrival = link.frameArrival(ofBytes: held.count, now: now)
+                arrival = context.arrival(ofBytes: held.count)
                 if case .waits(let end) = repetition { arrival = max(arrival, end) }
                 passing.flush(send)
                 release(send, arrival, endsMessage ? context.springTraps(frames.text) : nil)

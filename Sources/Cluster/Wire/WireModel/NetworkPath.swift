@@ -1,7 +1,7 @@
 import Basics
 import Supervision
 
-/// Decides how long the network takes from one node to another: the sender's uplink, the distance, and jitter.
+/// Decides how long the network takes from one node to another: their lines, the distance, and jitter.
 ///
 /// This time is added to whatever ``LinkConditions`` decide. The two stay apart, so that the end of a fault cannot hasten
 /// what is under way, and the network never counts as a fault's effect.
@@ -9,31 +9,47 @@ package struct NetworkPath {
     /// Half of the round trip.
     package let distance: Duration
     package let uplink: Uplink?
-    private let jitter: Duration
-    private var chance: SeededGenerator
+    package let downlink: Downlink?
+    private let maxJitter: Duration
+    private let seed: UInt64
     private var lastArrival = Instant.origin
 
     /// Returns nil if the network takes no time.
-    package init?(from sender: NetworkPlace, to receiver: NetworkPlace, uplink: Uplink?, seed: UInt64) {
-        distance = (sender.region.flatMap { receiver.region?.roundTrip(to: $0) } ?? .zero) / 2
+    package init?(
+        from sender: NetworkPlace,
+        to receiver: NetworkPlace,
+        uplink: Uplink?,
+        downlink: Downlink?,
+        seed: UInt64
+    ) {
+        distance = sender.roundTrip(to: receiver) / 2
         self.uplink = uplink
-        jitter = sender.jitter
-        chance = SeededGenerator(seed: seed)
-        if distance == .zero, uplink == nil, jitter == .zero { return nil }
+        self.downlink = downlink
+        maxJitter = sender.jitter
+        self.seed = seed
+        if distance == .zero, uplink == nil, downlink == nil, maxJitter == .zero { return nil }
     }
 
-    /// Returns how long a side of a new connection has to wait before it can send: the dialler for SYN and SYN-ACK, the
-    /// accepter also for the ACK (RFC 9293, section 3.5).
-    package func handshake(of side: MessageStream.Side) -> Duration { distance * (side == .dialler ? 2 : 3) }
-
     /// Sends bytes, which must have their turn on the uplink. They never overtake earlier ones.
-    ///
-    /// - Parameter opening: the end of their connection's handshake.
-    package mutating func transit(ofBytes count: Int, notBefore opening: Instant = .origin, now: Instant) -> Transit {
+    package mutating func transit(ofBytes count: Int, now: Instant) -> Transit {
         let departure = count == 0 ? now : uplink?.transmit(count) ?? now
-        let extra = Duration.nanoseconds(Int64.random(in: 0...jitter.nanoseconds, using: &chance))
-        lastArrival = max(lastArrival, max(departure, now) + distance + extra)
-        return Transit(latency: max(lastArrival, opening + distance) - now, lag: max(.zero, now - departure))
+        let passed = max(departure, downlink?.transmit(count, now: now) ?? now)
+        lastArrival = max(lastArrival, passed + distance + jitter(at: passed))
+        return Transit(latency: lastArrival - now, lag: max(.zero, now - departure))
+    }
+
+    /// Returns the extra time at an instant, which drifts from one random value to the next as a router's queue does.
+    ///
+    /// With a draw for each message, frequent messages would all wait behind the slowest, at a steady delay. The drift is
+    /// never faster than time itself, so it keeps their order.
+    private func jitter(at time: Instant) -> Duration {
+        if maxJitter == .zero { return .zero }
+        func share(at step: Int64) -> Double {
+            var chance = SeededGenerator(seed: seed ^ UInt64(step) &* 0xD134_2543_DE82_EF95)
+            return Double.random(in: 0...1, using: &chance)
+        }
+        let (step, rest) = time.nanoseconds.quotientAndRemainder(dividingBy: maxJitter.nanoseconds)
+        return maxJitter * share(at: step) + .nanoseconds(rest) * (share(at: step + 1) - share(at: step))
     }
 }
 

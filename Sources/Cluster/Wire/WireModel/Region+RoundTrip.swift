@@ -23,3 +23,10 @@ extension Region {
         .milliseconds(Self.roundTrips[max(row, other.row)][min(row, other.row)])
     }
 }
+
+extension NetworkPlace {
+    /// Returns zero unless both places have a region.
+    package func roundTrip(to other: NetworkPlace) -> Duration {
+        region.flatMap { other.region?.roundTrip(to: $0) } ?? .zero
+    }
+}

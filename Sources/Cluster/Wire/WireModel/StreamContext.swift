@@ -9,6 +9,8 @@ package struct StreamContext {
     package var transit: Transit? {
         didSet { header.latencyMicroseconds = Int((transit?.latency.nanoseconds ?? 0) / 1_000) }
     }
+    /// How long TCP takes to repair the loss among these bytes; nil if it cannot until a fault ends.
+    var stall: Duration? = .zero
     private let recorder: MessageRecorder
     private let traps: ArmedTraps
     /// What the reports of all these messages have in common.
@@ -33,6 +35,14 @@ package struct StreamContext {
     var marks: MessageBatch.Marks {
         get { header.marks }
         set { header.marks = newValue }
+    }
+
+    /// Puts a part of a stream on the link, and returns when it arrives. Programs never see such a part missing: TCP sends
+    /// it again, and everything behind it waits.
+    func arrival(ofBytes count: Int) -> Instant {
+        guard link.isImpaired else { return now }
+        let arrival = link.arrival(ofBytes: count, now: now)
+        return stall.map { arrival + $0 } ?? .distantFuture
     }
 
     /// Returns a context that reports its messages as delayed. Bytes that stall until a fault ends have no known delay.

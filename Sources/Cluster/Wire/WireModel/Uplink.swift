@@ -8,9 +8,7 @@ package final class Uplink {
     /// Sends about so many bytes through a ``NetworkPath``, and returns whether more are waiting.
     package typealias Sender = (_ maxBytes: Int) -> Bool
 
-    private static let turnsPerSecond = 200
-    /// The payload of a TCP segment on Ethernet. Only a very slow line has turns with fewer bytes.
-    private static let packetBytes = 1_460
+    static let turnsPerSecond = 200
     /// How many turns one call serves, so that a fast line cannot keep the caller from other work.
     private static let maxTurnsAtOnce = 16
     /// How much time the line makes up for after the machine was busy. More would be a burst that no real line sends.
@@ -31,7 +29,10 @@ package final class Uplink {
     /// How many bytes of datagrams may wait for each peer: what the line sends in a second.
     package var queueBytes: Int { min(max(bytesPerSecond, Self.minQueueBytes), DatagramQueue.maxBytes) }
 
-    private var turnBytes: Int { max(bytesPerSecond / Self.turnsPerSecond, min(Self.packetBytes, bytesPerSecond / 10)) }
+    /// Only a very slow line has turns of less than a segment.
+    private var turnBytes: Int {
+        max(bytesPerSecond / Self.turnsPerSecond, min(CongestionWindow.segmentBytes, bytesPerSecond / 10))
+    }
 
     /// When ``serve(now:)`` has something to do; nil if no sender waits.
     package var nextTurn: Instant? { waiting.isEmpty && current == nil ? nil : freeAt }
@@ -54,7 +55,7 @@ package final class Uplink {
     }
 
     /// Occupies the line, and returns when the last byte has left.
-    func transmit(_ count: Int) -> Instant {
+    package func transmit(_ count: Int) -> Instant {
         freeAt = freeAt + .transmission(ofBytes: count, perSecond: bytesPerSecond)
         return freeAt
     }

@@ -17,8 +17,8 @@ package enum WireReport: Equatable, Sendable {
     case book(JSONValue)
     /// Reports a link's first datagram with a receiver, and again its first with a type. A cut or an exit resets both.
     case sendsDatagrams(from: String, to: String, areTyped: Bool)
-    /// So many more datagrams were dropped because too many waited: for the sender's uplink, or else on their way.
-    case overflowed(from: String, to: String, count: Int, atUplink: Bool = false)
+    /// So many more datagrams were dropped because too many waited: for an uplink or a downlink, or else on their way.
+    case overflowed(from: String, to: String, count: Int, reason: DropReason? = nil)
     /// The lateness of the messages that the network has delivered since the last such report.
     case lateness(Lateness)
     /// Told to a later daemon: a connection that is being relayed.
@@ -79,7 +79,9 @@ package enum WireReport: Equatable, Sendable {
         case "overflowed":
             let (from, to) = (try fields.string("from"), try fields.string("to"))
             let atUplink = try fields.optional("uplink", fields.bool) ?? false
-            self = .overflowed(from: from, to: to, count: try fields.integer("count"), atUplink: atUplink)
+            let atDownlink = try fields.optional("downlink", fields.bool) ?? false
+            let reason: DropReason? = atUplink ? .uplinkFull : atDownlink ? .downlinkFull : nil
+            self = .overflowed(from: from, to: to, count: try fields.integer("count"), reason: reason)
         case "lateness": self = .lateness(try Lateness(try fields.object("lateness")))
         case "relaying":
             self = .relaying(id: try fields.id(), from: try fields.string("from"), to: try fields.string("to"))
@@ -126,10 +128,10 @@ package enum WireReport: Equatable, Sendable {
         case .book(let change): document = ["type": "book", "change": change]
         case .sendsDatagrams(let from, let to, let areTyped):
             document = ["type": "datagrams", "from": .string(from), "to": .string(to), "typed": .bool(areTyped)]
-        case .overflowed(let from, let to, let count, let atUplink):
+        case .overflowed(let from, let to, let count, let reason):
             document = [
                 "type": "overflowed", "from": .string(from), "to": .string(to), "count": .integer(count),
-                "uplink": .bool(atUplink),
+                "uplink": .bool(reason == .uplinkFull), "downlink": .bool(reason == .downlinkFull),
             ]
         case .lateness(let lateness): document = ["type": "lateness", "lateness": lateness.json]
         case .relaying(let id, let from, let to):

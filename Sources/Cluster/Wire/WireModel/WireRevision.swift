@@ -18,8 +18,10 @@ package enum WireRevision: Int, CaseIterable, Comparable, Sendable {
     case byteCounts
     /// NATs, firewalls, regions and uplinks.
     case places
+    /// Also downlinks, and servers outside the cluster. The daemon now delays the handshakes.
+    case congestionWindows
 
-    package static let current = places
+    package static let current = congestionWindows
 
     package static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
 }

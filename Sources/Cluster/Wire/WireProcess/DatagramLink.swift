@@ -14,8 +14,8 @@ final class DatagramLink {
     private var isCut: Bool
     /// What the daemon was told: nil until a datagram has had a receiver, then whether any had a type.
     private var areTyped: Bool?
-    /// How many datagrams were dropped since the last report, because too many waited.
-    private var overflow = (onTheirWay: 0, atUplink: 0)
+    /// How many datagrams were dropped since the last report, because too many waited: at a line, or else on their way.
+    private var overflow: [DropReason?: Int] = [:]
     /// The datagrams that wait for the sender's uplink. They meet faults and traps, and are reported, at their turn.
     private var backlog = FIFOQueue<(bytes: [UInt8], hasReceiver: Bool?, delivery: DatagramQueue.Delivery)>()
     private var backlogBytes = 0
@@ -81,8 +81,7 @@ final class DatagramLink {
             return depart(payload, hasReceiver: hasReceiver, delivery: delivery())
         }
         guard backlogBytes < uplink.queueBytes else {
-            overflow.atUplink += 1
-            wire.report(payload, on: link, droppedFor: .uplinkFull)
+            drop(payload, for: .uplinkFull)
             return false
         }
         backlog.append((Array(payload), hasReceiver, delivery()))
@@ -95,6 +94,11 @@ final class DatagramLink {
             }
         }
         return false
+    }
+
+    private func drop(_ payload: UnsafeRawBufferPointer, for reason: DropReason) {
+        overflow[reason, default: 0] += 1
+        wire.report(payload, on: link, droppedFor: reason)
     }
 
     /// Drops the datagrams that wait for the uplink.
@@ -121,6 +125,11 @@ final class DatagramLink {
         hasReceiver: Bool?,
         delivery: @autoclosure () -> DatagramQueue.Delivery
     ) -> Bool {
+        if !isCut, link.path?.downlink?.isFull(now: wire.loop.now) == true {
+            _ = link.path?.uplink?.transmit(payload.count)
+            drop(payload, for: .downlinkFull)
+            return false
+        }
         var context = wire.context(on: link)
         if link.path != nil, !isCut { context.transit = wire.network.transit(ofBytes: payload.count, on: link) }
         let fate = queue.sent(payload, isCut: isCut, reportsOnlyLoss: hasReceiver == nil, context, delivery: delivery())
@@ -128,7 +137,7 @@ final class DatagramLink {
         switch fate {
         case .isLost: return false
         case .overflows:
-            overflow.onTheirWay += 1
+            overflow[nil, default: 0] += 1
             return false
         case .waits(let caught):
             if let caught { wire.report(caught, on: link) }
@@ -150,11 +159,9 @@ final class DatagramLink {
     }
 
     func reportOverflow() {
-        if overflow == (0, 0) { return }
-        for (count, atUplink) in [(overflow.onTheirWay, false), (overflow.atUplink, true)] where count > 0 {
-            wire.report(.overflowed(from: link.from, to: link.to, count: count, atUplink: atUplink))
+        for (reason, count) in exchange(&overflow, with: [:]) {
+            wire.report(.overflowed(from: link.from, to: link.to, count: count, reason: reason))
         }
-        overflow = (0, 0)
     }
 
     /// One of the two nodes has exited, so the next datagram makes a new link.

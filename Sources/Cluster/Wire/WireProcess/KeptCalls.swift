@@ -107,6 +107,9 @@ final class KeptCalls: EventSource {
 }
 
 extension KeptCalls: NodeTraffic {
+    /// Only a daemon relays connections.
+    var sendsSlowly: Bool { false }
+
     /// Without a daemon, connections are not relayed. The next daemon closes them, so that the programs dial again.
     func connect(_ socket: borrowing FileDescriptor, _ dial: Dial, answer: (InterceptedCall.Result?) -> Void) {
         // Only a daemon can lead a connection through a NAT, or into a private node.

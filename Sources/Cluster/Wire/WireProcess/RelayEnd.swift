@@ -43,10 +43,11 @@ final class RelayEnd: EventSource {
     private var interest = Readiness.readable
     /// Whether reading waits until the other program has read.
     private var isPaused = false
-    /// Whether reading waits for a turn on the uplink. The bytes stay in the socket, which slows the program down.
-    private var awaitsUplink = false
-    /// When TCP's handshake would let this program send.
-    private let opening: Instant
+    private var sender: TCPSender
+    /// Whether reading waits for the ``sender``, or for a turn on the uplink.
+    private var awaitsTurn = false
+    private var senderTimer: TimerID?
+    private var hasSmallBuffer = false
     /// Until when a fault, a trap or the program itself has last held up the output. That wait is no lateness.
     private var heldUntil = Instant.origin
     /// Whether the program's socket has refused bytes, and nothing was written since.
@@ -73,7 +74,8 @@ final class RelayEnd: EventSource {
         incoming = wire.link(from: link.to, to: link.from)
         self.wire = wire
         loop = wire.loop
-        opening = loop.now + (link.path?.handshake(of: side) ?? .zero)
+        // The dialler has waited for its round trip. The accepter still waits for the ACK (RFC 9293, section 3.5).
+        sender = TCPSender(opening: side == .accepter && link.isSlow ? loop.now + link.returnTime : .origin)
     }
 
     func begin(_ connection: RelayedConnection, peer: RelayEnd) throws(SystemCallError) {
@@ -91,8 +93,8 @@ final class RelayEnd: EventSource {
     override func ready(_ readiness: Readiness) {
         if readiness.contains(.writable) { write() }
         let mayRead = interest.contains(.readable) || !readiness.isDisjoint(with: [.error, .hangUp])
-        if mayRead, isRegistered, !hasEnded, !awaitsUplink {
-            if let uplink = link.path?.uplink { readInTurns(on: uplink) } else { read() }
+        if mayRead, isRegistered, !hasEnded, !awaitsTurn {
+            if link.isSlow { readInTurn() } else { read() }
         }
         guard isRegistered, hasEnded, !readiness.isDisjoint(with: [.error, .hangUp]) else { return }
         programIsGone()
@@ -105,21 +107,28 @@ final class RelayEnd: EventSource {
     /// Puts so many bytes on their way, and returns their context.
     private func depart(_ count: Int) -> StreamContext {
         var context = wire.context(on: link)
-        if link.path != nil { context.transit = wire.network.transit(ofBytes: count, on: link, notBefore: opening) }
+        if link.path != nil { context.transit = wire.network.transit(ofBytes: count, on: link) }
         return context
     }
 
-    private func readInTurns(on uplink: Uplink) {
-        awaitsUplink = true
-        if loop.now < opening {
-            loop.schedule(at: opening) { [weak self] in self?.readInTurns(on: uplink) }
-        } else {
+    /// Reads as soon as TCP's window and the uplink allow.
+    private func readInTurn() {
+        senderTimer = nil
+        guard isRegistered else { return }
+        awaitsTurn = true
+        if let next = sender.advance(on: link, now: loop.now) {
+            senderTimer = loop.schedule(at: next) { [weak self] in self?.readInTurn() }
+        } else if let uplink = link.path?.uplink {
             wire.network.enqueue(on: uplink) { [weak self] maxBytes in
                 guard let self, isRegistered else { return false }
-                awaitsUplink = read(maxBytes: min(maxBytes, RelayLimits.readBytes)) && !isPaused
+                let hasMore = read(maxBytes: sender.allowance(on: link, upTo: min(maxBytes, RelayLimits.readBytes)))
+                awaitsTurn = hasMore && !isPaused && sender.advance(on: link, now: loop.now) == nil
                 updateInterest()
-                return awaitsUplink
+                return awaitsTurn
             }
+        } else {
+            awaitsTurn = false
+            read(maxBytes: sender.allowance(on: link, upTo: RelayLimits.readBytes))
         }
         updateInterest()
     }
@@ -151,9 +160,9 @@ final class RelayEnd: EventSource {
         return false
     }
 
-    /// Drops the bytes that wait for the uplink, because the program's machine is gone. Those under way still arrive.
+    /// Drops the bytes that wait for their turn, because the program's machine is gone. Those under way still arrive.
     func dropUnsent() {
-        guard isRegistered, !hasEnded else { return }
+        guard isRegistered, !hasEnded, awaitsTurn || link.path?.uplink != nil else { return }
         programIsGone()
         passEnd(byReset: true)
     }
@@ -172,8 +181,11 @@ final class RelayEnd: EventSource {
         if peer.isGone { return finish(byReset: true) }
         let stage = stream.repetitions.stage
         if isBetweenNodes {
-            let context = depart(bytes.count)
-            stream.receive(bytes, context, opposite: &peer.stream) { pass($0, to: peer, at: $1, context.transit, $2) }
+            sender.send(bytes: bytes.count, of: stream.form, depart(bytes.count)) { context in
+                stream.receive(bytes, context, opposite: &peer.stream) {
+                    pass($0, to: peer, at: $1, context.transit, $2)
+                }
+            }
             connection.report()
         } else {
             peer.send(UnsafeRawBufferPointer(bytes), at: loop.now, nil)
@@ -248,10 +260,16 @@ final class RelayEnd: EventSource {
         awaitOutput()
     }
 
-    /// Makes pieces due that wait because of faults that have changed. Their order stays.
-    func hasten(_ link: LinkDirection) {
+    /// Ends the waits for faults that have changed. The pieces keep their order.
+    func followFaults() {
         let now = loop.now
-        output.modifyAll { $0.arrival = link.hastened($0.arrival, now: now) }
+        output.modifyAll { $0.arrival = incoming.hastened($0.arrival, now: now) }
+        sender.hasten(link, now: now)
+        if let timer = senderTimer.take() {
+            loop.cancel(timer)
+            awaitsTurn = false
+        }
+        if exchange(&hasSmallBuffer, with: link.isSlow) != link.isSlow { socket.limitReceiveBuffer(link.isSlow) }
         awaitOutput()
     }
 
@@ -341,13 +359,14 @@ final class RelayEnd: EventSource {
         if inOrder { try? socket.resetWhenClosed(false) }
         if let timer { loop.cancel(timer) }
         timer = nil
+        if let timer = senderTimer.take() { loop.cancel(timer) }
         loop.deregister(self)
     }
 
     private func updateInterest() {
         var wanted: Readiness = isPaused || hasEnded ? [] : .readable
         // epoll reports a hang-up whatever the interest. Edge triggering keeps that from waking the loop in every turn.
-        if awaitsUplink { wanted = Readiness(rawValue: EPOLLET.rawValue) }
+        if awaitsTurn { wanted = Readiness(rawValue: EPOLLET.rawValue) }
         if let first = output.first, first.due <= loop.now { wanted.insert(.writable) }
         guard isRegistered, wanted != interest else { return }
         interest = wanted

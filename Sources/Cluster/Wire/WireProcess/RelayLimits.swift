@@ -6,10 +6,9 @@ enum RelayLimits {
     static let readBytes = 64 << 10
     /// How much waits for a program that reads slowly, before the other one has to wait.
     static let waitingBytes = 256 << 10
-    /// The same while a fault or the network delays the link. It exceeds TCP's usual window, so distance alone slows a
-    /// stream less than in the world.
+    /// The same while a fault or the network delays the link. It exceeds the largest congestion window.
     static let delayedBytes = 8 << 20
-    /// How long the uplink of a removed node goes on sending, so that its last words reach its peers.
+    /// How long a removed node goes on sending, so that its last words reach its peers.
     static let farewell: Duration = .seconds(1)
     /// How long the first daemon may take to connect.
     static let daemonTimeout: Duration = .seconds(10)

@@ -59,8 +59,8 @@ final class RelayedConnection {
     /// Cuts the connection, or releases the bytes that wait because of earlier faults.
     func apply(_ faults: Faults) {
         if faults.isCut(dialler.link.from, dialler.link.to) { return cut() }
-        accepter.hasten(dialler.link)
-        dialler.hasten(accepter.link)
+        accepter.followFaults()
+        dialler.followFaults()
     }
 
     /// Resets the connection because a fault has cut the link. After an orderly end, a program would take half of a

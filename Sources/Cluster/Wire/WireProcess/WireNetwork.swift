@@ -19,6 +19,7 @@ final class WireNetwork {
     private unowned let wire: WireProcess
     private let loop: EventLoop
     private var uplinks: [Int: Uplink] = [:]
+    private var downlinks: [Int: Downlink] = [:]
     private lazy var probe = DeadlineTimer(loop) { [unowned self] in probed() }
     /// When the probe is due, or was if it has just run. It moves on one turn later, because a stall can fall between
     /// a turn's look for events and its timers.
@@ -43,7 +44,16 @@ final class WireNetwork {
             uplinks[from] = sender.uplinkBytesPerSecond.map(Uplink.init)
         }
         let receiver = wire.book.places[to] ?? NetworkPlace()
-        link.path = NetworkPath(from: sender, to: receiver, uplink: uplinks[from], seed: UInt64(from << 32 | to))
+        if downlinks[to]?.bytesPerSecond != receiver.downlinkBytesPerSecond {
+            downlinks[to] = receiver.downlinkBytesPerSecond.map(Downlink.init)
+        }
+        link.path = NetworkPath(
+            from: sender,
+            to: receiver,
+            uplink: uplinks[from],
+            downlink: downlinks[to],
+            seed: UInt64(from << 32 | to)
+        )
     }
 
     /// Calls a sender at each of its turns on an uplink; the first time at once if the line is free.
@@ -59,9 +69,9 @@ final class WireNetwork {
     }
 
     /// Sends bytes over a link's path; returns nil if it has none.
-    func transit(ofBytes count: Int, on link: LinkDirection, notBefore opening: Instant = .origin) -> Transit? {
+    func transit(ofBytes count: Int, on link: LinkDirection) -> Transit? {
         let now = loop.now
-        guard var transit = link.path?.transit(ofBytes: count, notBefore: opening, now: now) else { return nil }
+        guard var transit = link.path?.transit(ofBytes: count, now: now) else { return nil }
         if probeDue < now { transit.lag = max(transit.lag, now - probeDue) }
         if probeDue > now + Self.busyPeriod { setProbe(after: Self.busyPeriod) }
         busyUntil = max(busyUntil, now + transit.latency + Self.idlePeriod)

@@ -221,7 +221,7 @@ package final class WireProcess: EventSource {
     func datagrams(from: Int, to: Int) -> DatagramLink {
         let ends = SIMD2(from, to)
         if let known = datagramLinks[ends] { return known }
-        let made = DatagramLink(link(from: NodeName.name(of: from), to: NodeName.name(of: to)), faults, self)
+        let made = DatagramLink(link(from: NodeName.member(from), to: NodeName.member(to)), faults, self)
         datagramLinks[ends] = made
         return made
     }
@@ -237,10 +237,10 @@ package final class WireProcess: EventSource {
                 connection.reset()
             }
         case .unplugged(let node):
-            for end in ends(onUplinkOf: node) { end.dropUnsent() }
+            for end in ends(of: node) { end.dropUnsent() }
             for (ends, link) in datagramLinks where ends.x == node { link.dropUnsent() }
         case .removed(let node):
-            for end in ends(onUplinkOf: node) {
+            for end in ends(of: node) {
                 loop.schedule(after: RelayLimits.farewell) { [weak end] in end?.dropUnsent() }
             }
         case .exited(let node):
@@ -249,9 +249,9 @@ package final class WireProcess: EventSource {
         }
     }
 
-    private func ends(onUplinkOf node: Int) -> [RelayEnd] {
+    private func ends(of node: Int) -> [RelayEnd] {
         let name = NodeName.name(of: node)
-        return connections.values.flatMap(\.ends).filter { $0.link.path?.uplink != nil && $0.link.from == name }
+        return connections.values.flatMap(\.ends).filter { $0.link.isSlow && $0.link.from == name }
     }
 
     // MARK: Pipes
@@ -282,10 +282,15 @@ package final class WireProcess: EventSource {
     func link(from: String, to: String) -> LinkDirection {
         if let known = links[from]?[to] { return known }
         let link = LinkDirection(from: from, to: to)
-        link.apply(faults.impairment(from: from, to: to), seed: faults.seed)
+        impair(link)
         if !book.places.isEmpty { network.route(link) }
         links[from, default: [:]][to] = link
         return link
+    }
+
+    private func impair(_ link: LinkDirection) {
+        let back = faults.impairment(from: link.to, to: link.from)
+        link.apply(faults.impairment(from: link.from, to: link.to), back: back, seed: faults.seed)
     }
 
     /// Updates the links from and to a node that may have a new place.
@@ -328,9 +333,7 @@ package final class WireProcess: EventSource {
         // A new daemon repeats the faults that hold, which must not clear what they have affected.
         if faults != self.faults { reportContacts(before: faults.revision ?? 0) }
         self.faults = faults
-        for link in links.values.flatMap(\.values) {
-            link.apply(faults.impairment(from: link.from, to: link.to), seed: faults.seed)
-        }
+        for link in links.values.flatMap(\.values) { impair(link) }
         for connection in Array(connections.values) { connection.apply(faults) }
         for link in datagramLinks.values { link.apply(faults) }
     }

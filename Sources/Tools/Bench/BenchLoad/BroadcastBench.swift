@@ -70,6 +70,7 @@ package final class BroadcastBench {
     package var ownAddress = ""
     /// The error for the first rejected transaction.
     package var firstError: String?
+    private var ownPort: ObserverPort?
     private var wakeUp: (id: TimerID, at: Instant)?
     private var report: (String) -> Void = { _ in }
     private let isFullMesh: Bool
@@ -143,6 +144,7 @@ package final class BroadcastBench {
 
     private func measure() throws(Failure) -> [Int?] {
         let address = try reporting(transport.listen(on: SocketAddress.loopbacks(port: 0)[0]))
+        ownPort = try reporting(ObserverPort(address))
         ownAddress = "ws://\(address)"
         try join()
         let before = copiesSent()

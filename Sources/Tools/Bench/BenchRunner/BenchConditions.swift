@@ -72,11 +72,12 @@ struct BenchConditions {
 
     private var network: String? {
         let regions = Set(before.nodes.compactMap(\.region)).count
-        let uplinks = Set(before.nodes.map(\.uplinkBytesPerSecond))
         let hidden = before.nodes.count { $0.nat != nil }
         var parts = regions > 0 ? [ReadableText.count(regions, "region")] : []
-        if let slowest = uplinks.compactMap(\.self).min() {
-            parts.append("uplinks \(uplinks.count == 1 ? "of" : "from") \(ReadableText.rate(slowest))")
+        for (lines, rate) in [("uplinks", \NodeStatus.uplinkBytesPerSecond), ("downlinks", \.downlinkBytesPerSecond)] {
+            let rates = Set(before.nodes.map { $0[keyPath: rate] })
+            guard let slowest = rates.compactMap(\.self).min() else { continue }
+            parts.append("\(lines) \(rates.count == 1 ? "of" : "from") \(ReadableText.rate(slowest))")
         }
         if hidden > 0 { parts.append("\(hidden) behind NAT") }
         if !before.mesh.faults.isEmpty { parts.append("with faults") }

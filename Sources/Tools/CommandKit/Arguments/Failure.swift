@@ -1,3 +1,4 @@
+import ClusterConfig
 import ClusterFiles
 import ControlAPI
 import Posix
@@ -97,7 +98,8 @@ extension Failure {
     }
 
     package static func noNodes(_ names: [String]) -> Failure {
-        Failure(.failed, "there is no \(names.joined(separator: " or ")) in this cluster", advice: listNodes)
+        if names.contains(NodeName.client) { return Failure(.failed, APIError.noClient) }
+        return Failure(.failed, "there is no \(names.joined(separator: " or ")) in this cluster", advice: listNodes)
     }
 
     package static func noCluster(in directory: String) -> Failure {

@@ -34,6 +34,10 @@ extension Invocation {
             let configured = (try? layout.loadPlan())?.roleNames ?? []
             let known = Set(nodes.compactMap(\.role?.name) + configured).sorted()
             if known.isEmpty { return [:] }
+            if word == NodeName.client, !configured.contains(word) {
+                roles[word] = nil
+                continue
+            }
             guard configured.contains(word) else {
                 throw .usage("\"\(word)\" is neither a node nor a role" + NearestName.advice(word, in: known), of: verb)
             }

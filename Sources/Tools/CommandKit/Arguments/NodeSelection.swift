@@ -11,7 +11,7 @@ package enum NodeSelection: Equatable, Sendable {
     }
 
     /// Reads operands such as `node-3`, `3`, `2-4`, `1,3` or `all`.
-    package init(_ operands: [String], of verb: Verb) throws(Failure) {
+    package init(_ operands: [String], of verb: Verb, orClient: Bool = false) throws(Failure) {
         var (names, isAll): ([String], Bool) = ([], false)
         for operand in Self.lists(in: operands) {
             let words = operand.split { $0 == "," || $0 == " " }.map(String.init)
@@ -20,10 +20,14 @@ package enum NodeSelection: Equatable, Sendable {
                     isAll = true
                     continue
                 }
-                for name in try Self.names(word, of: verb, orAll: true) where !names.contains(name) {
+                for name in try Self.names(word, of: verb, orAll: true, orClient: orClient) where !names.contains(name)
+                {
                     names.append(name)
                 }
             }
+        }
+        if isAll, names.contains(NodeName.client) {
+            throw .usage("`all` and `client` cannot share a list; name the nodes, as in client,1-3", of: verb)
         }
         self = isAll ? .all : .names(names)
     }
@@ -50,7 +54,10 @@ package enum NodeSelection: Equatable, Sendable {
     /// Returns the full names of one node, or of a range such as `2-4` or `node-2..node-4`.
     ///
     /// - Parameter all: whether the error mentions `all`.
-    package static func names(_ text: String, of verb: Verb, orAll all: Bool = false) throws(Failure) -> [String] {
+    package static func names(_ text: String, of verb: Verb, orAll all: Bool = false, orClient: Bool = false)
+        throws(Failure) -> [String]
+    {
+        if orClient, text == NodeName.client { return [text] }
         if let number = NodeName.number(in: text) { return [NodeName.name(of: number)] }
         guard let ends = ends(of: text) else {
             throw .usage("\"\(text)\" is not a node; expected node-3, 3\(all ? ", 2-4 or all" : " or 2-4")", of: verb)

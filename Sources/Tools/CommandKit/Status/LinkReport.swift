@@ -1,3 +1,4 @@
+import ClusterConfig
 import ControlAPI
 
 /// The faults of links, with like ones on one line: `1 – 2,3: down`, `1 – all: no fault`.
@@ -12,7 +13,9 @@ package struct LinkReport {
         let links = Self.links(faults, pairs)
         let isEveryLink = links.reduce(0) { $0 + $1.others.count } == count * (count - 1) / 2
         if isEveryLink, links.count > 1, let remark = links.first?.remark, remark.direction == .both,
-            links.allSatisfy({ $0.remark == remark })
+            links.allSatisfy({
+                $0.remark == remark && $0.one != NodeName.client && !$0.others.contains(NodeName.client)
+            })
         {
             lines = ["all – all: \(remark.text)"]
         } else {
@@ -27,7 +30,8 @@ package struct LinkReport {
         var others: [String] = []
 
         func line(among count: Int) -> String {
-            let isWithAll = others.count > 1 && others.count == count - 1
+            let peers = one == NodeName.client ? count : count - 1
+            let isWithAll = others.count > 1 && others.count == peers && !others.contains(NodeName.client)
             let others = isWithAll ? "all" : others.map(Faults.short).joined(separator: ",")
             switch remark.direction {
             case .both: return "\(Faults.short(one)) – \(others): \(remark.text)"
@@ -57,6 +61,9 @@ package struct LinkReport {
 }
 
 extension ClusterStatus {
+    /// The names that can be the ends of a link.
+    package var members: [String] { nodes.map(\.name) + (hasClient ? [NodeName.client] : []) }
+
     /// A line for the partition, and one for like faults of a node's links.
     package var faultLines: [String] {
         let faults = mesh.faults

@@ -68,7 +68,8 @@ package struct StatusTable {
         let ids = ShortIDs(status.nodes.compactMap(\.printedID))
         for node in nodes { table.append(row(of: node, ids, ports: names, showsSockets: showsSockets)) }
         let dispensable =
-            ["MEMORY", "UPTIME", "PID", "PORT", "UPLINK", "TRANSACTIONS"] + (showsNamedPorts ? [] : ["LISTENS"])
+            ["MEMORY", "UPTIME", "PID", "PORT", "DOWNLINK", "UPLINK", "TRANSACTIONS"]
+            + (showsNamedPorts ? [] : ["LISTENS"])
         return table.lines(style, width: width, dispensable: dispensable + ["GATEWAY", "REGION"])
     }
 
@@ -99,12 +100,15 @@ package struct StatusTable {
 
     /// The columns about a node's place in the network. Each is left out unless a node has that setting.
     package static var networkColumns: [(String, Table.Alignment)] {
-        [("REGION", .left), ("UPLINK", .right), ("NAT", .left), ("GATEWAY", .left)]
+        [("REGION", .left), ("UPLINK", .right), ("DOWNLINK", .right), ("NAT", .left), ("GATEWAY", .left)]
     }
 
     package static func networkCells(of node: NodeStatus) -> [Table.Cell] {
-        [node.region?.rawValue, node.uplinkBytesPerSecond.map(RateFormat.text), node.nat?.rawValue, node.gateway]
-            .map { Table.Cell($0 ?? "") }
+        [
+            node.region?.rawValue, node.uplinkBytesPerSecond.map(RateFormat.text),
+            node.downlinkBytesPerSecond.map(RateFormat.text), node.nat?.rawValue, node.gateway,
+        ]
+        .map { Table.Cell($0 ?? "") }
     }
 
     package static func remarks(on node: NodeStatus) -> [String] {

@@ -9,7 +9,8 @@ extension ClusterPlan {
         let places = numbers.map { node($0).place }
         let regions = Set(places.compactMap(\.region))
         let distance = regions.flatMap { regions.map($0.roundTrip) }.max() ?? .zero
-        let queue = places.compactMap(\.uplinkBytesPerSecond).min().map {
+        let rates = places.compactMap(\.uplinkBytesPerSecond) + places.compactMap(\.downlinkBytesPerSecond)
+        let queue = rates.min().map {
             Duration.seconds(packetBytes * (numbers.count - 1)) / $0
         }
         return distance + network.jitter * 2 + (queue ?? .zero)

@@ -145,7 +145,9 @@ struct TopScreen {
     private var dispensable: [String] {
         let bytes = ["RECEIVED", "SENT"]
         let early = state.status.hasPools ? bytes : []
-        return [Activity.historyName, "UPTIME", "GATEWAY", "UPLINK"] + early + ["MEMORY", "CPU", "NAT", "REGION"]
+        return [Activity.historyName, "UPTIME", "GATEWAY", "DOWNLINK", "UPLINK"] + early + [
+            "MEMORY", "CPU", "NAT", "REGION",
+        ]
             + bytes + [
                 "RESTARTS", "OUT/s", "IN/s", "PEERS",
             ]

@@ -40,8 +40,8 @@ import Testing
     @Test(arguments: [
         ("network: {regions: [paris]}", "is 'paris'; expected one of frankfurt, virginia"),
         ("network: {regions: tokyo}", "expected world, or a list such as"),
-        ("network: {uplink: 10Mbit}", "expected bytes per second"),
-        ("network: {uplink: 1000}", "expected bytes per second"),
+        ("network: {uplink: 10Mb/s}", "expected a rate"),
+        ("network: {uplink: 1000}", "expected a rate"),
         ("{wire: off, network: {jitter: 1ms}}", "delete `wire: off`"),
         ("overrides: {node-2: {nat: cone}}", "expected one of full-cone, restricted"),
         ("overrides: {node-2: {nat: symmetric}}", "add: hosts: separate"),

@@ -46,6 +46,7 @@ import Testing
         node.gateway = "127.9.4.1"
         node.region = .tokyo
         node.uplinkBytesPerSecond = 100
+        node.downlinkBytesPerSecond = 100
         let daemon = ClusterStatus.Supervisor(pid: 1, version: "1", uptimeSeconds: 1)
         var status = ClusterStatus(name: "mesh", directory: "/x", supervisor: daemon, mesh: mesh, nodes: [node])
         (node.protocolID, status.sample, status.pipeTraffic) = ("n0", ["type": "read"], PipeTraffic())

@@ -12,7 +12,7 @@ const HARMLESS_STATES = [...STARTING_STATES, 'stopping', 'stopped'];
 // Returns a `level` and a `text` about the nodes and their links.
 function formationOf(mesh, { time }, { names, groups, ready, troubled, cut, verdict }) {
   const says = (level, text) => ({ level, text });
-  const groupName = (group) => (names.length > FEW_NODES ? group.length : group.map(nodeNumber).join(' '));
+  const groupName = (group) => (names.length > FEW_NODES ? group.length : group.map(shortName).join(' '));
   if (groups.length) return says('bad', `Partitioned ${groups.map(groupName).join(' | ')}`);
   if (troubled.length) return troubleOf(troubled);
   if (verdict.formed) return says('good', 'Formed');

@@ -54,10 +54,11 @@ class Diagram {
     const state = [this.start, this.film.revision, arrangement, moment.chosen, moment.matches];
     const same = this.painted && state.every((value, i) => value === this.painted[i]);
     if (!same) {
-      this.lanes = new Map(arrangement.names.map((name, i) => [name, i]));
-      this.lane = (this.height - RULER - MARGIN) / arrangement.names.length;
+      const names = this.mesh.hasClient ? [CLIENT, ...arrangement.names] : arrangement.names;
+      this.lanes = new Map(names.map((name, i) => [name, i]));
+      this.lane = (this.height - RULER - MARGIN) / names.length;
       this.lower.clearRect(0, 0, this.width, this.height);
-      this.#paintNames(arrangement.names);
+      this.#paintNames(names);
       this.paintedTo = this.start;
     }
     this.painted = state;
@@ -94,7 +95,7 @@ class Diagram {
   #paintNames(names) {
     const { lower: c, palette, lane } = this;
     const size = parseFloat(this.style.fontSize), isTall = lane >= 1.33 * size;
-    const label = (name) => (isTall ? name : nodeNumber(name));
+    const label = (name) => (isTall ? name : shortName(name));
     const step = [1, 2, 5, 10, 20, 50].find((every) => every * lane >= 0.86 * size) ?? 100;
     c.font = this.#font(600, isTall ? 0.87 : 0.75);
     this.gutter = EDGE + MARGIN + Math.ceil(Math.max(0, ...names.map((name) => c.measureText(label(name)).width)));
@@ -214,6 +215,7 @@ class Diagram {
   // A lane has the colour that its node wears, and a gap while the node is away.
   #paintLane(name, from, to, { chosen }) {
     const { lower: c, film, mesh, palette } = this;
+    if (name === CLIENT) return;
     const first = film.timeAt(from), last = film.timeAt(to);
     const moments = [first];
     const { states } = mesh.nodes.get(name);
@@ -344,6 +346,7 @@ class Diagram {
   #click(spot) {
     const message = this.#messageNear(spot);
     const lane = Math.floor((spot.y - RULER) / this.lane);
+    if (spot.x < this.gutter && lane === this.lanes.get(CLIENT)) return;
     if (spot.x < this.gutter) this.select({ node: [...this.lanes.keys()][lane] });
     else if (message) this.select({ message });
     else this.#seek(spot.x);

@@ -17,7 +17,9 @@ const VALUE_SHOWN_MS = 15_000;           // after its last sighting; nobody read
 
 const isStale = ({ lastSeen }, time) => time > lastSeen + VALUE_SHOWN_MS;
 const linkKey = (a, b) => (nodeNumber(a) < nodeNumber(b) ? `${a} ${b}` : `${b} ${a}`);
-const nodeNumber = (name) => Number(name.slice(name.lastIndexOf('-') + 1));
+const CLIENT = 'client';             // the command of `run --client-faults`
+const nodeNumber = (name) => (name === CLIENT ? 0 : Number(name.slice(name.lastIndexOf('-') + 1)));
+const shortName = (name) => (name === CLIENT ? name : nodeNumber(name));
 const isImpaired = ({ delayMs, loss, rate, duplicate, reorder }) => delayMs > 0 || loss > 0 || rate > 0 || duplicate > 0 || reorder > 0;
 const fatesOf = (message) => (message.reason ? [`dropped: ${message.reason}`] : ['lost', 'duplicated', 'reordered'].filter((fate) => message[fate]));
 
@@ -40,6 +42,7 @@ class Mesh {
     this.revision = 0;               // raised with each of them
     this.slowest = null;             // the message that takes longest
     this.hasDatagrams = false;
+    this.hasClient = false;
   }
 
   add(event) {
@@ -218,7 +221,7 @@ class Mesh {
 
   #addFacts(event) {
     const { facts } = this.nodes.get(event.node), last = facts.at(-1);
-    const known = ['pid', 'host', 'port', 'listens', 'restarts', 'transactions', 'memoryBytes', 'reason', 'id', 'sent', 'received', 'nat', 'gateway', 'uplink'];
+    const known = ['pid', 'host', 'port', 'listens', 'restarts', 'transactions', 'memoryBytes', 'reason', 'id', 'sent', 'received', 'nat', 'gateway', 'uplink', 'downlink'];
     if (!last || known.some((name) => last[name] !== event[name])) insert(facts, event);
   }
 
@@ -238,9 +241,10 @@ class Mesh {
   #addMessage(message) {
     insert(this.messages, message);
     if (message.datagram) this.hasDatagrams = true;
+    if (message.from === CLIENT || message.to === CLIENT) this.hasClient = true;
     this.meanLength += (message.text.length - this.meanLength) / 1000;
     if (message.latencyMs > this.longestFlightMs) this.slowest = message;
-    if (message.transaction === null) return;
+    if (message.transaction === null || message.from === CLIENT) return;
     const transaction = this.#transaction(message), { stored, carriers } = transaction;
     const { from, to, time, lost } = message, arrival = time + message.latencyMs;
     if (!(stored.get(from) <= time)) stored.set(from, time);

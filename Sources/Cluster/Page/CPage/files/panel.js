@@ -107,7 +107,7 @@ class Panel {
   #ofNode({ node: name, time }) {
     const { state } = this.mesh.nodeAt(name, time);
     const { id, pid, host, port, listens, memoryBytes, restarts, transactions, sent, received, reason } = this.mesh.factsAt(name, time);
-    const { nat, gateway, uplink } = this.mesh.factsAt(name, time), { role, region = 'none', wall } = this.mesh.sites.get(name) ?? {};
+    const { nat, gateway, uplink, downlink } = this.mesh.factsAt(name, time), { role, region = 'none', wall } = this.mesh.sites.get(name) ?? {};
     const links = [...this.mesh.links.values()].filter(({ ends }) => ends.includes(name));
     const possible = ACTIONS[state] ?? [], ask = (verb) => this.act(verb, { node: name });
     const run = (verb) => () => (verb === 'remove' ? confirmRemoval(name, () => ask(verb)) : ask(verb));
@@ -119,7 +119,7 @@ class Panel {
       facts: [role && ['role', role], ['state', state], ['pid', pid ?? '–'], ['port', port],
         ['memory', memoryBytes ? `${(memoryBytes / 1e6).toFixed(1)} MB` : '–'],
         !this.mesh.hasNoPools && ['transactions', transactions], ['restarts', restarts], host && host !== 'localhost' && ['host', host],
-        region !== 'none' && ['region', regionName(region)], uplink && ['uplink', byteRate(uplink)],
+        region !== 'none' && ['region', regionName(region)], uplink && ['uplink', byteRate(uplink)], downlink && ['downlink', byteRate(downlink)],
         ...nat ? [['gateway', gateway], ['NAT', nat]] : [], wall === 'firewall' && ['firewall', 'private'],
         ...typeof sent === 'number' ? [['sent', byteCount(sent)], ['received', byteCount(received)]] : [],
         typeof listens === 'string' && ['listens on', listens || 'nothing'],

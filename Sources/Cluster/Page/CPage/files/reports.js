@@ -6,7 +6,7 @@
 // Events have `event` and `time`, in milliseconds since the epoch with fractions:
 //
 //   node      node, state, reason
-//   facts     node, id, pid, host, port, listens, restarts, memoryBytes, transactions, sent, received, nat, gateway, uplink;
+//   facts     node, id, pid, host, port, listens, restarts, memoryBytes, transactions, sent, received, nat, gateway, uplink, downlink;
 //             null where unknown
 //   site      node, role, region, wall (nat, firewall or null)
 //   traffic   flows; see flows.js
@@ -85,7 +85,7 @@ class Reports {
         event: 'facts', time: isOld(name) ? this.changed.get(name) : time, node: name, pid, host: node.host, port,
         listens: socketsOf(node), restarts, transactions, memoryBytes, reason,
         id: node.id, sent: node.bytes_sent, received: node.bytes_received,
-        nat: node.nat, gateway: node.gateway, uplink: node.uplink_bytes_per_second,
+        nat: node.nat, gateway: node.gateway, uplink: node.uplink_bytes_per_second, downlink: node.downlink_bytes_per_second,
       });
     }
     this.#learnLinks({ mesh, nodes });
@@ -173,10 +173,10 @@ class Reports {
     this.#showLink(link, time);
   }
 
-  #logDrop({ from, to, reason }, time) {
+  #logDrop({ from, to, reason, datagram }, time) {
     if (time - this.drops.get(to) < DROP_LOG_EVERY_MS) return;
     this.drops.set(to, time);
-    this.tell({ event: 'log', time, node: to, level: 'info', kind: 'drop', text: `missed a datagram from ${from}: ${reason}` });
+    this.tell({ event: 'log', time, node: to, level: 'info', kind: 'drop', text: `missed a ${datagram ? 'datagram' : 'dial'} from ${from}: ${reason}` });
   }
 
   // A node sends the same text to one peer after the other, and parsing it is most of what a message costs.

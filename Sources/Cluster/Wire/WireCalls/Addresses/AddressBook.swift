@@ -29,11 +29,13 @@ package final class AddressBook {
         var sockets: [Key: Binding] = [:]
         /// The keys of ``sockets``, oldest first.
         var order: [Key] = []
+        var outsideServers: Set<SocketAddress> = []
     }
 
     /// How many sockets of a node are remembered. Closing one is not intercepted, so the oldest ones make room.
     static let maxSockets = 4_096
     private static let maxRemarks = 32
+    private static let maxOutsideServers = 4
     private static let maxOthers = 65_536
 
     package private(set) var loopback: Loopback
@@ -104,6 +106,23 @@ package final class AddressBook {
         socket(.tcp, at: address)?.node ?? expectedNode(at: address)
     }
 
+    /// Returns the same for a client, which may know a copy's nodes by their actual ports.
+    func node(_ transport: IPProtocol, actuallyAt address: SocketAddress) -> Int? {
+        if let node = socket(transport, at: address)?.node { return node == NodeName.clientNumber ? nil : node }
+        guard let copy = loopback.copy else { return expectedNode(at: address) }
+        return copy.ports.port(at: address.port ?? 0).flatMap { expectedNode(at: address.with(port: $0)) }
+    }
+
+    /// The first few servers outside the cluster that each node's process has talked to.
+    package var outsideServers: [(node: Int, address: SocketAddress)] {
+        members.flatMap { node, member in member.outsideServers.map { (node, $0) } }
+    }
+
+    func wants(outsideServer address: SocketAddress, of node: Int) -> Bool {
+        members[node].map { $0.outsideServers.count < Self.maxOutsideServers && !$0.outsideServers.contains(address) }
+            ?? false
+    }
+
     /// Finds where an address leads for a program.
     ///
     /// - Parameter caller: the node whose `localhost` the program has; nil for a program outside all nodes.
@@ -132,10 +151,10 @@ package final class AddressBook {
         return destination(wanted, transport, in: copy)
     }
 
-    /// Returns whether the kernel has given the port of a node's closed socket to another program, whose traffic a NAT
-    /// or a firewall would then drop. Asking the kernel is slow, so this asks only where one of them can be involved.
+    /// Returns whether the kernel has given the port of a node's closed socket to another program, whose traffic a NAT, a
+    /// firewall or the client's faults would then drop. Asking the kernel is slow, so this asks only where they are involved.
     private func isReplaced(_ binding: Binding, at address: SocketAddress) -> Bool {
-        guard loopback.gateways != nil || isGuarded(binding.node),
+        guard loopback.gateways != nil || isGuarded(binding.node) || binding.node == NodeName.clientNumber,
             binding.origin == .sending || binding.origin == .kernel,
             loopback.node(at: address) == nil, let inode = try? TCPSocket.inode(serving: address, binding.transport)
         else { return false }
@@ -222,6 +241,7 @@ package final class AddressBook {
         case .bound(let binding): insert(binding)
         case .connected(let detour): detours.insert(detour)
         case .boundUnixSocket(let node, let path): if unixSockets.count < Self.maxOthers { unixSockets[path] = node }
+        case .usedOutsideServer(let node, let address): members[node]?.outsideServers.insert(address)
         case .remark(let remark): if !remarks.contains(remark) { remarks.append(remark) }
         case .exited(let node): closeSockets(of: node)
         case .removed(let node):
@@ -238,7 +258,7 @@ package final class AddressBook {
             + expected.map { .expected(node: $0.value, $0.key) } + members.keys.flatMap(sockets).map(BookChange.bound)
             + unixSockets.map { .boundUnixSocket(node: $0.value, path: $0.key) } + remarks.map(BookChange.remark)
             + detours.all.map(BookChange.connected) + places.map { .placed(node: $0.key, $0.value) }
-            + crossings.map(BookChange.crossed)
+            + crossings.map(BookChange.crossed) + outsideServers.map(BookChange.usedOutsideServer)
     }
 
     private func key(_ transport: IPProtocol, published address: SocketAddress) -> Key {

@@ -79,8 +79,9 @@ package enum BookChange: Equatable {
     case bound(Binding)
     case connected(Detour)
     case boundUnixSocket(node: Int, path: String)
+    case usedOutsideServer(node: Int, SocketAddress)
     case remark(Remark)
-    /// The node has lost its power, and with it the bytes that waited for its uplink.
+    /// The node has lost its power, and with it the bytes that it had not sent.
     case unplugged(node: Int)
     /// The node's sockets are closed.
     case exited(node: Int)
@@ -92,6 +93,7 @@ package enum BookChange: Equatable {
         case .loopback, .added, .expected, .bound, .boundUnixSocket, .remark, .exited, .removed: .datagrams
         case .connected: .byteCounts
         case .placed, .rebound, .crossed, .unplugged: .places
+        case .usedOutsideServer: .congestionWindows
         }
     }
 }
@@ -104,6 +106,7 @@ extension BookChange {
         case "added": self = .added(node: try fields.integer("node"), ports: try fields.integers("ports"))
         case "placed": self = .placed(node: try fields.integer("node"), try NetworkPlace(try fields.object("place")))
         case "expected": self = .expected(node: try fields.integer("node"), try fields.address("at"))
+        case "outside": self = .usedOutsideServer(node: try fields.integer("node"), try fields.address("at"))
         case "bound": self = .bound(try Binding(fields))
         case "connected":
             let (dialled, actual) = (try fields.address("dialled"), try fields.address("actual"))
@@ -137,6 +140,8 @@ extension BookChange {
             ["change": "added", "node": .integer(node), "ports": .array(ports.map(JSONValue.integer))]
         case .placed(let node, let place): ["change": "placed", "node": .integer(node), "place": place.json]
         case .expected(let node, let address): ["change": "expected", "node": .integer(node), "at": .address(address)]
+        case .usedOutsideServer(let node, let address):
+            ["change": "outside", "node": .integer(node), "at": .address(address)]
         case .bound(let binding):
             [
                 "change": "bound", "node": .integer(binding.node), "protocol": .string(binding.transport.rawValue),

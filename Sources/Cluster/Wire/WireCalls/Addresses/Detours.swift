@@ -11,6 +11,8 @@ struct Detours {
 
     var all: [Detour] { Array(older.values) + newer.values }
 
+    subscript(inode: UInt64) -> Detour? { newer[inode] ?? older[inode] }
+
     mutating func insert(_ detour: Detour) {
         if newer.count >= Self.generationSize { older = exchange(&newer, with: [:]) }
         newer[detour.inode] = detour
@@ -19,7 +21,7 @@ struct Detours {
     /// Returns what a socket has dialled to get its present peer; nil if that was the peer itself. Asking keeps the entry
     /// for another generation.
     mutating func dialled(by inode: UInt64, connectedTo peer: SocketAddress) -> SocketAddress? {
-        guard let detour = newer[inode] ?? older[inode], detour.actual == peer else { return nil }
+        guard let detour = self[inode], detour.actual == peer else { return nil }
         insert(detour)
         return detour.dialled
     }

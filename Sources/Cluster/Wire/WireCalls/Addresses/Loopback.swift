@@ -96,7 +96,8 @@ package struct Loopback: Equatable {
     /// Returns the address under which other nodes know a socket.
     package func published(_ asked: SocketAddress, by node: Int) -> SocketAddress {
         let meansOwnHost = asked.isAny || asked.isLocalhost || asked.isGroup
-        return hosts != nil && meansOwnHost ? address(of: node, port: asked.port ?? 0) : asked
+        return hosts != nil && meansOwnHost && node != NodeName.clientNumber
+            ? address(of: node, port: asked.port ?? 0) : asked
     }
 
     /// Returns an actual address without the translation of a copy.

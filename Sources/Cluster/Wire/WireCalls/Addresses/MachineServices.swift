@@ -16,7 +16,7 @@ struct MachineServices {
     private static let maxKnown = 1_024
     private static let maxAncestors = 16
     /// The lowest port that Linux gives to clients. A datagram to such a port answers a client, so it gets no remark.
-    private static let firstEphemeralPort: UInt16 = 32_768
+    static let firstEphemeralPort: UInt16 = 32_768
 
     /// By the inode of the socket. Finding its process means reading the descriptors of all processes.
     private var known: [UInt64: Access] = [:]

@@ -12,6 +12,8 @@ package struct TestedCopy {
     private let original: String
     /// Whether the nodes believe that they have the ports of that cluster.
     private let translatesPorts: Bool
+    /// The copy's directory if the test is its client, whose traffic meets faults.
+    package var clientOf: String?
 
     package init(_ loopback: Loopback, of original: String, translatesPorts: Bool) {
         var copy = loopback.copy
@@ -27,12 +29,13 @@ package struct TestedCopy {
             throw fields.bad("loopback", "a loopback")
         }
         self.init(loopback, of: try fields.string("original"), translatesPorts: try fields.bool("translates"))
+        clientOf = try fields.optional("client_of", fields.string)
     }
 
     var json: JSONValue {
         [
             "loopback": BookChange.loopback(loopback).json, "original": .string(original),
-            "translates": .bool(translatesPorts),
+            "translates": .bool(translatesPorts), "client_of": .optional(clientOf, JSONValue.string),
         ]
     }
 

@@ -1,3 +1,4 @@
+import ClusterConfig
 import ControlAPI
 import JSON
 import Posix
@@ -78,6 +79,8 @@ extension DatagramRoute {
             hasReceiver: destination.binding != nil
         )
         if !loopback.isPlain { redirect(to: destination) }
+        // The client's variables name the actual ports, so it expects its answers from there.
+        if to == NodeName.clientNumber, destination.binding?.peer == nil { self.source = actual }
     }
 
     package init(_ json: JSONValue) throws(DocumentError) {

@@ -48,6 +48,7 @@ extension SocketCalls {
         }
         let known = book.socket(of: node, .tcp, actuallyAt: local.unmapped)
         do throws(SystemCallError) {
+            if traffic?.sendsSlowly == true { socket.limitUnsentBytes() }
             try socket.listen(backlog: call.number)
             let asked = known?.asked ?? loopback.asked(for: local.unmapped)
             _ = try enter(socket, .tcp, asked: asked, origin: local.port == 0 ? .kernel : .program)

@@ -34,7 +34,10 @@ extension SocketCalls {
         guard let dialled = try call.address() else { return calls.proceed(call.id) }
         if case .unix(let path) = dialled { return finish(call, reach(unixPath: path, of: call)) }
         let mayBeNameServer = loopback.hosts != nil && dialled.port == NameService.port
-        guard mayBeNameServer || dialled.isOfThisMachine else { return calls.proceed(call.id) }
+        guard mayBeNameServer || dialled.isOfThisMachine else {
+            noteOutsideServer(at: dialled, if: (try? calls.descriptor(of: call).ipProtocol) == .tcp)
+            return calls.proceed(call.id)
+        }
         let socket = try calls.descriptor(of: call)
         if socket.ipProtocol == .udp { return finish(call, try connectDatagrams(socket, to: dialled, call)) }
         guard socket.isUnusedTCP, dialled.isOfThisMachine else { return calls.proceed(call.id) }
@@ -45,6 +48,14 @@ extension SocketCalls {
         // Servers trust clients on their own host, and know them by the address of `localhost`.
         let isLocalClient = destination.node == host && (dialled.isLocalhost || dialled.isAny)
         if !isLocalClient { try bindToOwnHost(socket, at: local, towards: destination) }
+        if let answer = client?.ask(ClientRequest(dialled: dialled, target: destination.address), on: socket, for: call)
+        {
+            if let peer = answer.peer { try book.note(socket, dialled: dialled, actual: peer) }
+            return finish(call, answer.result)
+        }
+        if destination.node == nil, !destination.isInCopy {
+            noteOutsideServer(at: dialled, if: (try? AcceptQueue.count(at: destination.address)) != nil)
+        }
         let crosses = node.map { book.crosses(from: $0, to: destination) } ?? false
         guard let node, let traffic, crosses || destination.node ?? node != node else {
             // Even an address that stays as it is gets dialled here: a node could begin to listen there before the
@@ -68,6 +79,7 @@ extension SocketCalls {
         let to = destination.node ?? node
         var dial = Dial(from: node, to: to, dialled: dialled, target: destination.address, source: source)
         if crosses { dial.crossing = book.crossing(from: node, at: asked, to: destination, dialled: dialled) }
+        if traffic.sendsSlowly { socket.limitUnsentBytes() }
         do {
             try traffic.connect(socket, dial) { finish(call, $0) }
         } catch let error where !error.isOutOfDescriptors || !loopback.isPlain {
@@ -208,6 +220,16 @@ extension SocketCalls {
         return result
     }
 
+    /// Notes that a node talks to a server outside the cluster. Name servers do not count.
+    ///
+    /// - Parameter isServer: evaluated only for a new address.
+    func noteOutsideServer(at address: SocketAddress, if isServer: @autoclosure () -> Bool) {
+        guard let node, address.port != NameService.port, book.wants(outsideServer: address.asPeer, of: node),
+            isServer(), !ObserverPort.isAt(address.asPeer)
+        else { return }
+        book.record(.usedOutsideServer(node: node, address.asPeer))
+    }
+
     /// Notes that a program uses a Unix socket, and returns the answer to its call.
     func reach(unixPath path: String, of call: InterceptedCall) -> InterceptedCall.Result? {
         if loopback.hosts != nil, NameService.rivals.contains(path) { return .refused }
@@ -228,6 +250,11 @@ extension SocketCalls {
 }
 
 extension AddressBook {
+    /// Returns where a socket was connected in place of the address that it has dialled.
+    package func detour(of socket: borrowing FileDescriptor) throws(SystemCallError) -> SocketAddress? {
+        detours[try TCPSocket.inode(of: socket)]?.actual
+    }
+
     /// Records what a socket has dialled, if it is connected elsewhere.
     package func note(_ socket: borrowing FileDescriptor, dialled: SocketAddress, actual: SocketAddress)
         throws(SystemCallError)

@@ -124,6 +124,23 @@ extension SocketCalls {
         try pass(datagram.segments(from: socket), route)
     }
 
+    /// Hands a datagram of the client to the daemon. Returns false if it is for no node.
+    func carry(
+        _ datagram: Datagram,
+        ofClientTo target: SocketAddress,
+        from socket: borrowing FileDescriptor,
+        of call: InterceptedCall
+    ) throws(SystemCallError) -> Bool {
+        guard let client, target.isOfThisMachine else { return false }
+        _ = try boundAddress(of: socket)
+        for segment in datagram.segments(from: socket) {
+            let request = ClientRequest(dialled: target, target: target, payload: Array(segment))
+            if client.ask(request, on: socket, for: call) == nil { return false }
+        }
+        try sink(datagram, from: socket, insteadOf: target)
+        return true
+    }
+
     /// Gives the sender all effects of its call, while the datagram reaches nobody; see ``DatagramSinks``.
     private func sink(
         _ datagram: Datagram,

@@ -102,6 +102,10 @@ extension SocketCalls {
         }
         if dialled.isGroup { return try carry(datagram, toGroup: dialled, from: socket, of: call) }
         let destination = book.destination(dialled, .udp, from: host)
+        if try carry(datagram, ofClientTo: destination.address, from: socket, of: call) { return true }
+        if destination.node == nil, !destination.isInCopy {
+            noteOutsideServer(at: dialled, if: isServer(at: destination.address, for: socket))
+        }
         var crosses = node.map { book.crosses(from: $0, to: destination) } ?? false
         if crosses, try answersClient(at: destination, from: socket) { crosses = false }
         let isCarried = crosses || node != nil && destination.node != nil && !destination.isInCopy
@@ -127,6 +131,16 @@ extension SocketCalls {
             try send(datagram, unobservedTo: destination, from: socket, at: local.unmapped)
         }
         return true
+    }
+
+    /// Guesses whether a datagram is for a server. One from a port that the node serves to an ephemeral port answers a client.
+    private func isServer(at target: SocketAddress, for socket: borrowing FileDescriptor) -> Bool {
+        guard let local = try? socket.localAddress().unmapped else { return false }
+        if target.port ?? 0 >= MachineServices.firstEphemeralPort, book.socket(.udp, at: local)?.origin == .program {
+            return false
+        }
+        return !target.isOfThisMachine
+            || Datagram.hasReceiver(at: target, from: local.asSource(towards: target)) != false
     }
 
     /// Returns whether a datagram is for a check or a user's client that is connected to the node's inner address. Such a

@@ -14,6 +14,9 @@ import Posix
 
 /// Whoever applies the faults to what one node sends to others.
 package protocol NodeTraffic: AnyObject {
+    /// Whether the node's links have a delay or a rate.
+    var sendsSlowly: Bool { get }
+
     /// Connects a TCP socket to another node.
     ///
     /// - Parameter answer: called once with the result of the program's call; nil if the kernel has to finish it.
@@ -43,6 +46,8 @@ package final class SocketCalls {
     let host: Int?
     /// Nil for a command, whose sockets belong to no node, so that no fault affects them.
     package weak var traffic: (any NodeTraffic)?
+    /// Nil unless the processes are the client of `run --client-faults`.
+    var client: ClientLink?
     lazy var names = NameService(book, asker: host)
     /// The thread that has last sent a datagram.
     var sendingThread: CallingThread?
@@ -179,7 +184,14 @@ package final class SocketCalls {
 
     /// Shows a program the address that it has dialled.
     private func tellPeerAddress(_ call: InterceptedCall) throws(SystemCallError) {
-        try tell(dialledAddress(of: try calls.descriptor(of: call)), call)
+        let socket = try calls.descriptor(of: call)
+        do {
+            _ = try socket.peerAddress()
+        } catch {
+            // A handshake could end before the kernel answers, which would then name the relay.
+            return calls.end(call.id, .failure(code: error.code))
+        }
+        try tell(dialledAddress(of: socket), call)
     }
 
     /// Returns nil if the socket is not connected to an IP address.

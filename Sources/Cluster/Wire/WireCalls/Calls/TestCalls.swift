@@ -87,6 +87,8 @@ package final class TestCalls {
 
     private func read(from client: Client) throws(SystemCallError) {
         guard let (packet, descriptor) = try client.service.receive() else {
+            client.copy?.clientOf = nil
+            client.sockets?.client = nil
             if client.copy?.mayReachOriginal == true { former = client }
             return clients.removeAll { $0 === client }
         }
@@ -111,6 +113,11 @@ package final class TestCalls {
         do {
             try sockets.answer(call)
         } catch {
+            if error.isPermissionDenied, copy.clientOf != nil {
+                let text =
+                    "faults do not reach \(call.executable ?? "a program"), whose calls the supervisor may not read"
+                sockets.book.remark(text, on: [])
+            }
             // The call's address is unknown, so it fails only where it could lead to the user's cluster.
             guard [.connect, .send].contains(call.kind), copy.sharesPortsWithRunningCluster else {
                 return sockets.calls.proceed(call.id)
@@ -125,8 +132,14 @@ package final class TestCalls {
         }
     }
 
-    /// Refuses io_uring while the user's cluster runs, because a ring dials without translation.
+    /// Refuses io_uring to the client, and while the user's cluster runs, because a ring dials without translation and faults.
     private func answerRingSetup(_ call: InterceptedCall, beside copy: TestedCopy, _ sockets: SocketCalls) {
+        if copy.clientOf != nil {
+            if call.mayNeedRing {
+                sockets.book.remark("\(call.executable ?? "a program") gets no io_uring with --client-faults", on: [])
+            }
+            return sockets.calls.end(call.id, .unsupported)
+        }
         guard copy.sharesPortsWithRunningCluster else { return sockets.calls.proceed(call.id) }
         if call.mayNeedRing {
             let text =
@@ -162,6 +175,7 @@ package final class TestCalls {
             if case .remark(let remark) = change { try? client.service.send(Array(remark.text.utf8)) }
         }
         client.sockets = SocketCalls(InterceptedCalls(descriptor), on: nil, book)
+        client.sockets?.client = copy.clientOf.map { ClientLink(toCopyIn: $0, book) }
         return client.sockets
     }
 }

@@ -1,3 +1,4 @@
+import ClusterConfig
 import ControlAPI
 import JSON
 import Posix
@@ -61,7 +62,7 @@ extension AddressBook {
 
     /// Returns whether a NAT or a firewall lies between a node and a destination.
     func crosses(from sender: Int, to destination: Destination) -> Bool {
-        if places.isEmpty { return false }
+        if places.isEmpty || destination.node == NodeName.clientNumber { return false }
         let address = destination.address
         guard let to = destination.node else {
             // A gateway has no IPv6 address, and cannot reach other machines. The resolver counts as the node's own.

@@ -34,9 +34,12 @@ struct Talk {
             var sent: [Sent] = []
             let send: MessageStream.Send = { sent.append((Array($0), $1, $2)) }
             piece.withUnsafeMutableBytes { piece in
-                switch side {
-                case .dialler: dialler.receive(piece, context, opposite: &accepter, send: send)
-                case .accepter: accepter.receive(piece, context, opposite: &dialler, send: send)
+                var sender = TCPSender()
+                sender.send(bytes: piece.count, of: (side == .dialler ? dialler : accepter).form, context) { context in
+                    switch side {
+                    case .dialler: dialler.receive(piece, context, opposite: &accepter, send: send)
+                    case .accepter: accepter.receive(piece, context, opposite: &dialler, send: send)
+                    }
                 }
             }
             hear(sent, from: side)

@@ -9,7 +9,7 @@ extension NetworkPath {
         var (sender, receiver) = (NetworkPlace(), NetworkPlace())
         (sender.region, receiver.region) = (one, other)
         sender.jitter = jitter
-        return NetworkPath(from: sender, to: receiver, uplink: uplink, seed: 1)
+        return NetworkPath(from: sender, to: receiver, uplink: uplink, downlink: nil, seed: 1)
     }
 }
 
@@ -52,12 +52,22 @@ private final class Line {
         #expect(NetworkPath.between(.tokyo, nil) == nil)
     }
 
-    @Test func aHandshakeDelaysOnlyItsOwnConnection() throws {
-        var path = try #require(NetworkPath.between(.singapore, .sydney))
-        let latencies = [path.handshake(of: .dialler), path.handshake(of: .accepter), .zero].map {
-            path.transit(ofBytes: 1, notBefore: now + $0, now: now).latency
+    @Test func sendersShareADownlink() {
+        let downlink = Downlink(bytesPerSecond: 1_000)
+        let latencies = (0..<3).map { _ in
+            var path = NetworkPath(from: NetworkPlace(), to: NetworkPlace(), uplink: nil, downlink: downlink, seed: 1)
+            return path?.transit(ofBytes: 500, now: now).latency
         }
-        #expect(latencies == [.milliseconds(144), .milliseconds(192), .milliseconds(48)])
+        #expect(latencies == [.milliseconds(500), .seconds(1), .milliseconds(1_500)])
+        #expect(downlink.isFull(now: now) && !downlink.isFull(now: now + .seconds(1)))
+    }
+
+    @Test(arguments: [1, 10, 333])
+    func jitterIsTheSameAtAnyRate(pause: Int) throws {
+        var path = try #require(NetworkPath.between(nil, nil, jitter: .milliseconds(50)))
+        let latencies = (0..<10_000).map { path.transit(ofBytes: 1, now: now + .milliseconds(pause * $0)).latency }
+            .sorted()
+        #expect(latencies[1_000] < .milliseconds(13) && latencies[9_000] > .milliseconds(37))
     }
 
     @Test func jitterIsBoundedAndKeepsTheOrder() throws {

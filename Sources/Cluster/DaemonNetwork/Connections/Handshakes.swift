@@ -1,0 +1,57 @@
+import Basics
+import ClusterFiles
+import ControlAPI
+import EventLoop
+import Posix
+import WireCalls
+
+/// Lets a dial wait for the round trip of its SYN. New faults change that time, and a silent cut suspends it.
+final class Handshakes {
+    private struct Waiting {
+        let dial: Dial
+        let began: Instant
+        let finish: () throws -> Void
+        var timer: TimerID?
+    }
+
+    /// How many dials may wait, with up to one descriptor each.
+    private static let maxWaiting = CurrentProcess.maxDescriptors / 2
+
+    private let loop: EventLoop
+    private let endpoints: Endpoints
+    private let book: AddressBook
+    private var waiting: [Int: Waiting] = [:]
+    private var lastID = 0
+
+    init(_ loop: EventLoop, _ endpoints: Endpoints, _ book: AddressBook) {
+        self.loop = loop
+        self.endpoints = endpoints
+        self.book = book
+    }
+
+    var hasRoom: Bool { waiting.count < Self.maxWaiting }
+
+    func wait(for dial: Dial, then finish: @escaping () throws -> Void) {
+        lastID += 1
+        waiting[lastID] = Waiting(dial: dial, began: MonotonicClock.now(), finish: finish)
+        schedule(lastID)
+        guard waiting.count == Self.maxWaiting else { return }
+        let text =
+            "\(Self.maxWaiting) dials have waited at once, and further ones took no round trip; raise `ulimit -n`"
+        book.remark(text, on: [dial.from], limitsFaults: false)
+    }
+
+    func faultsChanged() { waiting.keys.sorted().forEach(schedule) }
+
+    private func schedule(_ id: Int) {
+        guard let handshake = waiting[id] else { return }
+        if let timer = waiting[id]?.timer.take() { loop.cancel(timer) }
+        let (from, to) = handshake.dial.names
+        if endpoints.faults.cut(from, to) == .silent { return }
+        waiting[id]?.timer = loop.schedule(at: handshake.began + endpoints.roundTrip(of: handshake.dial)) {
+            [weak self] in
+            self?.waiting[id] = nil
+            DaemonLog.noting(handshake.finish)
+        }
+    }
+}

@@ -1,0 +1,54 @@
+import Basics
+import ControlAPI
+import JSON
+import Posix
+
+// With `run --client-faults`, the command is a member of the network, with the number `NodeName.clientNumber`.
+//
+//     ClientLink      is part of TestCalls, and hands the command's socket to the daemon at each dial and datagram
+//     ClientRequest   travels with the socket
+//     ClientGate      in the daemon, treats the request like a node's call
+//
+// The daemon cannot answer the command's calls itself: under Yama, only an ancestor may take a process's sockets.
+
+/// Asks a copy's daemon to carry the traffic of a test.
+final class ClientLink {
+    private static let maxAncestors = 32
+    private static let ownExecutable = try? Directory.linkTarget("/proc/self/exe")
+    private static let ownFilters = SystemCallFilters.count(of: CurrentProcess.pid) ?? 0
+
+    private let directory: String
+    private let book: AddressBook
+
+    init(toCopyIn directory: String, _ book: AddressBook) {
+        self.directory = directory
+        self.book = book
+    }
+
+    /// Returns nil if the caller has to carry out the call itself, as for an address that belongs to no node.
+    func ask(_ request: ClientRequest, on socket: borrowing FileDescriptor, for call: InterceptedCall) -> ClientRequest
+        .Answer?
+    {
+        if Self.isOfVerb(call.thread) { return nil }
+        do {
+            let daemon = try LocalService(connectingTo: ClientRequest.service(ofCopyIn: directory))
+            try daemon.send(request.bytes, with: [socket.rawValue])
+            return try ClientRequest.Answer(parsing: try daemon.receive()?.packet ?? [])
+        } catch {
+            book.remark("faults have not reached some traffic of the client, because the daemon did not answer", on: [])
+            return nil
+        }
+    }
+
+    /// Returns whether a thread belongs to a `supervisor` that the test has started, or to a descendant of one.
+    private static func isOfVerb(_ thread: Int32) -> Bool {
+        var pid = thread
+        for _ in 0..<maxAncestors {
+            // `run` itself is the first ancestor without the test's filter.
+            guard SystemCallFilters.count(of: pid) ?? 0 > ownFilters else { return false }
+            if (try? Directory.linkTarget("/proc/\(pid)/exe")) == ownExecutable { return true }
+            pid = (try? ProcessStat.read(pid: pid))?.parent ?? 0
+        }
+        return false
+    }
+}

@@ -1,0 +1,99 @@
+import Basics
+import ClusterConfig
+import ControlAPI
+import JSON
+import Posix
+
+/// A dial or a datagram of the client, which a ``ClientLink`` sends to the daemon.
+package struct ClientRequest {
+    package struct Answer {
+        /// The result of `connect`; nil if the kernel has to finish the call.
+        package var result: InterceptedCall.Result?
+        /// Where the daemon has connected the socket.
+        package var peer: SocketAddress?
+
+        package init() {}
+    }
+
+    /// The answer if the target belongs to no node.
+    package static let declined = (["taken": false] as JSONValue).bytes()
+
+    let dialled: SocketAddress
+    /// The actual address.
+    let target: SocketAddress
+    /// Nil for a dial.
+    package internal(set) var payload: [UInt8]?
+
+    /// Returns the abstract name at which a copy's daemon takes requests.
+    package static func service(ofCopyIn directory: String) -> String {
+        "supervisor-client-" + String(directory.stableHash, radix: 36)
+    }
+
+    /// Returns nil if the target belongs to no node.
+    package func dial(from socket: borrowing FileDescriptor, _ book: AddressBook) throws(SystemCallError) -> Dial? {
+        guard let node = book.node(.tcp, actuallyAt: target) else { return nil }
+        let source = try socket.localAddress().unmapped
+        return Dial(from: NodeName.clientNumber, to: node, dialled: dialled, target: target, source: source)
+    }
+
+    /// Enters the socket in the book, so that the answers take the client's link too, and returns the datagram's way.
+    /// Returns nil if the target belongs to no node.
+    package func enterRoute(from socket: borrowing FileDescriptor, _ book: AddressBook) throws(SystemCallError)
+        -> DatagramRoute?
+    {
+        guard let node = book.node(.udp, actuallyAt: target) else { return nil }
+        let local = try socket.localAddress().unmapped
+        let inode = try TCPSocket.inode(of: socket)
+        var sender = Binding(
+            node: NodeName.clientNumber,
+            .udp,
+            asked: local,
+            actual: local,
+            origin: .sending,
+            inode: inode
+        )
+        sender.peer = try? socket.peerAddress().unmapped
+        // The wire sends the datagram from a second socket with the same port.
+        if local.isAny { try socket.allowSharingPort() }
+        if book.socket(.udp, at: local) != sender { book.record(.bound(sender)) }
+        let receiver = AddressBook.Destination(node: node, address: target, binding: book.socket(.udp, at: target))
+        return DatagramRoute(from: sender, as: nil, to: receiver, book.loopback)
+    }
+}
+
+/// The addresses travel as JSON. A zero byte and the payload follow for a datagram.
+extension ClientRequest {
+    package init(parsing bytes: [UInt8]) throws(DocumentError) {
+        let fields = try FieldReader(parsing: bytes.prefix { $0 != 0 })
+        let wanted = try fields.address("dialled")
+        dialled = try fields.bool("mapped") ? wanted.mapped(like: SocketAddress.IPFamily.ipv6.any) : wanted
+        target = try fields.address("target")
+        payload = bytes.firstIndex(of: 0).map { Array(bytes[($0 + 1)...]) }
+    }
+
+    var bytes: [UInt8] {
+        let addresses: JSONValue = [
+            "dialled": .address(dialled.unmapped), "mapped": .bool(dialled != dialled.unmapped),
+            "target": .address(target),
+        ]
+        return addresses.bytes(.compact) + (payload.map { [0] + $0 } ?? [])
+    }
+}
+
+extension ClientRequest.Answer {
+    /// Returns nil for ``ClientRequest/declined``.
+    init?(parsing bytes: [UInt8]) throws(DocumentError) {
+        let fields = try FieldReader(parsing: bytes)
+        guard try fields.bool("taken") else { return nil }
+        result = try fields.optionalInteger("errno").map { $0 == 0 ? .success : .failure(code: Int32(clamping: $0)) }
+        peer = try fields.optional("peer", fields.address)
+    }
+
+    package var bytes: [UInt8] {
+        let code: Int32? = result.map { if case .failure(let code) = $0 { code } else { 0 } }
+        let document: JSONValue = [
+            "taken": true, "errno": .optional(code, JSONValue.integer), "peer": .optional(peer, JSONValue.address),
+        ]
+        return document.bytes(.compact)
+    }
+}

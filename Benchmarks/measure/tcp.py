@@ -135,10 +135,11 @@ def transfers(network: Network, runs: int) -> Iterator[Figure]:
 
 
 def losses(network: Network, runs: int) -> Iterator[Figure]:
-    """Chance decides much here, so each run has three pairs of hosts."""
+    """Chance decides much here, so each run has nine pairs of hosts."""
     for round_trip, (loss, size) in itertools.product(ROUND_TRIPS, LOSSES):
-        with network(6 * runs, line := Line(round_trip, 40, loss)) as hosts:
-            yield Figure(f"{size // 1000:,} kB at {line}", network.__name__, "s", hosts.order_pairs("transfer", size))
+        with network(18, line := Line(round_trip, 40, loss)) as hosts:
+            times = tuple(seconds for _ in range(runs) for seconds in hosts.order_pairs("transfer", size))
+            yield Figure(f"{size // 1000:,} kB at {line}", network.__name__, "s", times)
 
 
 def beginnings(network: Network, runs: int) -> Iterator[Figure]:

@@ -51,7 +51,8 @@ package struct APIError: Error, Equatable, Sendable, CustomStringConvertible {
     }
 
     package static let noClient =
-        "this cluster has no client; give it one with: supervisor run --client-faults -- COMMAND"
+        "this cluster has no client; give it one with: supervisor run --client-faults -- COMMAND\n"
+        + "In pytest, write: client_faults=True"
 
     package init(parsing bytes: some Sequence<UInt8>) throws(DocumentError) {
         try self.init(try FieldReader(parsing: bytes))

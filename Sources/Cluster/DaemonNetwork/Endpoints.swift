@@ -36,13 +36,15 @@ final class Endpoints {
     /// Ordered by number.
     private(set) var all: [Endpoint] = []
 
-    /// Returns how long a SYN and its answer take.
-    func roundTrip(of dial: Dial) -> Duration {
+    /// Returns how long a SYN and its answer take; nil if the link swallows them.
+    ///
+    /// Total loss in one direction lets a handshake pass, so that the other direction goes on working.
+    func roundTrip(of dial: Dial) -> Duration? {
         if dial.from == dial.to { return .zero }
         let (from, to) = dial.names
-        let delay =
-            faults.impairment(from: from, to: to).delayMilliseconds
-            + faults.impairment(from: to, to: from).delayMilliseconds
+        let ways = [faults.impairment(from: from, to: to), faults.impairment(from: to, to: from)]
+        if faults.cut(from, to) == .silent || ways.allSatisfy({ $0.loss == 1 && $0.retransmits }) { return nil }
+        let delay = ways.reduce(0) { $0 + $1.delayMilliseconds }
         guard let one = byName[from], let other = byName[to] else { return .milliseconds(delay) }
         return one.settings.place.roundTrip(to: other.settings.place) + .milliseconds(delay)
     }

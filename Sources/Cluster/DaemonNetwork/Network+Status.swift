@@ -43,8 +43,9 @@ extension Network {
         if uses.isEmpty { return nil }
         let nodes = NodeName.text(of: Set(uses.map(\.node)).map(NodeName.name))
         let servers = ReadableText.few(Set(uses.map { "\($0.address)" }).sorted())
-        return "\(nodes) dialled \(servers) outside the cluster; that traffic has no distance and crosses partitions, "
-            + "unless you run the server as a node"
+        return
+            "\(nodes) talked to \(servers) outside the cluster; that traffic has no distance and crosses partitions, "
+            + "unless you run that program as a node"
     }
 
     private var notesOnOldWire: [String] {

@@ -9,6 +9,7 @@ import time
 
 import pytest
 
+from control import Control
 from eventually import eventually
 from hosts import LINKLESS, running
 
@@ -142,14 +143,24 @@ def test_a_dial_and_its_refusal_take_a_round_trip(hosts, listens, timeout):
     assert time.monotonic() - began >= 2 * ONE_WAY + 0.1
 
 
-def test_healing_hastens_a_handshake_and_a_full_window(hosts):
+@pytest.mark.parametrize("fault", ["--delay 1m", "--packet-loss 100%"])
+def test_healing_hastens_a_handshake_and_a_full_window(hosts, fault):
     one, two, _ = hosts
     connect(one, two)
-    hosts.do("link 1 2 --delay 1m")
+    hosts.do(f"link 1 2 {fault}")
     one(f"c.sendall(bytes(50_000)); c.close(); late = socket.socket(); late.setblocking(False); late.connect_ex({two.address})")
+    assert one("late.settimeout(0.3); error_of(lambda: late.send(b'early'))") == "TimeoutError"
     hosts.do("heal")
     assert two("len(c.makefile('rb').read())") == 50_000
     assert one("late.settimeout(TIMEOUT); late.recv(6).decode()") == "node-2"
+
+
+def test_a_delay_that_has_met_only_a_handshake_has_had_an_effect(hosts):
+    one, two, _ = hosts
+    hosts.do("link 2 1 --delay 1m --one-way")
+    assert one(f"error_of(lambda: socket.create_connection({two.address}, 0.2))") == "TimeoutError"
+    with Control(hosts.cluster.directory) as control:
+        assert control.ask("DELETE", "/v1/faults")[1]["met"] == [{"from": "node-2", "to": "node-1", "effect": "delay"}]
 
 
 def test_a_megabyte_takes_seven_flights(hosts):
@@ -194,7 +205,7 @@ def test_a_server_outside_is_named_while_that_matters(tmp_path, kind):
         if kind == "SOCK_STREAM":
             server.listen()
         hosts.nodes[0](f"c = socket.socket(type=socket.{kind}); c.connect({server.getsockname()}); c.send(b'hello')")
-        note = f"node-1 dialled 127.0.0.1:{server.getsockname()[1]} outside the cluster"
+        note = f"node-1 talked to 127.0.0.1:{server.getsockname()[1]} outside the cluster"
         for _ in range(2):
             assert hosts.synced_status()["unreached"] == []
             assert note in hosts.do("partition 1 2") and note in hosts.do("status")

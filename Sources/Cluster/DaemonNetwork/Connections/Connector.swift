@@ -59,10 +59,11 @@ final class Connector {
         links.dialled(from: from, to: to)
         let cut = endpoints.faults.cut(from, to)
         if cut != nil { contacts.cut(from: from, to: to) }
+        if cut == nil, takesTime(dial) { contacts.handshake(of: dial, among: endpoints) }
         switch rules.connectCalled(from: from, to: to, cut: cut, isStarting: isStarting) {
         case .refuse: answer(refuse(socket, dial))
         // The daemon cannot abort the client's attempts at healing, so they go on then.
-        case .hang where dial.from == NodeName.clientNumber && handshakes.hasRoom:
+        case .hang where dial.from == NodeName.clientNumber && takesTime(dial):
             try dialAfterHandshake(socket, dial, answer: answer)
         case .hang:
             hanging.add(socket: try TCPSocket.inode(of: socket), from: from, to: to)
@@ -140,7 +141,8 @@ final class Connector {
 
     /// An older wire process delays the first bytes instead.
     private func takesTime(_ dial: Dial) -> Bool {
-        endpoints.roundTrip(of: dial) > .zero && handshakes.hasRoom && wire.revision >= .congestionWindows
+        if endpoints.faults.isEmpty, book.places.isEmpty { return false }
+        return endpoints.roundTrip(of: dial) != .zero && handshakes.hasRoom && wire.revision >= .congestionWindows
     }
 
     /// Connects a program's socket to this process, after the link's round trip.
@@ -151,7 +153,7 @@ final class Connector {
         answer: (InterceptedCall.Result?) -> Void,
         accepted: @escaping (consuming FileDescriptor) -> Void
     ) throws(SystemCallError) {
-        guard takesTime(dial) || isCut(dial) else {
+        guard takesTime(dial) else {
             return try redirection.redirect(
                 socket,
                 insteadOf: dial.dialled,

@@ -1,11 +1,10 @@
 import Basics
 import ClusterFiles
-import ControlAPI
 import EventLoop
 import Posix
 import WireCalls
 
-/// Lets a dial wait for the round trip of its SYN. New faults change that time, and a silent cut suspends it.
+/// Lets a dial wait for the round trip of its SYN. New faults change that time, or suspend the dial.
 final class Handshakes {
     private struct Waiting {
         let dial: Dial
@@ -46,10 +45,8 @@ final class Handshakes {
     private func schedule(_ id: Int) {
         guard let handshake = waiting[id] else { return }
         if let timer = waiting[id]?.timer.take() { loop.cancel(timer) }
-        let (from, to) = handshake.dial.names
-        if endpoints.faults.cut(from, to) == .silent { return }
-        waiting[id]?.timer = loop.schedule(at: handshake.began + endpoints.roundTrip(of: handshake.dial)) {
-            [weak self] in
+        guard let roundTrip = endpoints.roundTrip(of: handshake.dial) else { return }
+        waiting[id]?.timer = loop.schedule(at: handshake.began + roundTrip) { [weak self] in
             self?.waiting[id] = nil
             DaemonLog.noting(handshake.finish)
         }

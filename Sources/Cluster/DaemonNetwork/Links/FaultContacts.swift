@@ -1,8 +1,9 @@
 import ControlAPI
+import WireCalls
 
 /// Collects the effects of the faults of links. The request that replaces the faults gets them in its answer.
 ///
-/// The daemon records the dials that a cut blocks. The wire process reports all other effects when it receives new faults,
+/// The daemon records the dials that a fault blocks or delays. The wire process reports all other effects when it receives new faults,
 /// before it confirms the change.
 struct FaultContacts {
     /// The effects that the daemon has seen of the current faults, and of the previous ones.
@@ -12,6 +13,15 @@ struct FaultContacts {
     private var awaited: [Int: Set<FaultContact>] = [:]
 
     mutating func cut(from: String, to: String) { current.insert(FaultContact(from: from, to: to, effect: .cut)) }
+
+    /// Notes the faults that hold a handshake up, in both directions.
+    mutating func handshake(of dial: Dial, among endpoints: Endpoints) {
+        let isLost = endpoints.roundTrip(of: dial) == nil
+        for (from, to) in [dial.names, (dial.names.to, dial.names.from)] {
+            guard isLost || endpoints.faults.impairment(from: from, to: to).delayMilliseconds > 0 else { continue }
+            current.insert(FaultContact(from: from, to: to, effect: isLost ? .loss : .delay))
+        }
+    }
 
     mutating func faultsChanged() { replaced = exchange(&current, with: []) }
 

@@ -52,6 +52,7 @@ import Testing
         (node.protocolID, status.sample, status.pipeTraffic) = ("n0", ["type": "read"], PipeTraffic())
         status.lateness = Lateness()
         status.wirePID = 2
+        status.hasClient = true
         let progress = MeshProgress(ready: 1, nodes: 1, mesh: mesh)
         let event = ClusterEvent(
             cursor: 1,

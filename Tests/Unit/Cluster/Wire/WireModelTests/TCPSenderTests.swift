@@ -80,7 +80,7 @@ private struct Flow {
 
     @Test func aLoneSegmentWaitsForTimeoutsThatDouble() {
         let times = (1...40).map { seed in
-            var flow = Flow(roundTrip: 100, loss: 0.5, seed: seed)
+            var flow = Flow(roundTrip: 100, loss: 0.5, seed: UInt64(seed))
             return flow.send(100)
         }
         #expect(Set(times).sorted().starts(with: [50, 350, 950]))

@@ -184,14 +184,25 @@ package final class SocketCalls {
 
     /// Shows a program the address that it has dialled.
     private func tellPeerAddress(_ call: InterceptedCall) throws(SystemCallError) {
-        let socket = try calls.descriptor(of: call)
+        // Our duplicate has to be closed before the answer, or the socket could outlive the program's `close`.
+        let peer = try peer(of: try calls.descriptor(of: call))
+        switch peer {
+        case .success(let address): try tell(address, call)
+        // A handshake could end before the kernel answers, which would then name the relay.
+        case .failure(let error): calls.end(call.id, .failure(code: error.code))
+        }
+    }
+
+    /// Returns the dialled address, or the error of `getpeername`.
+    private func peer(of socket: borrowing FileDescriptor) throws(SystemCallError) -> Result<
+        SocketAddress?, SystemCallError
+    > {
         do {
             _ = try socket.peerAddress()
         } catch {
-            // A handshake could end before the kernel answers, which would then name the relay.
-            return calls.end(call.id, .failure(code: error.code))
+            return .failure(error)
         }
-        try tell(dialledAddress(of: socket), call)
+        return .success(try dialledAddress(of: socket))
     }
 
     /// Returns nil if the socket is not connected to an IP address.

@@ -227,6 +227,19 @@ def test_a_hairpin_has_to_be_punched_like_any_hole(world, server, kind):
     assert node(f"second.sendto(b'round', {outer}); take(own)") == [["round", *other]]
 
 
+def test_dials_that_cross_during_a_handshake_make_one_connection(world, server):
+    nodes, rendezvous = [behind(world, "restricted"), behind(world, "full-cone")], server(socket.SOCK_STREAM)
+    connections, outers = zip(*(registered(node, rendezvous) for node in nodes))
+    with connections[0], connections[1]:
+        for node in nodes:
+            node("listener = tcp(port); listener.listen()")
+        world.do("link all all --delay 1m")
+        for node, outer in zip(nodes, reversed(outers)):
+            node(f"dial = begin(port, {outer})")
+        world.do("heal")
+        assert [node("select.select([], [dial], [], TIMEOUT); bool(linked(dial, None))") for node in nodes] == [True, False]
+
+
 def test_a_dropped_dial_is_shown_with_its_reason(world):
     public, hidden = world.nodes[:2]
     gateway = world.synced_status()["nodes"][1]["gateway"]

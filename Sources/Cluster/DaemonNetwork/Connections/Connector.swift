@@ -189,7 +189,7 @@ final class Connector {
     /// program listens cannot wait.
     private func refuse(_ socket: borrowing FileDescriptor, _ dial: Dial) -> InterceptedCall.Result? {
         guard takesTime(dial), let refusal = try? LateRefusal(of: socket, dial) else { return dial.refuse(socket) }
-        handshakes.wait(for: dial, then: refusal.refuse)
+        handshakes.wait(for: dial, isRefused: true, then: refusal.refuse)
         return refusal.result
     }
 

@@ -57,7 +57,10 @@ final class GuardedDials {
             return try keepPending(socket, dial, answer: answer)
         }
         // The peer's dial has reached a listener on this port first, and two ports can have only one connection.
-        if let crossing = dial.crossing, book.crossings.values.contains(where: crossing.opposes) {
+        if let crossing = dial.crossing,
+            book.crossings.values.contains(where: crossing.opposes)
+                || connector.handshakes.crossings.contains(where: crossing.opposes)
+        {
             return answer(.addressNotAvailable)
         }
         if let target = try completeOpposite(of: dial) {

@@ -8,6 +8,7 @@ import WireCalls
 final class Handshakes {
     private struct Waiting {
         let dial: Dial
+        let isRefused: Bool
         let began: Instant
         let finish: () throws -> Void
         var timer: TimerID?
@@ -30,9 +31,12 @@ final class Handshakes {
 
     var hasRoom: Bool { waiting.count < Self.maxWaiting }
 
-    func wait(for dial: Dial, then finish: @escaping () throws -> Void) {
+    /// The ways through NATs and firewalls of the dials that have reached their targets, and wait for the answer.
+    var crossings: [Crossing] { waiting.values.compactMap { $0.isRefused ? nil : $0.dial.crossing } }
+
+    func wait(for dial: Dial, isRefused: Bool = false, then finish: @escaping () throws -> Void) {
         lastID += 1
-        waiting[lastID] = Waiting(dial: dial, began: MonotonicClock.now(), finish: finish)
+        waiting[lastID] = Waiting(dial: dial, isRefused: isRefused, began: MonotonicClock.now(), finish: finish)
         schedule(lastID)
         guard waiting.count == Self.maxWaiting else { return }
         let text =

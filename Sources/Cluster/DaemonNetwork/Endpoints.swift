@@ -38,7 +38,7 @@ final class Endpoints {
 
     /// Returns how long a SYN and its answer take; nil if the link swallows them.
     ///
-    /// Total loss in one direction lets a handshake pass, so that the other direction goes on working.
+    /// Handshakes ignore total loss in only one direction. Otherwise a one-way fault would block both.
     func roundTrip(of dial: Dial) -> Duration? {
         if dial.from == dial.to { return .zero }
         let (from, to) = dial.names

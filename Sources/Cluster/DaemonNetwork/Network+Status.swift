@@ -36,7 +36,7 @@ extension Network {
         report(.warning(noteOnOutsideServers, node: nil))
     }
 
-    /// Nil unless a fault or the network makes such a server nearer than the nodes are to each other.
+    /// The warning about servers outside the cluster; nil while no fault or network setting affects the links.
     private var noteOnOutsideServers: String? {
         guard !faults.isEmpty || book.places.values.contains(where: \.delaysMessages) else { return nil }
         let uses = book.outsideServers

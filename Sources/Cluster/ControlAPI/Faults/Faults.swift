@@ -47,7 +47,7 @@ package struct Faults: Equatable, Sendable {
         return down.union(impaired).sorted()
     }
 
-    /// The nodes whose messages to some other node have a delay or a rate.
+    /// The nodes that send over at least one delayed or rate-limited link.
     package var slowedSenders: Set<String> { Set(impairments.filter { $1.values.contains(where: \.takesTime) }.keys) }
 
     /// All nodes that a fault names.

@@ -13,7 +13,7 @@ package struct MessageBatch: Sendable {
 
     /// Set in the length of the text if four bytes of latency follow the header. Earlier releases never set it.
     fileprivate static let latencyFlag: UInt16 = 1 << 15
-    /// The ninth bit of the marks, which also stands in the length of the text.
+    /// The marks need nine bits, so the text's length field stores the ninth.
     fileprivate static let ninthMarkFlag: UInt16 = 1 << 14
 
     /// What else is known of a message. The lower eight bits share a byte with ``Header/isLost``, which has the lowest bit.

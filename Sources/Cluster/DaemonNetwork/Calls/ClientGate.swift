@@ -4,7 +4,7 @@ import Posix
 import WireCalls
 import WireModel
 
-/// Leads the dials and datagrams of `run --client-faults` into the wire. ClientLink.swift has the map.
+/// Passes the dials and datagrams of `run --client-faults` to the wire. ClientLink.swift describes the parts.
 final class ClientGate: EventSource {
     /// A connection, which brings one request.
     private final class Caller: EventSource {

@@ -14,7 +14,7 @@ final class Handshakes {
         var timer: TimerID?
     }
 
-    /// How many dials may wait, with up to one descriptor each.
+    /// The limit on waiting dials. Each may hold a descriptor.
     private static let maxWaiting = CurrentProcess.maxDescriptors / 2
 
     private let loop: EventLoop

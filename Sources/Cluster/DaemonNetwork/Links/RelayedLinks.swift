@@ -26,7 +26,7 @@ final class RelayedLinks {
     private var datagrams: [Ends: Bool] = [:]
     /// How many datagrams were dropped since the faults have last changed, because too many waited.
     private var overflow: [Ends: Int] = [:]
-    /// How many datagrams each node's lines have dropped since the node's process has started.
+    /// How many datagrams each node's uplink and downlink have dropped since its process started.
     private var uplinkDrops: [String: Int] = [:]
     private var downlinkDrops: [String: Int] = [:]
     private(set) var hasSeenWebSocket = false

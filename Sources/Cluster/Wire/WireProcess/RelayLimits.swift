@@ -8,7 +8,7 @@ enum RelayLimits {
     static let waitingBytes = 256 << 10
     /// The same while a fault or the network delays the link. It exceeds the largest congestion window.
     static let delayedBytes = 8 << 20
-    /// How long a removed node goes on sending, so that its last words reach its peers.
+    /// How long a removed node keeps sending, so that its peers get its last messages.
     static let farewell: Duration = .seconds(1)
     /// How long the first daemon may take to connect.
     static let daemonTimeout: Duration = .seconds(10)

@@ -12,7 +12,7 @@ package struct TestedCopy {
     private let original: String
     /// Whether the nodes believe that they have the ports of that cluster.
     private let translatesPorts: Bool
-    /// The copy's directory if the test is its client, whose traffic meets faults.
+    /// The copy's directory with `--client-faults`; otherwise nil.
     package var clientOf: String?
 
     package init(_ loopback: Loopback, of original: String, translatesPorts: Bool) {

@@ -25,7 +25,7 @@ final class ClientLink {
         self.book = book
     }
 
-    /// Returns nil if the caller has to carry out the call itself, as for an address that belongs to no node.
+    /// Sends a request to the daemon. Returns nil if the daemon does not handle it, so that the caller has to.
     func ask(_ request: ClientRequest, on socket: borrowing FileDescriptor, for call: InterceptedCall) -> ClientRequest
         .Answer?
     {

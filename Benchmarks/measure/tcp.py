@@ -136,8 +136,8 @@ def transfers(network: Network, runs: int) -> Iterator[Figure]:
 
 def losses(network: Network, runs: int) -> Iterator[Figure]:
     """Chance decides much here, so each run has nine pairs of hosts."""
-    for round_trip, (loss, size) in itertools.product(ROUND_TRIPS, LOSSES):
-        with network(18, line := Line(round_trip, 40, loss)) as hosts:
+    for round_trip, megabits, (loss, size) in itertools.product(ROUND_TRIPS, MEGABITS, LOSSES):
+        with network(18, line := Line(round_trip, megabits, loss)) as hosts:
             times = tuple(seconds for _ in range(runs) for seconds in hosts.order_pairs("transfer", size))
             yield Figure(f"{size // 1000:,} kB at {line}", network.__name__, "s", times)
 

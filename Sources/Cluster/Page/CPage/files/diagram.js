@@ -215,7 +215,11 @@ class Diagram {
   // A lane has the colour that its node wears, and a gap while the node is away.
   #paintLane(name, from, to, { chosen }) {
     const { lower: c, film, mesh, palette } = this;
-    if (name === CLIENT) return;
+    if (name === CLIENT) {
+      c.fillStyle = palette.quiet;
+      c.fillRect(this.x(from), this.y(name) - 1, this.x(to) - this.x(from), 2);
+      return;
+    }
     const first = film.timeAt(from), last = film.timeAt(to);
     const moments = [first];
     const { states } = mesh.nodes.get(name);

@@ -19,7 +19,7 @@ import Testing
         #expect(Set(used) == Set(PageFile.all.map(\.name)))
     }
 
-    @Test(arguments: [(SavedPage.mesh, 236_000), (.finding, 100_000), (.spread, 22_000)])
+    @Test(arguments: [(SavedPage.mesh, 235_000), (.finding, 100_000), (.spread, 22_000)])
     func aPageStaysSmall(page: SavedPage, maxBytes: Int) throws {
         #expect(try files(of: page).reduce(0) { $0 + $1.text.utf8.count } < maxBytes)
     }

@@ -29,36 +29,54 @@ bool sha256_instructions_present(void) {
     return __get_cpuid_count(7, 0, &a, &b, &c, &d) && (b & sha);
 }
 
-__attribute__((target("sha,sse4.1"))) void sha256_compress(uint32_t *state, const void *block) {
-    // The instructions want the working words as two vectors, named from the highest word down: abef and cdgh.
-    __m128i cdab = _mm_shuffle_epi32(_mm_loadu_si128((const __m128i *)state), 0xB1);
-    __m128i efgh = _mm_shuffle_epi32(_mm_loadu_si128((const __m128i *)(state + 4)), 0x1B);
-    const __m128i abef_before = _mm_alignr_epi8(cdab, efgh, 8);
-    const __m128i cdgh_before = _mm_blend_epi16(efgh, cdab, 0xF0);
-    __m128i abef = abef_before, cdgh = cdgh_before;
+enum { pair = 2 };
 
-    // The last sixteen words of the message schedule.
-    __m128i w[4];
+#define with_instructions __attribute__((target("sha,sse4.1")))
+
+// Mixes one block into each of `count` states. A round has to wait for the one before, so two states take turns.
+static inline __attribute__((always_inline)) with_instructions void compress_in_turns(uint32_t *states[],
+                                                                                      const uint8_t *blocks[], int count) {
+    // The instructions want the working words as two vectors, named from the highest word down: abef and cdgh.
+    __m128i abef[pair], cdgh[pair], abef_before[pair], cdgh_before[pair];
+    // The last sixteen words of each message schedule.
+    __m128i w[pair][4];
     const __m128i big_endian = _mm_set_epi64x(0x0C0D0E0F08090A0B, 0x0405060700010203);
-    for (int i = 0; i < 4; i++) {
-        w[i] = _mm_shuffle_epi8(_mm_loadu_si128((const __m128i *)block + i), big_endian);
+    for (int n = 0; n < count; n++) {
+        __m128i cdab = _mm_shuffle_epi32(_mm_loadu_si128((const __m128i *)states[n]), 0xB1);
+        __m128i efgh = _mm_shuffle_epi32(_mm_loadu_si128((const __m128i *)(states[n] + 4)), 0x1B);
+        abef[n] = abef_before[n] = _mm_alignr_epi8(cdab, efgh, 8);
+        cdgh[n] = cdgh_before[n] = _mm_blend_epi16(efgh, cdab, 0xF0);
+        for (int i = 0; i < 4; i++) {
+            w[n][i] = _mm_shuffle_epi8(_mm_loadu_si128((const __m128i *)blocks[n] + i), big_endian);
+        }
     }
 #pragma clang loop unroll(full)
     for (int group = 0; group < 16; group++) {
-        __m128i now = w[group % 4];
-        __m128i keyed = _mm_add_epi32(now, _mm_load_si128((const __m128i *)round_constants + group));
-        // Two rounds each. What was abef is cdgh two rounds later.
-        cdgh = _mm_sha256rnds2_epu32(cdgh, abef, keyed);
-        abef = _mm_sha256rnds2_epu32(abef, cdgh, _mm_shuffle_epi32(keyed, 0x0E));
-        __m128i next = w[(group + 1) % 4], third = w[(group + 2) % 4], last = w[(group + 3) % 4];
-        __m128i sum = _mm_add_epi32(_mm_sha256msg1_epu32(now, next), _mm_alignr_epi8(last, third, 4));
-        w[group % 4] = _mm_sha256msg2_epu32(sum, last);
+        for (int n = 0; n < count; n++) {
+            __m128i now = w[n][group % 4];
+            __m128i keyed = _mm_add_epi32(now, _mm_load_si128((const __m128i *)round_constants + group));
+            // Two rounds each. What was abef is cdgh two rounds later.
+            cdgh[n] = _mm_sha256rnds2_epu32(cdgh[n], abef[n], keyed);
+            abef[n] = _mm_sha256rnds2_epu32(abef[n], cdgh[n], _mm_shuffle_epi32(keyed, 0x0E));
+            __m128i next = w[n][(group + 1) % 4], third = w[n][(group + 2) % 4], last = w[n][(group + 3) % 4];
+            __m128i sum = _mm_add_epi32(_mm_sha256msg1_epu32(now, next), _mm_alignr_epi8(last, third, 4));
+            w[n][group % 4] = _mm_sha256msg2_epu32(sum, last);
+        }
     }
+    for (int n = 0; n < count; n++) {
+        __m128i feba = _mm_shuffle_epi32(_mm_add_epi32(abef[n], abef_before[n]), 0x1B);
+        __m128i dchg = _mm_shuffle_epi32(_mm_add_epi32(cdgh[n], cdgh_before[n]), 0xB1);
+        _mm_storeu_si128((__m128i *)states[n], _mm_blend_epi16(feba, dchg, 0xF0));
+        _mm_storeu_si128((__m128i *)(states[n] + 4), _mm_alignr_epi8(dchg, feba, 8));
+    }
+}
 
-    abef = _mm_shuffle_epi32(_mm_add_epi32(abef, abef_before), 0x1B);
-    cdgh = _mm_shuffle_epi32(_mm_add_epi32(cdgh, cdgh_before), 0xB1);
-    _mm_storeu_si128((__m128i *)state, _mm_blend_epi16(abef, cdgh, 0xF0));
-    _mm_storeu_si128((__m128i *)(state + 4), _mm_alignr_epi8(cdgh, abef, 8));
+with_instructions void sha256_compress(uint32_t *state, const void *block) {
+    compress_in_turns(&state, &(const uint8_t *){block}, 1);
+}
+
+static with_instructions void compress_pair(uint32_t *states[], const uint8_t *blocks[]) {
+    compress_in_turns(states, blocks, pair);
 }
 
 #else
@@ -127,19 +145,18 @@ __attribute__((target("avx2"))) static void compress_lanes_avx2(uint32_t *states
 }
 #endif
 
-static void hash_in_lanes(const uint8_t *blocks, const uint32_t *ends, size_t count, uint32_t *states) {
-    void (*compress)(uint32_t *[lanes], const uint8_t *[lanes]) = compress_lanes_anywhere;
-#ifdef __x86_64__
-    if (__builtin_cpu_supports("avx2")) compress = compress_lanes_avx2;
-#endif
+// Hashes `width` messages at a time. A lane takes the next message as soon as it has finished one.
+static inline __attribute__((always_inline)) void hash_in_lanes(void compress(uint32_t *[], const uint8_t *[]), int width,
+                                                                const uint8_t *blocks, const uint32_t *ends, size_t count,
+                                                                uint32_t *states) {
     uint32_t unused_state[words] = {0};
     const uint8_t unused_block[block_bytes] = {0};
     uint32_t *state[lanes];
     const uint8_t *block[lanes], *end[lanes];
-    for (int lane = 0; lane < lanes; lane++) block[lane] = end[lane] = unused_block;
+    for (int lane = 0; lane < width; lane++) block[lane] = end[lane] = unused_block;
     for (size_t next = 0;;) {
         int working = 0;
-        for (int lane = 0; lane < lanes; lane++) {
+        for (int lane = 0; lane < width; lane++) {
             if (block[lane] == end[lane] && next < count) {
                 state[lane] = states + words * next;
                 block[lane] = blocks + (next == 0 ? 0 : (size_t)block_bytes * ends[next - 1]);
@@ -153,7 +170,7 @@ static void hash_in_lanes(const uint8_t *blocks, const uint32_t *ends, size_t co
         }
         if (working == 0) return;
         compress(state, block);
-        for (int lane = 0; lane < lanes; lane++) {
+        for (int lane = 0; lane < width; lane++) {
             if (block[lane] != end[lane]) block[lane] += block_bytes;
         }
     }
@@ -162,8 +179,9 @@ static void hash_in_lanes(const uint8_t *blocks, const uint32_t *ends, size_t co
 void sha256_hash_messages(const uint8_t *blocks, const uint32_t *ends, size_t count, uint32_t *states,
                           bool has_instructions) {
     for (size_t i = 0; i < count; i++) memcpy(states + words * i, initial_state, sizeof initial_state);
-    if (!has_instructions) return hash_in_lanes(blocks, ends, count, states);
-    for (size_t i = 0, block = 0; i < count; i++) {
-        for (; block < ends[i]; block++) sha256_compress(states + words * i, blocks + block_bytes * block);
-    }
+#ifdef __x86_64__
+    if (has_instructions) return hash_in_lanes(compress_pair, pair, blocks, ends, count, states);
+    if (__builtin_cpu_supports("avx2")) return hash_in_lanes(compress_lanes_avx2, lanes, blocks, ends, count, states);
+#endif
+    hash_in_lanes(compress_lanes_anywhere, lanes, blocks, ends, count, states);
 }

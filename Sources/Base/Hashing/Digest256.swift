@@ -121,14 +121,8 @@ extension Digest256: CustomStringConvertible {
 
     /// Returns nil unless the text has exactly 64 hexadecimal digits, in either case.
     package init?(hexadecimal text: UnsafeRawBufferPointer) {
-        guard text.count == Digest256.hexadecimalCount else { return nil }
-        func word(_ index: Int) -> UInt64? {
-            guard let leading = Hexadecimal.value(ofEightDigits: text, at: 16 * index),
-                let trailing = Hexadecimal.value(ofEightDigits: text, at: 16 * index + 8)
-            else { return nil }
-            return leading << 32 | trailing
-        }
-        guard let word0 = word(0), let word1 = word(1), let word2 = word(2), let word3 = word(3) else { return nil }
-        self.init(word0, word1, word2, word3)
+        var words: (UInt64, UInt64, UInt64, UInt64) = (0, 0, 0, 0)
+        guard withUnsafeMutableBytes(of: &words, { Hexadecimal.decode(text, into: $0) }) else { return nil }
+        self.init(words.0.bigEndian, words.1.bigEndian, words.2.bigEndian, words.3.bigEndian)
     }
 }

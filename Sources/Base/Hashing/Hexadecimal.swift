@@ -7,12 +7,13 @@ package enum Hexadecimal {
 
     /// Returns the value of a digit in either case; nil for any other character.
     package static func value(of digit: UInt8) -> UInt8? {
-        switch digit {
-        case UInt8(ascii: "0")...UInt8(ascii: "9"): return digit - UInt8(ascii: "0")
-        case UInt8(ascii: "a")...UInt8(ascii: "f"): return digit - UInt8(ascii: "a") + 10
-        case UInt8(ascii: "A")...UInt8(ascii: "F"): return digit - UInt8(ascii: "A") + 10
-        default: return nil
-        }
+        rawValue(of: digit) < 16 ? rawValue(of: digit) : nil
+    }
+
+    /// Returns the value of a digit, or 16 for any other character.
+    private static func rawValue(of character: UInt8) -> UInt8 {
+        let (decimal, letter) = (character &- UInt8(ascii: "0"), (character | 0x20) &- UInt8(ascii: "a"))
+        return decimal < 10 ? decimal : min(letter, 6) &+ 10
     }
 
     /// Returns the number that 1 to 32 digits stand for; nil for any other text.
@@ -35,19 +36,19 @@ package enum Hexadecimal {
         }
     }
 
-    /// Returns the number that eight digits at `offset` stand for; nil if there are other characters among them.
-    static func value(ofEightDigits text: UnsafeRawBufferPointer, at offset: Int) -> UInt64? {
-        let characters = UInt64(bigEndian: text.loadUnaligned(fromByteOffset: offset, as: UInt64.self))
-        // Lower-case digits, which are nearly all: bit 6 marks a letter, whose value is 9 more than its lowest bits.
-        var value = (characters & 0x0F0F_0F0F_0F0F_0F0F) + (characters >> 6 & 0x0101_0101_0101_0101) * 9
-        value = (value | value >> 4) & 0x00FF_00FF_00FF_00FF
-        value = (value | value >> 8) & 0x0000_FFFF_0000_FFFF
-        value = (value | value >> 16) & 0xFFFF_FFFF
-        if digits(value) == characters { return value }
-        return text[offset..<offset + 8].reduce(0) { value, character in
-            guard let value, let digit = Self.value(of: character) else { return nil }
-            return value << 4 | UInt64(digit)
+    /// Decodes two digits into each byte, and returns false if there is another character.
+    ///
+    /// The loop has no exit and no fixed length, so that the compiler handles many digits at a time.
+    @inline(never)
+    static func decode(_ text: UnsafeRawBufferPointer, into bytes: UnsafeMutableRawBufferPointer) -> Bool {
+        guard text.count == 2 * bytes.count else { return false }
+        var allBits: UInt8 = 0
+        for index in 0..<bytes.count {
+            let (high, low) = (rawValue(of: text[2 &* index]), rawValue(of: text[2 &* index &+ 1]))
+            bytes[index] = high << 4 | low
+            allBits |= high | low
         }
+        return allBits < 16
     }
 
     /// Returns the eight digits of a number below 2^32, the most significant digit in the most significant byte.

@@ -1,7 +1,7 @@
 import CIntrinsics
 
-/// Computes the SHA-256 of several messages together. On a processor without instructions for SHA-256 that takes a
-/// fraction of the time. Reuse a batch, because it keeps its memory.
+/// Computes the SHA-256 of several messages together, which is faster than one after the other.
+/// Reuse a batch, because it keeps its memory.
 package struct SHA256Batch: Sendable {
     /// The messages, each padded to whole blocks (FIPS 180-4, section 5.1.1).
     private var blocks: [UInt8] = []
@@ -23,16 +23,33 @@ package struct SHA256Batch: Sendable {
             blocks.removeSubrange(start...)
             throw error
         }
-        let messageByteCount = blocks.count - start
+        finishMessage(after: blocks.count - start, withByteCount: 0) { _ in }
+    }
+
+    /// Adds a message whose length is known. `write` has to fill exactly so many bytes.
+    package mutating func append(byteCount: Int, _ write: (UnsafeMutableRawPointer) -> Void) {
+        finishMessage(after: 0, withByteCount: byteCount, write)
+    }
+
+    /// Appends the last bytes of a message, and its padding.
+    private mutating func finishMessage(
+        after written: Int,
+        withByteCount count: Int,
+        _ write: (UnsafeMutableRawPointer) -> Void
+    ) {
         let lengthByteCount = MemoryLayout<UInt64>.size
-        let rest = (messageByteCount + 1 + lengthByteCount) % Self.blockByteCount
-        let zeros = rest == 0 ? 0 : Self.blockByteCount - rest
-        blocks.append(addingCapacity: 1 + zeros + lengthByteCount) { span in
+        let zeros = -(written + count + 1 + lengthByteCount) & (Self.blockByteCount - 1)
+        blocks.append(addingCapacity: count + 1 + zeros + lengthByteCount) { span in
             span.withUnsafeMutableBufferPointer { space, initializedCount in
-                space.initialize(repeating: 0)
-                space[0] = 0x80
-                let bitCount = UInt64(8 * messageByteCount).bigEndian
-                UnsafeMutableRawBufferPointer(space).storeBytes(of: bitCount, toByteOffset: 1 + zeros, as: UInt64.self)
+                guard let start = UnsafeMutableRawPointer(space.baseAddress) else { return }
+                write(start)
+                space[count] = 0x80
+                (start + count + 1).initializeMemory(as: UInt8.self, repeating: 0, count: zeros)
+                start.storeBytes(
+                    of: UInt64(8 * (written + count)).bigEndian,
+                    toByteOffset: count + 1 + zeros,
+                    as: UInt64.self
+                )
                 initializedCount = space.count
             }
         }

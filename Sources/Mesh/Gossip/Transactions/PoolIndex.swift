@@ -52,8 +52,6 @@ package struct PoolIndex: Sendable {
     }
 
     private static let slotsPerGroup = 64
-    /// How many entries a growing table moves at a time.
-    private static let entriesPrepared = 64
 
     private var entries = ChunkedList<Entry>()
     /// A power of two of slots, at most three quarters of them taken. The leading bits of an identity name the slot
@@ -77,7 +75,8 @@ package struct PoolIndex: Sendable {
         guard slots[position].isFree else { return false }
         entries.append(Entry(id: id, location: location))
         summary.add(id)
-        take(position, for: id, number: entries.count)
+        slots[position] = Slot(leadingBits: id.leadingBits, number: UInt32(entries.count))
+        groups[home(of: id) / Self.slotsPerGroup].add(id)
         return true
     }
 
@@ -105,9 +104,8 @@ package struct PoolIndex: Sendable {
     /// Removes the newest entries, whose texts could not be stored.
     package mutating func removeNewest(_ count: Int) {
         for _ in 0..<count {
-            // Freeing the slot is safe, because no other entry has probed past the slot of the newest one.
             let id = entries[entries.count - 1].id
-            slots[position(of: id)] = .free
+            free(position(of: id))
             groups[home(of: id) / Self.slotsPerGroup].subtract(id)
             summary.subtract(id)
             entries.removeLast()
@@ -171,18 +169,31 @@ package struct PoolIndex: Sendable {
         return position
     }
 
-    private mutating func take(_ position: Int, for id: TransactionID, number: Int) {
-        slots[position] = Slot(leadingBits: id.leadingBits, number: UInt32(number))
-        groups[home(of: id) / Self.slotsPerGroup].add(id)
+    /// Puts a slot into the first free place from its home on. Its leading bits name that home without a look at the entry.
+    private mutating func place(_ slot: Slot) {
+        var position = Int(slot.leadingBits) >> (UInt32.bitWidth - slots.count.trailingZeroBitCount)
+        while !slots[position].isFree { position = (position + 1) & (slots.count - 1) }
+        slots[position] = slot
     }
 
+    /// Frees a slot. The slots behind it are placed again, because a search would stop at the gap.
+    private mutating func free(_ position: Int) {
+        slots[position] = .free
+        var next = (position + 1) & (slots.count - 1)
+        while !slots[next].isFree {
+            place(exchange(&slots[next], with: .free))
+            next = (next + 1) & (slots.count - 1)
+        }
+    }
+
+    /// Doubles the table. The old one is nearly sorted, so the new one fills from front to back, without cache misses.
     private mutating func grow() {
-        slots = Array(repeating: .free, count: 2 * slots.count)
+        let old = exchange(&slots, with: Array(repeating: .free, count: 2 * slots.count))
+        for slot in old where !slot.isFree { place(slot) }
         groups = Array(repeating: .empty, count: slots.count / Self.slotsPerGroup)
-        for start in stride(from: 0, to: entries.count, by: Self.entriesPrepared) {
-            let ids = (start..<min(start + Self.entriesPrepared, entries.count)).map { entries[$0].id }
-            prepare(for: ids)
-            for (index, id) in ids.enumerated() { take(position(of: id), for: id, number: start + index + 1) }
+        for index in 0..<entries.count {
+            let id = entries[index].id
+            groups[home(of: id) / Self.slotsPerGroup].add(id)
         }
     }
 }

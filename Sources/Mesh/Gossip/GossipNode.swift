@@ -108,6 +108,7 @@ package struct GossipNode: Sendable {
 
     /// Checks a transaction from the pool file, except for its hash.
     package mutating func beginRestoring(_ text: UnsafeRawBufferPointer) throws(Rejection) {
+        if let plain = PlainTransaction(text), validator.admit(plain) { return }
         let data: JSONEntry
         do {
             data = try reader.readValue(text)

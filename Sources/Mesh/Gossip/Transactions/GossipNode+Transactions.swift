@@ -17,6 +17,10 @@ extension GossipNode {
     /// - Parameter bytes: one whole text message, which is not used after the call.
     package mutating func received(_ bytes: UnsafeRawBufferPointer, on link: LinkID, now: Instant) -> [GossipAction] {
         guard let source = links.source(of: link) else { return [] }
+        if let plain = PlainTransaction(message: bytes), validator.admit(plain) {
+            batch.add(line: plain.text, from: source)
+            return []
+        }
         let message: Message
         do {
             message = try reader.read(bytes)
@@ -255,12 +259,13 @@ extension GossipNode {
     /// Returns the pushes to peers that are not native. All of them share one push, unless some peers have sent
     /// transactions of the batch themselves.
     private func pushes(to targets: [LinkID], from isWanted: (TransactionBatch.Source) -> Bool) -> [Push] {
+        if targets.isEmpty { return [] }
         let senders = Set(
             batch.items.compactMap { item in
                 if case .naive(let link) = item.source { link } else { nil }
             }
         )
-        let groups = senders.isEmpty && !targets.isEmpty ? [targets] : targets.map { [$0] }
+        let groups = senders.isEmpty ? [targets] : targets.map { [$0] }
         return groups.compactMap { group in
             let own = senders.filter { isSamePeer($0, group[0]) }
             let texts = newTexts { source in

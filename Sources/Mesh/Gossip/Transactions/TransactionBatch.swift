@@ -71,7 +71,7 @@ package struct TransactionBatch: Sendable {
     /// changes.
     mutating func add(_ text: UnsafeRawBufferPointer, from source: Source) {
         let start = bytes.count
-        bytes.append(contentsOf: text)
+        add(line: text, from: source)
         bytes.withUnsafeMutableBufferPointer { bytes in
             // Writes every byte, changed or not, so that the compiler can handle many at a time.
             for index in start..<bytes.count {
@@ -79,7 +79,12 @@ package struct TransactionBatch: Sendable {
                 bytes[index] = byte == 0x0A || byte == 0x0D ? 0x20 : byte
             }
         }
-        arrivals.append(Arrival(source: source, text: start..<bytes.count))
+    }
+
+    /// Adds an arrival whose text has no line break.
+    mutating func add(line: UnsafeRawBufferPointer, from source: Source) {
+        arrivals.append(Arrival(source: source, text: bytes.count..<bytes.count + line.count))
+        bytes.append(contentsOf: line)
     }
 
     mutating func removeArrivals() {

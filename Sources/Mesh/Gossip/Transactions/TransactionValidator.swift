@@ -47,6 +47,14 @@ struct TransactionValidator {
         admitted.append(hash)
     }
 
+    /// Does the same without a tape. Returns false if the transaction is too large, which ``admit(_:on:)`` then reports.
+    mutating func admit(_ plain: PlainTransaction) -> Bool {
+        guard plain.text.count <= limits.transactionBytes else { return false }
+        plain.append(to: &messages)
+        admitted.append(.digest(plain.writtenHash))
+        return true
+    }
+
     /// Returns the identities of the admitted transactions, in order, or why their hashes are wrong.
     mutating func identifyAdmitted() -> [Result<TransactionID, Rejection>] {
         defer { admitted.removeAll(keepingCapacity: true) }

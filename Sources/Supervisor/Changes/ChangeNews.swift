@@ -63,7 +63,7 @@ struct ChangeNews {
     var oldLists: [String] {
         groups(of: nil, by: \.oldLists).map { nodes, items in
             "\(NodeName.text(of: nodes)) still \(nodes.count == 1 ? "has" : "have") the earlier members in "
-                + "\(ReadableText.few(items)). To renew that: supervisor restart \(nodes.joined(separator: " ")) --update"
+                + "\(ReadableText.few(items)). To renew that: supervisor restart \(NodeName.operands(for: nodes)) --update"
         }
     }
 
@@ -90,7 +90,7 @@ struct ChangeNews {
         let roles = Dictionary(grouping: comparison.nodes, by: \.role).sorted { $0.key ?? "" < $1.key ?? "" }
         return roles.compactMap { role, members in
             let nodes = members.map(\.name)
-            let remove = { (kept: Int) in "supervisor remove \(nodes.dropFirst(kept).joined(separator: " "))" }
+            let remove = { (kept: Int) in "supervisor remove \(NodeName.operands(for: Array(nodes.dropFirst(kept))))" }
             guard
                 let configured = role == nil
                     ? comparison.configuredNodes : comparison.roles.first(where: { $0.name == role })?.nodes

@@ -232,7 +232,7 @@ enum Up {
         throw Failure(
             .failed,
             "the cluster already has \(ReadableText.count(nodes.count, "node")), and `up` removes none",
-            advice: "Remove some with: supervisor remove \(surplus.joined(separator: " "))"
+            advice: "Remove some with: supervisor remove \(NodeName.operands(for: Array(surplus)))"
         )
     }
 }

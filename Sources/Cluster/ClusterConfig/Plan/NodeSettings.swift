@@ -25,13 +25,22 @@ package enum NodeName {
 
     /// Names nodes in a sentence, with runs of three or more as `node-1 to node-3`.
     package static func text(of names: [String]) -> String {
+        ReadableText.few(words(for: names) { "\(name(of: $0)) to \(name(of: $1))" })
+    }
+
+    /// Names nodes in a command. A long list has its runs as `1-3`.
+    package static func operands(for names: [String]) -> String {
+        (names.count <= maxOperands ? names : words(for: names) { "\($0)-\($1)" }).joined(separator: " ")
+    }
+
+    private static let maxOperands = 10
+
+    private static func words(for names: [String], run: (_ first: Int, _ last: Int) -> String) -> [String] {
         var runs: [[Int]] = []
         for number in names.compactMap(number(ofName:)).sorted() {
             if runs.last?.last == number - 1 { runs[runs.count - 1].append(number) } else { runs.append([number]) }
         }
-        return ReadableText.few(
-            runs.flatMap { $0.count < 3 ? $0.map(name) : ["\(name(of: $0[0])) to \(name(of: $0[$0.count - 1]))"] }
-        )
+        return runs.flatMap { $0.count < 3 ? $0.map(name) : [run($0[0], $0[$0.count - 1])] }
     }
 
     /// The node numbers for which there is a port above `basePort`.
@@ -293,7 +302,7 @@ extension ClusterPlan {
 
     /// Returns the numbers of the nodes that a node knows when it starts.
     package func knownNumbers(of number: Int, existing: some Sequence<Int>) -> [Int] {
-        let reachable = Set(existing).filter {
+        let reachable = existing.filter {
             roles.isEmpty ? overrides[$0]?.canBeDialled ?? true : node($0).place.canBeDialled
         }
         return mesh.knownNumbers(of: number, reachable: reachable)
@@ -303,10 +312,10 @@ extension ClusterPlan {
 extension MeshPolicy {
     private static let substitutePeers = 2
 
-    package func knownNumbers(of number: Int, reachable: Set<Int>) -> [Int] {
+    package func knownNumbers(of number: Int, reachable: [Int]) -> [Int] {
         var known = knownPeers.filter(reachable.contains)
         if known.allSatisfy({ $0 == number }) {
-            known += reachable.subtracting([number]).sorted().prefix(Self.substitutePeers)
+            known += Set(reachable).subtracting([number]).sorted().prefix(Self.substitutePeers)
         }
         return known
     }

@@ -13,20 +13,18 @@ package struct NodeRoster: Equatable, Sendable {
 
     /// - Parameter nodes: ordered by number.
     package init(_ nodes: [NodeSettings]) {
-        var entries: [(numbers: ClosedRange<Int>, suffix: String)] = []
-        for index in nodes.indices {
-            let number = nodes[index].number
-            var suffix = nodes[index].isPrivateByRequest ? "p" : ""
-            if let role = nodes[index].role { suffix += "@\(role.name):\(number - role.index)" }
-            if case .known(let id) = nodes[index].id { suffix += "=\(id)" }
-            if let last = entries.last, last.numbers.upperBound == number - 1, last.suffix == suffix {
-                entries[entries.count - 1].numbers = last.numbers.lowerBound...number
-            } else {
-                entries.append((number...number, suffix))
-            }
+        var runs: [ClosedRange<Int>] = []
+        var start = 0
+        for index in nodes.indices where index + 1 == nodes.count || !nodes[index + 1].continues(nodes[index]) {
+            runs.append(start...index)
+            start = index + 1
         }
-        text = entries.map { numbers, suffix in
-            "\(numbers.lowerBound)\(numbers.count > 1 ? "-\(numbers.upperBound)" : "")\(suffix)"
+        text = runs.map { run in
+            let first = nodes[run.lowerBound]
+            var entry = "\(first.number)" + (run.count > 1 ? "-\(nodes[run.upperBound].number)" : "")
+            if first.isPrivateByRequest { entry += "p" }
+            if let role = first.role { entry += "@\(role.name):\(first.number - role.index)" }
+            return first.knownID.map { "\(entry)=\($0)" } ?? entry
         }
         .joined(separator: "\t")
     }
@@ -48,5 +46,15 @@ package struct NodeRoster: Equatable, Sendable {
                 return node
             }
         }
+    }
+}
+
+extension NodeSettings {
+    fileprivate var knownID: String? { if case .known(let id) = id { id } else { nil } }
+
+    /// Returns whether the roster's entry for the previous node can include this one.
+    fileprivate func continues(_ previous: NodeSettings) -> Bool {
+        number == previous.number + 1 && isPrivateByRequest == previous.isPrivateByRequest
+            && role == previous.role.map { NodeRole($0.name, index: $0.index + 1) } && knownID == previous.knownID
     }
 }

@@ -277,7 +277,7 @@ extension NodeSettings {
     /// - Parameter nodes: all nodes of the cluster by number, including this one.
     package func values(among nodes: [NodeSettings]) -> TemplateValues {
         let reachable = nodes.indices.compactMap { nodes[$0].place.canBeDialled ? nodes[$0].number : nil }
-        return TemplateValues(node: self, nodes: nodes, known: mesh.knownNumbers(of: number, reachable: Set(reachable)))
+        return TemplateValues(node: self, nodes: nodes, known: mesh.knownNumbers(of: number, reachable: reachable))
     }
 }
 

@@ -13,6 +13,15 @@ struct ComparedFolders {
     }
 
     private var entries: [Int: Entry] = [:]
+    private var latestMembers: (roster: NodeRoster, plan: ClusterPlan, nodes: [NodeSettings])?
+
+    /// Returns the nodes of a roster. Folders that were made together have the same one.
+    mutating func members(of roster: NodeRoster, in plan: ClusterPlan) -> [NodeSettings] {
+        if let latest = latestMembers, latest.roster == roster, latest.plan == plan { return latest.nodes }
+        let nodes = roster.nodes(in: plan)
+        latestMembers = (roster, plan, nodes)
+        return nodes
+    }
 
     func changes(of number: Int, revision: Int, plan: ClusterPlan, inDetail: Bool) -> FileChanges? {
         guard let entry = entries[number], entry.revision == revision, entry.plan == plan else { return nil }

@@ -190,7 +190,7 @@ final class DiskStore: NodeStore {
             // If the folder is missing, starting the node reports that.
             guard try folders.isOurs(node.name, node.folder) else { return FileChanges() }
             return try FileChanges(in: layout.nodePath(node.name), to: files, rules) {
-                try templates.files(of: node.settings, among: $0.nodes(in: plan))
+                try templates.files(of: node.settings, among: compared.members(of: $0, in: plan))
             }
         }
         compared.note(changes, of: number, revision: templates.revision, plan: plan)

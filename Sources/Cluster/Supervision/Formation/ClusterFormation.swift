@@ -204,16 +204,25 @@ extension ClusterFormation {
 
     /// The number of connected components that the ready nodes form.
     var componentCount: Int {
-        var seen: Set<Ordinal> = []
+        // The daemon counts in each turn with a change, so each member is looked up only once.
+        var isUnseen = [Bool](repeating: false, count: Int(nextOrdinal))
+        for member in members.values { isUnseen[Int(member.ordinal)] = member.isReady }
+        var unseen = readyCount
         var count = 0
-        for member in members.values where member.isReady && !seen.contains(member.ordinal) {
-            seen.insert(member.ordinal)
+        for member in members.values where isUnseen[Int(member.ordinal)] {
+            var pending: [Member] = []
+            func reach(_ member: Member) {
+                isUnseen[Int(member.ordinal)] = false
+                unseen -= 1
+                pending.append(member)
+            }
+            reach(member)
             count += 1
-            var pending = [member]
             // In a dense mesh, such as a DHT, the links of a few nodes already lead to all.
-            while seen.count < readyCount, let next = pending.popLast() {
-                let peers = reportedPeers(of: next).filter { $0.isReady && isLinked(next, $0) }
-                pending += peers.filter { seen.insert($0.ordinal).inserted }
+            while unseen > 0, let next = pending.popLast() {
+                for ordinal in next.peers.elements + next.reportedBy.elements where isUnseen[Int(ordinal)] {
+                    if let peer = members[ordinal], isLinked(next, peer) { reach(peer) }
+                }
             }
         }
         return count

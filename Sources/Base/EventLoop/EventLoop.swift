@@ -17,12 +17,15 @@ import Posix
 /// A turn waits for the first event or deadline, passes at most ``eventsPerTurn`` events to their sources, runs the
 /// timers that are due, and calls ``endOfTurn``. Everything runs on the thread that calls ``run()``.
 package final class EventLoop {
-    /// The most events handled in one turn, so that they cannot delay the timers for long.
+    /// The usual limit of events in one turn, so that they cannot delay the timers for long.
     package static let eventsPerTurn = 256
     private static let quickTurnsBeforePolling = 2
 
     /// The time at which the current turn began to handle events. The clock is read once a turn.
     package private(set) var now: Instant
+
+    /// How long the current turn has taken so far. It reads the clock, unless the time is simulated.
+    package var timeInTurn: Duration { isSimulated ? .zero : MonotonicClock.now() - now }
 
     /// Called at the end of each turn, after events and timers: the place to write queued output.
     package var endOfTurn: (() -> Void)?
@@ -46,16 +49,19 @@ package final class EventLoop {
     private var sources = SourceTable()
     private var timers = TimerQueue<() -> Void>()
     private var isStopped = false
+    private var isSimulated = false
     /// How many turns in a row have followed the previous one within twice the ``busyPollTime``. The factor allows for
     /// the time that a sleeping loop needs to wake up.
     private var quickTurns = 0
 
-    /// - Parameter precision: the precision to try first. The loop falls back to milliseconds by itself.
+    /// - Parameters:
+    ///   - precision: the precision to try first. The loop falls back to milliseconds by itself.
+    ///   - eventsPerTurn: further events wait for the next turn, so a timeout can overtake the event that it waits for.
     /// - Throws: EMFILE if no descriptors are left.
-    package init(precision: Precision = .nanoseconds) throws(SystemCallError) {
+    package init(precision: Precision = .nanoseconds, eventsPerTurn: Int = eventsPerTurn) throws(SystemCallError) {
         self.precision = precision
         epoll = FileDescriptor(owning: try checked("epoll_create1", "event loop", epoll_create1(O_CLOEXEC)))
-        events = .allocate(capacity: Self.eventsPerTurn)
+        events = .allocate(capacity: eventsPerTurn)
         now = MonotonicClock.now()
     }
 
@@ -93,6 +99,7 @@ package final class EventLoop {
 
     /// Makes a turn at a simulated time, without looking at descriptors: at the first timer, or else at `limit`.
     package func simulateTurn(until limit: Instant) {
+        isSimulated = true
         now = max(now, min(limit, timers.nextDeadline ?? limit))
         finishTurn()
     }
@@ -118,8 +125,8 @@ package final class EventLoop {
             precision = .milliseconds
             count = waitRoughly(until: deadline)
         }
-        // An interrupted wait is a turn without events.
-        if count < 0, errno == EINTR { count = 0 }
+        // SIGCONT interrupts the wait. The events of the pause have to come before the timeouts that waited for them.
+        if count < 0, errno == EINTR { count = waitRoughly(until: .origin) }
         return Int(try checked("epoll_wait", "event loop", count))
     }
 
@@ -127,7 +134,7 @@ package final class EventLoop {
     /// deadline.
     private func busyPoll(until deadline: Instant) -> Int? {
         repeat {
-            let count = epoll_wait(epoll.rawValue, events.baseAddress, Int32(Self.eventsPerTurn), 0)
+            let count = epoll_wait(epoll.rawValue, events.baseAddress, Int32(events.count), 0)
             if count > 0 { return Int(count) }
             sched_yield()
         } while MonotonicClock.now() < deadline
@@ -135,7 +142,7 @@ package final class EventLoop {
     }
 
     private func waitExactly(until deadline: Instant) -> Int32 {
-        let capacity = Int32(Self.eventsPerTurn)
+        let capacity = Int32(events.count)
         if deadline == .distantFuture {
             return epoll_pwait2(epoll.rawValue, events.baseAddress, capacity, nil, nil)
         }
@@ -146,7 +153,7 @@ package final class EventLoop {
 
     /// Rounds up, because waking before the deadline would cost an extra turn.
     private func waitRoughly(until deadline: Instant) -> Int32 {
-        let capacity = Int32(Self.eventsPerTurn)
+        let capacity = Int32(events.count)
         if deadline == .distantFuture { return epoll_wait(epoll.rawValue, events.baseAddress, capacity, -1) }
         let left = max(0, (deadline - MonotonicClock.now()).nanoseconds)
         return epoll_wait(epoll.rawValue, events.baseAddress, capacity, Int32(clamping: (left + 999_999) / 1_000_000))

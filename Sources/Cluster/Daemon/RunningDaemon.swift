@@ -9,6 +9,9 @@ import WireCalls
 
 /// Builds a ``Cluster`` on this machine and its disk, and runs its loop.
 struct RunningDaemon {
+    /// Enough for the exits and the heartbeats of all nodes. A busy daemon must read these before it judges a deadline.
+    private static let eventsPerTurn = 8_192
+
     /// How long to wait at exit for clients that are slow to read the last events, logs and responses.
     private static let readerTimeout: Duration = .seconds(2)
 
@@ -79,7 +82,7 @@ struct RunningDaemon {
         let paths = try SocketPlace(layout).prepare()
         var limits = TransportLimits()
         limits.acceptedConnections = nodes + ClientConnections.maxTotal
-        let transport = Transport(loop: try EventLoop(), limits: limits)
+        let transport = Transport(loop: try EventLoop(eventsPerTurn: Self.eventsPerTurn), limits: limits)
         for path in paths { try transport.listen(privatelyAt: path) }
         return transport
     }

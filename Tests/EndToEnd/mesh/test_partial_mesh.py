@@ -4,15 +4,21 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import signal
+import subprocess
 from collections.abc import Callable
+from contextlib import ExitStack
+from pathlib import Path
 
 import pytest
 
 from cluster import Cluster
 from eventually import eventually
 from peers import NaiveNode
+from processes import command_line, free_base_port
 from transactions import transaction
+from wire import open_socket
 
 NODES = 12
 DEGREE = 4
@@ -213,3 +219,43 @@ def test_a_hundred_and_fifty_nodes_with_eight_links_each(new_cluster: Callable[.
     sent += send(cluster, 1, 76, 149)
     cluster.do("wait", "--formed", "--converged", "--timeout", "120s", timeout=150)
     cluster.eventually_all_store(sent, within=60)
+
+
+def test_nodes_that_stop_together_save_their_pools(partial: Cluster) -> None:
+    partial.do("send")
+    partial.wait_until_converged()
+    partial.do("down", "--keep")
+    for number in range(1, NODES + 1):
+        assert "stopped transactions=1" in (partial.folder(number) / "node.log").read_text()
+
+
+def test_an_update_starts_the_nodes_in_the_order_of_up(partial: Cluster) -> None:
+    with (partial.directory / "cluster.yaml").open("a") as file:
+        file.write("worker: {env: {EDITED: 1}}\n")
+    assert "killed" not in partial.run("up", "--update").stderr
+    started = re.findall(r"node-(\d+): started", partial.do("events"))
+    assert started[-NODES:] == [str(number) for number in range(1, NODES + 1)]
+    assert all(b"EDITED=1" in Path(f"/proc/{node['pid']}/environ").read_bytes() for node in partial.status()["nodes"])
+
+
+def test_a_daemon_that_is_late_blames_no_node_that_has_exited(new_cluster: Callable[..., Cluster]) -> None:
+    """Each exit makes two events, so these are more than a usual turn of the loop takes."""
+    count, timeout = 150, 8
+    cluster = new_cluster(CONFIG + f"stop: {{timeout: {timeout}s}}\n", base_port=free_base_port(count))
+    cluster.do("up", count)
+    status = cluster.status()
+    daemon = status["supervisor"]["pid"]
+    with ExitStack() as stack:
+        # A node lingers for a second, because its client does not answer the Close frame.
+        clients = [stack.enter_context(open_socket(node["port"], timeout=60)[0]) for node in status["nodes"]]
+        down = stack.enter_context(subprocess.Popen(cluster.command("down", "--keep"), stderr=subprocess.PIPE, text=True))
+        assert all(client.recv(1) for client in clients)
+        os.kill(daemon, signal.SIGSTOP)
+        try:
+            with pytest.raises(subprocess.TimeoutExpired):
+                down.wait(timeout)
+            eventually(lambda: not any(command_line(node["pid"]) for node in status["nodes"]), "all nodes have exited")
+        finally:
+            os.kill(daemon, signal.SIGCONT)
+        assert "killed" not in down.communicate(timeout=60)[1]
+        assert down.returncode == 0

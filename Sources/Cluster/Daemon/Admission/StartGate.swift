@@ -15,6 +15,9 @@ final class StartGate {
     private lazy var portCheck = DeadlineTimer(loop) { [unowned self] in releaseWaiting() }
     /// The nodes whose old processes hold ports that others may need.
     private var moving: [Node] = []
+    /// The nodes that are restarted together, and may still have their old processes.
+    private var exiting: [Node] = []
+    private var isReleasing = false
     /// False once the cluster is going down.
     var isOpen = true
 
@@ -32,7 +35,14 @@ final class StartGate {
 
     /// Creates the processes that no longer have to wait.
     func releaseWaiting() {
+        // Each start changes a node, which calls this again. With a thousand nodes, that could overflow the stack.
+        if exchange(&isReleasing, with: true) { return }
+        defer { isReleasing = false }
         if areMovesOver { moving = [] }
+        while let node = exiting.last, node.state != .stopping {
+            exiting.removeLast()
+            if exiting.isEmpty { waiting = waiting.sorted(on: \.node.number) }
+        }
         while let index = waiting.firstIndex(where: { !$0.node.isWanted || mayStart($0.node) }) {
             let (node, id) = waiting.remove(at: index)
             if node.isWanted {
@@ -46,6 +56,10 @@ final class StartGate {
     /// Starts no process until these nodes have left their old ports.
     func awaitMoves(of nodes: [Node]) { moving += nodes }
 
+    /// Starts no process until these nodes have exited, and then starts them by number, as `up` does. In the order of their
+    /// exits, hundreds might dial a known peer that is not back yet.
+    func awaitExits(of nodes: [Node]) { exiting += nodes }
+
     var areMovesOver: Bool { !moving.contains { $0.planned.leavesPorts(of: $0.settings) } }
 
     /// Gives up the start of a node that waits.
@@ -55,7 +69,7 @@ final class StartGate {
     }
 
     private func mayStart(_ node: Node) -> Bool {
-        switch isOpen && areMovesOver ? nodes.admission.verdict(on: node) : .wait {
+        switch isOpen && exiting.isEmpty && areMovesOver ? nodes.admission.verdict(on: node) : .wait {
         case .start: return true
         case .wait: return false
         case .startIfListening(let peers):

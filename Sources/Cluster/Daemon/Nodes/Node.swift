@@ -162,6 +162,10 @@ final class Node {
         handle { $0.stopRequested(at: loop.now) }
     }
 
+    /// Prepares the node for a stop signal that it gets in this turn, together with others. Returns whether it is held.
+    @discardableResult
+    func holdForStop() -> Bool { [.starting, .ready, .unready].contains(state) && spawner.holdUntilSignalled() }
+
     /// Replaces a process that can no longer work, unless the node is to stop anyway.
     func restartIfWanted(warning: String) {
         guard isWanted else { return }
@@ -412,7 +416,9 @@ final class Node {
             case .groupCheck: max(deadline.at, loop.now + .seconds(1))
             // Workers send heartbeats at the same time, so their deadlines can share one turn of the loop.
             case .health: deadline.at.roundedUp(to: Self.healthGrain)
-            case .restart, .stop, .startup: deadline.at
+            // A turn that stops or starts a thousand nodes takes seconds, which must not count against the last ones.
+            case .stop, .startup: deadline.at + loop.timeInTurn
+            case .restart: deadline.at
             }
         timer.set(to: min(instant, spawner.hangWatch?.nextSample?.roundedUp(to: Self.healthGrain) ?? instant))
     }

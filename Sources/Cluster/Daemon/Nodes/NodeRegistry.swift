@@ -66,10 +66,11 @@ final class NodeRegistry {
         }
     }
 
-    func forget(_ node: Node) {
-        all.removeAll { $0 === node }
+    func forget(_ nodes: [Node]) {
+        let gone = Set(nodes.map(\.name))
+        all.removeAll { gone.contains($0.name) }
         if all.isEmpty { isSetUp = false }
-        names = names.filter { $0.value != node.name }
-        report(node, .removed)
+        names = names.filter { !gone.contains($0.value) }
+        for node in nodes { report(node, .removed) }
     }
 }

@@ -65,6 +65,8 @@ protocol Spawner: AnyObject {
     func firstProcessEnded(_ id: SpawnID, _ status: ExitStatus)
     /// Signals all processes.
     func send(_ signal: Signal, to id: SpawnID)
+    /// Keeps the node from replacing peers that stop before it. Returns false if the node is left to run.
+    func holdUntilSignalled() -> Bool
     /// Forgets the processes and returns true if all have exited.
     func releaseGroup() -> Bool
     func becameReady()

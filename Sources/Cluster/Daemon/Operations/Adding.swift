@@ -103,10 +103,12 @@ final class Adding {
         } else {
             try update.keepSettings(of: waiting)
         }
+        let held = waiting.filter { changes.restart.contains($0.number) && $0.holdForStop() }
         // Earlier roles start first, so that later ones find them starting and wait.
         for node in (waiting + new).sorted(on: \.planned.prerequisites.count) {
             if changes.restart.contains(node.number) { node.restart() } else { node.start() }
         }
+        update.gate.awaitExits(of: held)
         hooks.retry()
         saver.saveChanges()
         return NodeNames(
@@ -173,7 +175,7 @@ final class Adding {
                 try saver.saveNow()
             }
         } catch {
-            for node in new { nodes.forget(node) }
+            nodes.forget(new)
             throw error
         }
         for node in new {

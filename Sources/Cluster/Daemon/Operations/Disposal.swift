@@ -18,7 +18,7 @@ struct Disposal {
         } else {
             node.leftBehind = deleteFolder(of: node)?.problem
         }
-        nodes.forget(node)
+        nodes.forget([node])
         events.record(.nodeRemoved, node: node.name, message: "\(node.name): removed")
     }
 
@@ -28,6 +28,7 @@ struct Disposal {
     /// - Returns: the paths that are not ours, and those that could not be deleted, each with the reason.
     func deleteAll() -> (left: [String], failed: [String]) {
         var (left, failed) = ([String](), store.clearLeftovers())
+        var gone: [Node] = []
         for node in nodes.all {
             let rest = deleteFolder(of: node)
             if let rest, !rest.isForeign {
@@ -35,8 +36,9 @@ struct Disposal {
                 continue
             }
             if let rest { left.append(rest.problem) }
-            nodes.forget(node)
+            gone.append(node)
         }
+        nodes.forget(gone)
         return (left + store.foreignFolders(besides: left + failed), failed)
     }
 

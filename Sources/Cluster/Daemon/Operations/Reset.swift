@@ -128,6 +128,7 @@ struct Reset: Operation {
 
     private func stop() -> Step {
         hooks.cancel(because: "the cluster is being reset")
+        for node in nodes { node.holdForStop() }
         for node in nodes {
             // A node that gets its stop signal must not wait for the disk until it is killed.
             parts.network.disk(of: node.name)?.reset()

@@ -76,6 +76,7 @@ final class Shutdown: Operation {
         let due = Set((isDeadlocked ? needed : unneeded).map(\.number))
         let stopped = needed.filter { due.contains($0.number) }
         needed.removeAll { due.contains($0.number) }
+        for node in stopped { node.holdForStop() }
         for node in stopped { node.stop(for: .shutdown) }
     }
 

@@ -17,6 +17,8 @@ final class NodeProcess: EventSource {
     private(set) var isReaped = false
     /// Whether the rest of the group outlives this process, because it has time to stop.
     var sparesGroup = false
+    /// Whether the process is suspended until its stop signal comes.
+    var isHeld = false
     private var knownIdentity: ProcessIdentity?
 
     /// - Parameter ended: called once, after the process has exited and was reaped.

@@ -25,12 +25,23 @@ extension NodeProcesses {
                 node.loop.schedule(at: node.loop.now) { [weak self] in self?.reportPendingExit(id) }
             }
         } else {
+            // A held node has to find the signal when it wakes up.
+            let signals = first?.isHeld == true ? [signal, .resume] : signal.afterResuming
             // An earlier daemon may have sent the signal, and many programs give up saving when they get a second one.
-            for each in node.history.wasAskedToStop ? [.resume] : signal.afterResuming { first?.signalGroup(each) }
+            for each in node.history.wasAskedToStop ? [.resume] : signals { first?.signalGroup(each) }
             first?.sparesGroup = true
             others.ask(with: signal, besides: first != nil || node.history.wasAskedToStop ? group : nil)
         }
         if isFirstProcessAlive { _ = others.isEmpty() }
+    }
+
+    /// In a partial mesh, each node that stops makes its neighbours dial others. That load delays the next stop signal,
+    /// until a thousand nodes take seconds. Other programs are not suspended, because they could notice.
+    func holdUntilSignalled() -> Bool {
+        guard node.settings.isBuiltIn, node.settings.mesh.topology == .partial, let first else { return false }
+        first.isHeld = true
+        first.signalGroup(.pause)
+        return true
     }
 
     func firstProcessEnded(_ id: SpawnID, _ status: ExitStatus) {

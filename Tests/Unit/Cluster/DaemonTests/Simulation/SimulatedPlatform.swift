@@ -131,6 +131,8 @@ final class SimulatedSpawner: Spawner {
         group.signals.append(signal)
     }
 
+    func holdUntilSignalled() -> Bool { false }
+
     func releaseGroup() -> Bool {
         if group?.isEmpty == false { return false }
         group = nil

@@ -30,6 +30,8 @@ package struct Signal: RawRepresentable, Hashable, Sendable {
     package static let terminalStop = Signal(rawValue: 20)
     /// SIGTTOU: the process has changed the terminal in the background.
     package static let backgroundOutput = Signal(rawValue: 22)
+    /// SIGURG: tells a built-in node that its stop signal is coming. A process ignores it by default.
+    package static let stopIsComing = Signal(rawValue: 23)
     /// SIGWINCH: the size of the terminal has changed.
     package static let resize = Signal(rawValue: 28)
 

@@ -28,6 +28,11 @@ package final class SignalSource: EventSource {
         loop.deregister(self)
     }
 
+    /// Blocks the whole loop until another signal arrives, or the time is up.
+    package func waitForNext(within timeout: Duration) throws(SystemCallError) {
+        _ = try Readable.wait(for: [descriptor.rawValue], until: MonotonicClock.now() + timeout)
+    }
+
     package override func ready(_ readiness: Readiness) {
         var info = signalfd_siginfo()
         while isRegistered, let signal = next(&info) { handler(signal) }

@@ -16,9 +16,9 @@ import pytest
 from cluster import Cluster
 from eventually import eventually
 from peers import NaiveNode
-from processes import command_line, free_base_port
-from transactions import transaction
-from wire import open_socket
+from processes import command_line, free_base_port, kill_and_wait
+from transactions import message, transaction
+from wire import Link, open_socket
 
 NODES = 12
 DEGREE = 4
@@ -227,6 +227,15 @@ def test_nodes_that_stop_together_save_their_pools(partial: Cluster) -> None:
     partial.do("down", "--keep")
     for number in range(1, NODES + 1):
         assert "stopped transactions=1" in (partial.folder(number) / "node.log").read_text()
+
+
+def test_a_node_goes_on_if_its_announced_stop_never_comes(partial: Cluster) -> None:
+    node = partial.node(2)
+    kill_and_wait(partial.status()["supervisor"]["pid"])
+    os.kill(node["pid"], signal.SIGURG)
+    assert b"SUCCESS" in Link(node["port"], timeout=30).ask(message(transaction()).encode())
+    partial.do("up")
+    assert partial.node(2)["pid"] == node["pid"]
 
 
 def test_an_update_starts_the_nodes_in_the_order_of_up(partial: Cluster) -> None:

@@ -17,7 +17,7 @@ final class NodeProcess: EventSource {
     private(set) var isReaped = false
     /// Whether the rest of the group outlives this process, because it has time to stop.
     var sparesGroup = false
-    /// Whether the process is suspended until its stop signal comes.
+    /// Whether the process stands still until its stop signal comes.
     var isHeld = false
     private var knownIdentity: ProcessIdentity?
 

@@ -25,7 +25,7 @@ extension NodeProcesses {
                 node.loop.schedule(at: node.loop.now) { [weak self] in self?.reportPendingExit(id) }
             }
         } else {
-            // A held node has to find the signal when it wakes up.
+            // Any signal wakes a held node, so its stop signal has to come first.
             let signals = first?.isHeld == true ? [signal, .resume] : signal.afterResuming
             // An earlier daemon may have sent the signal, and many programs give up saving when they get a second one.
             for each in node.history.wasAskedToStop ? [.resume] : signals { first?.signalGroup(each) }
@@ -36,11 +36,11 @@ extension NodeProcesses {
     }
 
     /// In a partial mesh, each node that stops makes its neighbours dial others. That load delays the next stop signal,
-    /// until a thousand nodes take seconds. Other programs are not suspended, because they could notice.
+    /// until a thousand nodes take seconds. So built-in nodes stand still until their own signal comes.
     func holdUntilSignalled() -> Bool {
         guard node.settings.isBuiltIn, node.settings.mesh.topology == .partial, let first else { return false }
         first.isHeld = true
-        first.signalGroup(.pause)
+        first.signalGroup(.stopIsComing)
         return true
     }
 

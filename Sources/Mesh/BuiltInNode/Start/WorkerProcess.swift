@@ -45,6 +45,9 @@ struct CommandLineOptions {
         """
 }
 
+/// How long a node stands still for an announced stop signal. The daemon may be killed before it sends one.
+private let maxWaitForStop: Duration = .seconds(3)
+
 /// Runs the node of a folder until a signal or the supervisor stops it.
 private func runNode(_ options: CommandLineOptions) throws(WorkerFailure) {
     if options.wantsHelp {
@@ -62,14 +65,20 @@ private func runNode(_ options: CommandLineOptions) throws(WorkerFailure) {
     let settings = try WorkerSettings.read(folder: options.folder, environment: CurrentProcess.environment())
     let worker = try Worker(settings)
     let loop = worker.loop
-    let signals = try WorkerFailure.callingSystem(
-        try SignalSource([.terminate, .interrupt, .hangUp, .resume], loop: loop) { signal in
-            if signal == .resume { worker.supervisor?.redialNow() } else { worker.stop("\(signal)") }
+    var signals: SignalSource?
+    signals = try WorkerFailure.callingSystem(
+        try SignalSource([.terminate, .interrupt, .hangUp, .resume, .stopIsComing], loop: loop) { signal in
+            switch signal {
+            case .resume: worker.supervisor?.redialNow()
+            // The wait only saves work, so the node goes on if it fails.
+            case .stopIsComing: if !worker.isStopping { try? signals?.waitForNext(within: maxWaitForStop) }
+            default: worker.stop("\(signal)")
+            }
         }
     )
     try worker.start()
     try WorkerFailure.callingSystem(try loop.run())
-    signals.cancel()
+    signals.take()?.cancel()
     worker.endChecks()
     worker.finish()
 }

@@ -176,7 +176,9 @@ enum Up {
             let after = try client.compare(isExact: true, withLists: updatesOnce)
         {
             let news = ChangeNews(comparison: after)
-            let unapplied = news.unapplied(paused: daemon.found?.pausedNodes ?? [])
+            // A new daemon may have taken over paused nodes.
+            let status = after.nodes.allSatisfy(\.outOfDate.isEmpty) ? nil : try client.status()
+            let unapplied = news.unapplied(paused: status?.pausedNodes ?? [])
             var notes =
                 news.restarts(of: added.restarted) + news.renewals(of: Array(Set(names).subtracting(added.restarted)))
             let oldLists = news.oldLists

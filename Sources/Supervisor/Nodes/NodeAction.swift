@@ -38,6 +38,10 @@ struct NodeAction: Sendable {
             let behindNAT = try client.status().nodes.filter { $0.nat != nil }.map(\.name)
             names = behindNAT.isEmpty ? Array(names.prefix(1)) : behindNAT
         }
+        if operation == .resume, case .all = selection {
+            let paused = try client.status().pausedNodes
+            if !paused.isEmpty { names = paused }
+        }
         let action = try prepared(client, invocation)
         var report = try action.perform(on: names, client, invocation.console, until: invocation.deadlineForNodes())
         if startsNodes { try report.compare(client) }
@@ -136,15 +140,16 @@ struct NodeAction: Sendable {
             outcomes(status).allSatisfy { if case .waiting = $0.1 { false } else { true } }
         }
         if startsNodes { report.status = status }
+        let nodes = Self.byName(status)
         for (name, outcome) in outcomes(status) {
-            let isWaiting = Self.byName(status)[name]?.waitsFor.isEmpty == false
+            let isWaiting = nodes[name]?.waitsFor.isEmpty == false
             let advice = "Find out why with: supervisor \(isWaiting ? "status" : "logs \(name)")"
             switch outcome {
             case .done: continue
             case .failed(let reason): report.fail(name, Failure(.failed, reason, advice: advice))
             case .halted(let node): report.fail(name, node.haltFailure)
             case .waiting:
-                let state = Self.byName(status)[name]?.stateText ?? "\(name) is gone"
+                let state = nodes[name]?.stateText ?? "\(name) is gone"
                 report.fail(name, Failure(.timedOut, "timed out: \(state)", advice: advice))
             }
         }

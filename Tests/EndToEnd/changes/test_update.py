@@ -348,6 +348,9 @@ def test_a_paused_node_stays_paused_and_is_named(running):
     running.write("server.py", program(2))
     assert f"node-2 is out of date: server.py. To restart it: supervisor resume all; {ADVICE}" in running.say("up", "--update")
     assert running.seen("version") == [2, 1, 2]
+    running.kill_daemon()
+    assert "supervisor resume all" in running.say("up", "--update")
+    assert running.say("resume", "all") == "resumed node-2\n"
 
 
 def test_the_next_daemon_knows_what_the_nodes_were_started_with(running):

@@ -42,8 +42,7 @@ package final class Transport {
     private lazy var refusedListener = Listener(maxConnections: 0)
     private var nextID: UInt64 = 1
 
-    /// A node stores each read with one write, and the file system takes large writes more cheaply.
-    private static let receiveBytes = 256 * 1024
+    private static let receiveBytes = 64 * 1024
 
     /// Creates a transport without connections. It sets the loop's ``EventLoop/endOfTurn``.
     package init(loop: EventLoop, limits: TransportLimits = TransportLimits()) {

@@ -5,16 +5,12 @@ import WebSocket
 extension Connection {
     /// The most reads in one turn for a message that is larger than the buffer.
     private static let readsOfLargeMessage = 17
-    /// A client gets only part of the buffer, because the answers to a whole read are queued before it can be paused.
-    private static let clientReadBytes = 64 << 10
 
     /// Reads once. If more input waits, the loop calls again in the next turn, after the other connections.
     ///
     /// Only a large message is read on: after all other connections, its beginning would have left the processor's cache.
     func readAvailable() {
-        let buffer =
-            pausesWhenCongested
-            ? .init(rebasing: transport.receiveBuffer[..<Self.clientReadBytes]) : transport.receiveBuffer
+        let buffer = transport.receiveBuffer
         var partialBytes = buffer.count
         do {
             for _ in 0..<Self.readsOfLargeMessage {

@@ -3,11 +3,18 @@
 from __future__ import annotations
 
 import time
+from contextlib import ExitStack
+
+from wire import open_socket
 
 from .files import Growth
+from .load import Contender, Run, pump
 from .meshes import Mesh, SupervisorMesh
 from .report import Figure
 from .wire import Client, transactions
+
+#: Each new mesh gets the same transactions, because making them takes longer than storing them.
+_FRAMES: list[bytes] = []
 
 
 def _bytes_per_transaction(mesh: Mesh, client: Client, growth: Growth, frames: list[bytes]) -> int:
@@ -30,28 +37,28 @@ def _verify(mesh: Mesh, count: int) -> None:
             raise RuntimeError(f"{pool.parent.name} stored {stored} transactions of {count}")
 
 
-def stored_per_second(mesh: Mesh, count: int) -> float:
-    """Transactions a second from the first byte sent, on one connection, until all are in all files."""
-    frames = transactions(count + 2)
+def _store(mesh: Mesh, count: int) -> Run:
+    """Times transactions from the first byte sent, on one connection, until all are in all files."""
+    _FRAMES.extend(transactions(count + 2 - len(_FRAMES)))
     with Growth(mesh.pools()) as growth, Client(mesh.port(1)) as client:
-        step = _bytes_per_transaction(mesh, client, growth, frames)
-        expected = mesh.pools()[0].stat().st_size + count * step
-        burst = b"".join(frames[2:])
-        start = time.perf_counter()
-        client.send(burst)
-        growth.wait(expected)
-        seconds = time.perf_counter() - start
+        step = _bytes_per_transaction(mesh, client, growth, _FRAMES)
+    with open_socket(mesh.port(1), timeout=60)[0] as socket, ExitStack() as stack:
+        pools = [stack.enter_context(pool.open()).fileno() for pool in mesh.pools()]
+        run = pump(_FRAMES[2 : count + 2], socket.fileno(), pools, mesh.pools()[0].stat().st_size + count * step)
     _verify(mesh, count + 2)
-    return count / seconds
+    return run
 
 
-def throughput(kind: type[Mesh], nodes: int, count: int, runs: int) -> Figure:
-    """Transactions a second, each time in a new mesh."""
-    samples = []
-    for _ in range(runs):
+def stored_per_second(mesh: Mesh, count: int) -> float:
+    return count / _store(mesh, count).seconds
+
+
+def throughput(kind: type[Mesh], nodes: int) -> Contender:
+    def send(count: int) -> Run:
         with kind(nodes) as mesh:
-            samples.append(stored_per_second(mesh, count))
-    return Figure(f"transactions stored on all {nodes} nodes, {count:,} in all", kind.program, "/s", tuple(samples))
+            return _store(mesh, count)
+
+    return Contender(f"transactions stored on all {nodes} nodes", kind.program, send)
 
 
 def recording(nodes: int, count: int, runs: int) -> list[Figure]:

@@ -19,7 +19,7 @@ def formation(kind: type[Mesh], nodes: int, runs: int) -> Figure:
     for _ in range(runs + 1):
         with kind(nodes) as mesh:
             samples.append(mesh.formation_seconds)
-    return Figure(f"{kind.shape} of {nodes} formed", kind.program, "s", tuple(samples[1:]))
+    return Figure(f"mesh of {nodes} formed", kind.program, "s", tuple(samples[1:]))
 
 
 def memory(kind: type[Mesh], nodes: int) -> list[Figure]:

@@ -23,7 +23,6 @@ class Mesh:
     """Some linked nodes in a temporary directory; a context manager that forms them and clears them away."""
 
     program = ""
-    shape = "mesh"
     #: Above this many nodes it takes minutes, or gigabytes.
     most_nodes = 1000
 
@@ -82,24 +81,28 @@ class SupervisorMesh(Mesh):
     """The built-in worker, started by `supervisor up`."""
 
     program = "supervisor"
+    command: list[str | Path] = [SUPERVISOR]
+    #: Further lines of cluster.yaml.
+    settings = ""
 
     @staticmethod
     def missing() -> str | None:
         return None if SUPERVISOR.exists() else f"{SUPERVISOR} does not exist: swift build -c release"
 
     def run(self, *arguments: object) -> str:
-        command = [SUPERVISOR, "-C", self.directory, *arguments]
+        command = [*self.command, "-C", self.directory, *arguments]
         result = subprocess.run(list(map(str, command)), capture_output=True, text=True, timeout=180, check=False)
         if result.returncode != 0:
             raise RuntimeError(f"supervisor {arguments[0]} exited with {result.returncode}: {result.stderr}")
         return result.stdout
 
     def form(self) -> None:
-        (self.directory / "cluster.yaml").write_text(f"base_port: {self.base_port}\n")
+        (self.directory / "cluster.yaml").write_text(f"base_port: {self.base_port}\n{self.settings}\n")
         self.run("up", self.nodes)
 
     def end(self) -> None:
-        self.run("down")
+        if processes_of(self.directory):
+            self.run("down")
 
     def status(self) -> dict:
         return json.loads(self.run("status", "--json"))
@@ -111,11 +114,7 @@ class SupervisorMesh(Mesh):
 class PartialMesh(SupervisorMesh):
     """Built-in nodes that are each linked with a few others; formed when all are connected through each other."""
 
-    shape = "partial mesh"
-
-    def form(self) -> None:
-        (self.directory / "cluster.yaml").write_text(f"base_port: {self.base_port}\nmesh: {{topology: partial}}\n")
-        self.run("up", self.nodes)
+    settings = "mesh: {topology: partial}"
 
 
 class ChildMesh(Mesh):

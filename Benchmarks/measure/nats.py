@@ -12,9 +12,11 @@ import selectors
 import socket
 import subprocess
 import time
+from contextlib import closing
 
 from processes import free_base_port
 
+from .load import Contender, Run, pump
 from .meshes import Mesh
 from .report import Figure
 from .wire import TRANSACTION_BYTES
@@ -133,6 +135,10 @@ class _Subscribers:
         if any(received != count * self._message for received in self._received.values()):
             raise RuntimeError(f"NATS subscribers received other than {count} messages: {list(self._received.values())}")
 
+    def time_burst(self, publisher: socket.socket, count: int) -> Run:
+        sockets = [client.socket.fileno() for client in self._clients]
+        return pump([_PUBLICATION] * count, publisher.fileno(), sockets, count * self._message)
+
     def __enter__(self) -> _Subscribers:
         return self
 
@@ -145,19 +151,14 @@ class _Subscribers:
 _PUBLICATION = f"PUB {SUBJECT} {TRANSACTION_BYTES}\r\n".encode() + b"x" * TRANSACTION_BYTES + b"\r\n"
 
 
-def throughput(nodes: int, count: int, runs: int) -> Figure:
-    """Messages a second from the first byte published, on one connection, until a subscriber at each server has all."""
-    samples = []
-    for _ in range(runs):
-        with NatsCluster(nodes) as cluster, _Subscribers(cluster) as subscribers:
-            publisher = _Client(cluster.port(1)).socket
-            burst = _PUBLICATION * count
-            start = time.perf_counter()
-            publisher.sendall(burst)
-            subscribers.wait(count)
-            samples.append(count / (time.perf_counter() - start))
-            publisher.close()
-    return Figure(f"messages received at all {nodes} nodes, {count:,} in all", NatsCluster.program, "/s", tuple(samples))
+def throughput(nodes: int) -> Contender:
+    """Times messages from the first byte published, on one connection, until a subscriber at each server has all."""
+
+    def send(count: int) -> Run:
+        with NatsCluster(nodes) as cluster, _Subscribers(cluster) as subscribers, _Client(cluster.port(1)).socket as publisher:
+            return subscribers.time_burst(publisher, count)
+
+    return Contender(f"messages received at all {nodes} nodes", NatsCluster.program, send)
 
 
 def latency(nodes: int, count: int) -> Figure:
@@ -248,17 +249,14 @@ class _Publisher(_Client):
         self.socket.close()
 
 
-def durable_throughput(nodes: int, count: int, runs: int) -> Figure:
-    """Messages a second from the first byte published, on one connection, until all are acknowledged."""
-    samples = []
-    for _ in range(runs):
-        with JetStreamCluster(nodes) as cluster:
-            publisher = _Publisher(cluster.port(1))
-            start = time.perf_counter()
-            publisher.publish(count)
-            samples.append(count / (time.perf_counter() - start))
-            publisher.close()
-    return Figure(f"messages stored on 3 of {nodes} nodes, {count:,} in all", JetStreamCluster.program, "/s", tuple(samples))
+def durable_throughput(nodes: int) -> Contender:
+    """Times messages from the first byte published, on one connection, until all are acknowledged."""
+
+    def send(count: int) -> Run:
+        with JetStreamCluster(nodes) as cluster, closing(_Publisher(cluster.port(1))) as publisher:
+            return Run.of(lambda: publisher.publish(count))
+
+    return Contender(f"messages stored on 3 of {nodes} nodes", JetStreamCluster.program, send)
 
 
 def durable_latency(nodes: int, count: int) -> Figure:

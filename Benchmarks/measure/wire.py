@@ -42,10 +42,10 @@ class Client:
 
 
 def data(count: int) -> Iterator[dict]:
-    """`count` different valid transactions, each TRANSACTION_BYTES long as compact JSON up to the 900,000th."""
-    shortest = len(json.dumps(transaction(100_000, ""), separators=(",", ":")))
+    """`count` different valid transactions, each TRANSACTION_BYTES long as compact JSON up to the 9,000,000th."""
+    shortest = len(json.dumps(transaction(1_000_000, ""), separators=(",", ":")))
     recipient = "0" * (TRANSACTION_BYTES - shortest)
-    return (transaction(100_000 + index, recipient) for index in range(count))
+    return (transaction(1_000_000 + index, recipient) for index in range(count))
 
 
 def transactions(count: int) -> list[bytes]:

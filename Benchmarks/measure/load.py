@@ -1,0 +1,73 @@
+"""Runs Benchmarks/pump.c, and compares the throughput of programs in turns."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import tempfile
+import time
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass
+from pathlib import Path
+
+from . import REPOSITORY
+from .compiling import compiled
+from .report import Figure
+
+TIMEOUT_SECONDS = 120
+MIN_SECONDS = 1.0
+#: A run is planned for this time, so that a lucky one still takes MIN_SECONDS.
+PLANNED_SECONDS = 1.3
+FIRST_COUNT = 500
+
+
+@dataclass(frozen=True)
+class Run:
+    seconds: float
+    #: The processor time of the load. It shows whether the load was the limit.
+    load_seconds: float
+
+    @staticmethod
+    def of(load: Callable[[], None]) -> Run:
+        """Times a load that runs in this process."""
+        start, used = time.perf_counter(), time.process_time()
+        load()
+        return Run(time.perf_counter() - start, time.process_time() - used)
+
+
+def pump(messages: Iterable[bytes], socket: int, goals: list[int], wanted_bytes: int) -> Run:
+    """Sends the messages, and waits until each goal, the descriptor of a socket or a file, has so many bytes."""
+    with tempfile.TemporaryDirectory(prefix="pump-") as folder, open(os.memfd_create("messages"), "wb") as file:
+        if (program := compiled("throughput", REPOSITORY / "Benchmarks/pump.c", Path(folder))) is None:
+            raise RuntimeError("the load needs a C compiler")
+        file.writelines(messages)
+        file.flush()
+        command = [str(word) for word in (program, socket, wanted_bytes, *goals)]
+        try:
+            output = subprocess.check_output(command, stdin=file, pass_fds=[socket, *goals], timeout=TIMEOUT_SECONDS)
+        except subprocess.SubprocessError as error:
+            raise RuntimeError(f"not all messages have arrived: {error}") from None
+    return Run(*map(float, output.split()))
+
+
+@dataclass
+class Contender:
+    what: str
+    program: str
+    #: Sends so many messages through a new mesh.
+    send: Callable[[int], Run]
+    count: int = FIRST_COUNT
+
+    def measure(self) -> tuple[float, float]:
+        """Returns the messages a second, and the load's percentage of one core. Repeats a short run with more messages."""
+        while (run := self.send(self.count)).seconds < MIN_SECONDS:
+            self.count = int(self.count * PLANNED_SECONDS / run.seconds)
+        return self.count / run.seconds, 100 * run.load_seconds / run.seconds
+
+
+def in_turns(contenders: list[Contender], runs: int) -> Iterator[Figure]:
+    rounds = [[contender.measure() for contender in contenders] for _ in range(runs)]
+    for contender, samples in zip(contenders, zip(*rounds)):
+        rates, shares = zip(*samples)
+        yield Figure(contender.what, contender.program, "/s", rates)
+        yield Figure(contender.what, f"the load of {contender.program}", "% of a core", shares)

@@ -1,9 +1,8 @@
-"""How many instructions an echo or a transaction takes in user space, counted by callgrind. The figures repeat however busy
+"""How many instructions an echo takes in user space, counted by callgrind. The figures repeat however busy
 the machine is."""
 
 from __future__ import annotations
 
-import json
 import os
 import re
 import shutil
@@ -13,27 +12,15 @@ import tempfile
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from processes import free_base_port
-from wire import frame, open_socket
+from wire import open_socket
 
+from .callgrind import prepared
 from .echo_servers import OURS
-from .files import Growth
-from .pool import WORKER, seconds_until_listening
 from .report import Figure, note
-from .wire import data, transactions
 
 CONNECTIONS = 20
 ROUNDS = (10, 60)
 KEY = bytes([0x37, 0xFA, 0x21, 0x3D])
-#: In a round; about as many as a node reads at once under load.
-TRANSACTIONS = 200
-#: The HANDSHAKE of a native peer whose pool is empty.
-NATIVE = {
-    "type": "HANDSHAKE",
-    "data": [],
-    "node": {"id": "sender", "address": None, "incarnation": "1", "pool": {"count": 0, "fingerprint": "0"}},
-    "features": ["native/1"],
-}
 COUNTING = ["valgrind", "--tool=callgrind", "--callgrind-out-file=/dev/null"]
 
 
@@ -79,43 +66,6 @@ def _of_echoes(program: Path, rounds: int, size: int, in_flight: int) -> int:
     return _collected(said)
 
 
-def _push(port: int, pid: int, pool: Path, rounds: int) -> None:
-    """Sends a node transactions as a native peer does, each time while the node is stopped."""
-    frames = transactions(rounds * TRANSACTIONS)
-    line = len(json.dumps(next(data(1)), separators=(",", ":"))) + len(",\n")
-    peer, _ = open_socket(port, timeout=60)
-    with peer, Growth([pool]) as growth:
-        peer.sendall(frame(json.dumps(NATIVE).encode()))
-        for number in range(rounds):
-            os.kill(pid, signal.SIGSTOP)
-            peer.sendall(b"".join(frames[number * TRANSACTIONS : (number + 1) * TRANSACTIONS]))
-            os.kill(pid, signal.SIGCONT)
-            growth.wait((number + 1) * TRANSACTIONS * line)
-
-
-def _of_transactions(program: Path, rounds: int) -> int:
-    """Instructions of a node over so many rounds of transactions."""
-    port = free_base_port(1) + 1
-    with tempfile.TemporaryDirectory(prefix="instructions-") as folder:
-        command = [*COUNTING, program, folder]
-        environment = os.environ | {"PORT": str(port), "LOG_LEVEL": "warn"}
-        with subprocess.Popen(command, stderr=subprocess.PIPE, text=True, env=environment) as node:
-            try:
-                seconds_until_listening(node, port)
-                _push(port, node.pid, Path(folder) / "transactions.json", rounds)
-            finally:
-                node.terminate()
-            _, said = node.communicate(timeout=60)
-    return _collected(said)
-
-
-def _stripped(program: Path, directory: str) -> Path:
-    """A copy for valgrind, which stops at debugging information that is newer than itself."""
-    copy = Path(directory) / program.name
-    subprocess.run(["strip", "--strip-debug", "-o", copy, program], check=True)
-    return copy
-
-
 def _difference(count: Callable[[int], int], each: int) -> float:
     """Instructions for one of the `each` things of a round, without those for the start and the end."""
     few, many = map(count, ROUNDS)
@@ -123,18 +73,15 @@ def _difference(count: Callable[[int], int], each: int) -> float:
 
 
 def instructions(sizes: list[int]) -> Iterator[Figure]:
-    """Instructions for an echo and for a transaction, all of them: reading, decoding, the work itself, encoding, writing,
+    """Instructions for an echo, all of them: reading, decoding, the work itself, encoding, writing,
     and its share of the turn."""
-    for program in ("valgrind", "strip"):
+    for program in ("valgrind", "objcopy"):
         if shutil.which(program) is None:
             note(f"instructions: skipped, for want of {program}: apt-get install valgrind binutils")
             return
     with tempfile.TemporaryDirectory(prefix="instructions-") as directory:
-        server = _stripped(Path(OURS.command[0]), directory)
+        server = prepared(Path(OURS.command[0]), Path(directory))
         for size in sizes:
             for in_flight in (1, 16):
                 each = _difference(lambda rounds: _of_echoes(server, rounds, size, in_flight), CONNECTIONS * in_flight)
                 yield Figure(f"an echo of {size:,} bytes, {in_flight} in flight", OURS.name, "instructions", (each,))
-        node = _stripped(WORKER, directory)
-        each = _difference(lambda rounds: _of_transactions(node, rounds), TRANSACTIONS)
-        yield Figure("a transaction from a peer, checked and stored", node.name, "instructions", (each,))

@@ -1,4 +1,3 @@
-import Glibc
 import Hashing
 
 /// A transaction of the teaching network, exactly as `JSON.stringify` writes it:
@@ -42,7 +41,7 @@ struct PlainTransaction {
             let amount = Self.take(#","amount":"#, from: &rest),
             let time = Self.take(#","timeStamp":"#, from: &rest),
             let hash = Self.take(#","hash":"#, from: &rest),
-            rest.skip("}"), rest.isEmpty, Self.isPlainASCII(text),
+            rest.skip("}"), rest.isEmpty,
             let digest = Digest256(hexadecimal: hash.value)
         else { return nil }
         (self.from, self.to, self.amount, self.time, self.hash) = (from, to, amount, time, hash)
@@ -77,10 +76,13 @@ struct PlainTransaction {
     /// Returns the length of the value with which the text begins.
     @inline(__always)
     private static func countOfValue(in text: UnsafeRawBufferPointer) -> Int? {
-        guard let start = text.baseAddress, let first = text.first else { return nil }
+        guard let first = text.first else { return nil }
         switch first {
         case UInt8(ascii: "\""):
-            return memchr(start + 1, Int32(first), text.count - 1).map { UnsafeRawPointer($0) - start + 1 }
+            guard let count = endOfPlainASCII(in: .init(rebasing: text[1...])), text[1 + count] == first else {
+                return nil
+            }
+            return count + 2
         case UInt8(ascii: "1")...UInt8(ascii: "9"):
             return text.prefix(maxDigits + 1).firstIndex { $0 &- UInt8(ascii: "0") > 9 }
         default:
@@ -88,28 +90,37 @@ struct PlainTransaction {
         }
     }
 
-    /// - Parameter text: at least as long as a vector. The last vector overlaps with the one before.
-    private static func isPlainASCII(_ text: UnsafeRawBufferPointer) -> Bool {
+    /// Returns the offset of the first quote, backslash, control character or byte beyond ASCII. Returns nil for a text
+    /// that is shorter than a vector, and so cannot hold the hash.
+    private static func endOfPlainASCII(in text: UnsafeRawBufferPointer) -> Int? {
         typealias Vector = SIMD16<Int8>
-        var flaws = SIMDMask<Vector>()
-        for offset in stride(from: 0, to: text.count, by: Vector.scalarCount) {
-            let bytes = text.loadUnaligned(
-                fromByteOffset: min(offset, text.count - Vector.scalarCount),
-                as: Vector.self
-            )
+        let (quote, backslash) = (Vector(repeating: 0x22), Vector(repeating: 0x5C))
+        guard text.count >= Vector.scalarCount else { return nil }
+        for step in stride(from: 0, to: text.count, by: Vector.scalarCount) {
+            // The last vector overlaps with the one before.
+            let offset = min(step, text.count - Vector.scalarCount)
+            let bytes = text.loadUnaligned(fromByteOffset: offset, as: Vector.self)
             // Bytes beyond ASCII are negative.
-            flaws .|= bytes .< Vector(repeating: 0x20) .| bytes .== Vector(repeating: Int8(UInt8(ascii: "\\")))
+            let isOdd = bytes .< Vector(repeating: 0x20)
+            let hits = unsafeBitCast(isOdd .| bytes .== quote .| bytes .== backslash, to: UInt128.self)
+            if hits != 0 { return offset + hits.littleEndian.trailingZeroBitCount / 8 }
         }
-        return unsafeBitCast(flaws, to: UInt128.self) == 0
+        return nil
     }
 }
 
 extension UnsafeRawBufferPointer {
+    /// Compares eight bytes at a time. The head is a constant, so no loop remains after inlining.
     @inline(__always)
     fileprivate func begins(with head: StaticString) -> Bool {
-        guard let baseAddress, count >= head.utf8CodeUnitCount else { return false }
-        return memcmp(baseAddress, head.utf8Start, head.utf8CodeUnitCount) == 0
+        let head = UnsafeRawBufferPointer(start: head.utf8Start, count: head.utf8CodeUnitCount)
+        guard count >= head.count else { return false }
+        for index in 0..<head.count / 8 where word(index) != head.word(index) { return false }
+        for index in head.count / 8 * 8..<head.count where self[index] != head[index] { return false }
+        return true
     }
+
+    private func word(_ index: Int) -> UInt64 { loadUnaligned(fromByteOffset: 8 * index, as: UInt64.self) }
 
     /// Drops the head, and returns false if the bytes begin otherwise.
     @inline(__always)

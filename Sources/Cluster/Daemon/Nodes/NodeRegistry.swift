@@ -67,10 +67,10 @@ final class NodeRegistry {
     }
 
     func forget(_ nodes: [Node]) {
-        let gone = Set(nodes.map(\.name))
-        all.removeAll { gone.contains($0.name) }
+        let gone = Dictionary(uniqueKeysWithValues: nodes.map { ($0.name, $0) })
+        all.removeAll { gone[$0.name] === $0 }
         if all.isEmpty { isSetUp = false }
-        names = names.filter { !gone.contains($0.value) }
+        names = names.filter { gone[$0.value] == nil }
         for node in nodes { report(node, .removed) }
     }
 }

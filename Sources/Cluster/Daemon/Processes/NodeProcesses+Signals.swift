@@ -35,8 +35,8 @@ extension NodeProcesses {
         if isFirstProcessAlive { _ = others.isEmpty() }
     }
 
-    /// In a partial mesh, each node that stops makes its neighbours dial others. That load delays the next stop signal,
-    /// until a thousand nodes take seconds. So built-in nodes stand still until their own signal comes.
+    /// In a partial mesh, each node that stops makes its neighbours dial others. With a thousand nodes, that load
+    /// delays the remaining stop signals by seconds. So built-in nodes stand still until their own signal comes.
     func holdUntilSignalled() -> Bool {
         guard node.settings.isBuiltIn, node.settings.mesh.topology == .partial, let first else { return false }
         first.isHeld = true

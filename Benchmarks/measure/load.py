@@ -60,8 +60,11 @@ class Contender:
 
     def measure(self) -> tuple[float, float]:
         """Returns the messages a second, and the load's percentage of one core. Repeats a short run with more messages."""
-        while (run := self.send(self.count)).seconds < MIN_SECONDS:
-            self.count = int(self.count * PLANNED_SECONDS / run.seconds)
+        try:
+            while (run := self.send(self.count)).seconds < MIN_SECONDS:
+                self.count = int(self.count * PLANNED_SECONDS / run.seconds)
+        except (OSError, RuntimeError) as error:
+            raise RuntimeError(f"{self.program}, {self.what}: {error}") from error
         return self.count / run.seconds, 100 * run.load_seconds / run.seconds
 
 

@@ -196,8 +196,10 @@ class JetStreamCluster(NatsCluster):
         while True:  # until the servers have elected a leader
             publisher = _Publisher(self.port(1))
             answer = publisher.ask("$JS.API.STREAM.CREATE.bench", json.dumps(configuration).encode())
+            # Messages are lost until the first server knows the stream's leader.
+            is_ready = answer and "error" not in json.loads(answer) and b'"seq":' in publisher.ask(SUBJECT, b"first")
             publisher.close()
-            if answer and "error" not in json.loads(answer):
+            if is_ready:
                 return
             if time.monotonic() > deadline:
                 raise TimeoutError(f"{self.program} of {self.nodes}: no stream within 60 s: {answer.decode()}")

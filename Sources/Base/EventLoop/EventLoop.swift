@@ -56,7 +56,7 @@ package final class EventLoop {
 
     /// - Parameters:
     ///   - precision: the precision to try first. The loop falls back to milliseconds by itself.
-    ///   - eventsPerTurn: further events wait for the next turn, so a timeout can overtake the event that it waits for.
+    ///   - eventsPerTurn: the most events in one turn. Further events wait until the due timers have run.
     /// - Throws: EMFILE if no descriptors are left.
     package init(precision: Precision = .nanoseconds, eventsPerTurn: Int = eventsPerTurn) throws(SystemCallError) {
         self.precision = precision

@@ -36,7 +36,7 @@ package enum Hexadecimal {
         }
     }
 
-    /// Decodes two digits into each byte, and returns false if there is another character.
+    /// Decodes two digits into each byte, and returns false if the text has anything but digits.
     ///
     /// The loop has no exit and no fixed length, so that the compiler handles many digits at a time.
     @inline(never)

@@ -28,7 +28,7 @@ package enum NodeName {
         ReadableText.few(words(for: names) { "\(name(of: $0)) to \(name(of: $1))" })
     }
 
-    /// Names nodes in a command. A long list has its runs as `1-3`.
+    /// Returns the nodes as operands of a command. A long list uses ranges such as `1-3`.
     package static func operands(for names: [String]) -> String {
         (names.count <= maxOperands ? names : words(for: names) { "\($0)-\($1)" }).joined(separator: " ")
     }

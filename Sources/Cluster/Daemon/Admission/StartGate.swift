@@ -56,8 +56,8 @@ final class StartGate {
     /// Starts no process until these nodes have left their old ports.
     func awaitMoves(of nodes: [Node]) { moving += nodes }
 
-    /// Starts no process until these nodes have exited, and then starts them by number, as `up` does. In the order of their
-    /// exits, hundreds might dial a known peer that is not back yet.
+    /// Starts no process until these nodes have exited, and then starts them by number, as `up` does. Otherwise hundreds
+    /// of nodes might dial a known peer that is not back yet.
     func awaitExits(of nodes: [Node]) { exiting += nodes }
 
     var areMovesOver: Bool { !moving.contains { $0.planned.leavesPorts(of: $0.settings) } }

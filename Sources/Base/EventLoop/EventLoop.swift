@@ -17,7 +17,7 @@ import Posix
 /// A turn waits for the first event or deadline, passes at most ``eventsPerTurn`` events to their sources, runs the
 /// timers that are due, and calls ``endOfTurn``. Everything runs on the thread that calls ``run()``.
 package final class EventLoop {
-    /// The usual limit of events in one turn, so that they cannot delay the timers for long.
+    /// The default limit of events in one turn. It keeps a flood of events from delaying the timers.
     package static let eventsPerTurn = 256
     private static let quickTurnsBeforePolling = 2
 

@@ -52,7 +52,7 @@ package struct NodeRoster: Equatable, Sendable {
 extension NodeSettings {
     fileprivate var knownID: String? { if case .known(let id) = id { id } else { nil } }
 
-    /// Returns whether the roster's entry for the previous node can include this one.
+    /// Returns whether this node and the previous one fit into one range of the roster, such as `1-3`.
     fileprivate func continues(_ previous: NodeSettings) -> Bool {
         number == previous.number + 1 && isPrivateByRequest == previous.isPrivateByRequest
             && role == previous.role.map { NodeRole($0.name, index: $0.index + 1) } && knownID == previous.knownID

@@ -416,7 +416,7 @@ final class Node {
             case .groupCheck: max(deadline.at, loop.now + .seconds(1))
             // Workers send heartbeats at the same time, so their deadlines can share one turn of the loop.
             case .health: deadline.at.roundedUp(to: Self.healthGrain)
-            // A turn that stops or starts a thousand nodes takes seconds, which must not count against the last ones.
+            // The timeout counts from now, because a turn that stops or starts a thousand nodes takes seconds.
             case .stop, .startup: deadline.at + loop.timeInTurn
             case .restart: deadline.at
             }

@@ -23,6 +23,9 @@ package struct ProcessStat: Equatable, Sendable {
     /// Clock ticks for which its reaped children have computed.
     let childTicks: Int
 
+    /// The size of its environment; nil while `execve` sets up a new program, or if we may not inspect the process.
+    let environmentBytes: Int?
+
     /// Whether the process has exited and its parent has not reaped it yet.
     package var hasEnded: Bool { state == "Z" || state == "X" }
 
@@ -72,6 +75,17 @@ package struct ProcessStat: Equatable, Sendable {
         self.session = session
         self.startTicks = startTicks
         childTicks = fields[13...14].compactMap { Int($0) }.reduce(0, +)
+        environmentBytes = Self.environmentBytes(in: fields)
+    }
+
+    /// The kernel sets `startcode` last, after the new program's environment. An exiting process and a kernel thread
+    /// have no memory, and so no environment.
+    private static func environmentBytes(in fields: [Substring]) -> Int? {
+        guard fields.count > 48 else { return nil }
+        let (memoryBytes, startOfCode) = (fields[20], fields[23])
+        if memoryBytes == "0" { return 0 }
+        guard startOfCode != "0", let start = Int(fields[47]), let end = Int(fields[48]) else { return nil }
+        return end - start
     }
 }
 

@@ -6,7 +6,6 @@ import Posix
 package enum ProcessMarker {
     /// The variable contains the path of the cluster's state folder and the node's name.
     package static let variable = "SUPERVISOR_NODE"
-    private static let limitInBytes = 4 << 20
 
     /// Whether a process has the marker. False if it has exited or may not be inspected.
     package static func isPresent(_ marker: String, in pid: Int32) -> Bool {
@@ -48,7 +47,7 @@ package enum ProcessMarker {
     }
 
     package static func marker(of pid: Int32) -> String? {
-        guard let bytes = try? File.read("/proc/\(pid)/environ", limitInBytes: limitInBytes) else { return nil }
+        guard let bytes = try? ProcessEnvironment.bytes(of: pid) else { return nil }
         return marker(in: bytes)
     }
 

@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import Posix
@@ -17,6 +18,19 @@ import Testing
     @Test(arguments: ["", "\0", "A=SUPERVISOR_NODE=x\0", "XSUPERVISOR_NODE=x\0", "SUPERVISOR_NODES=x\0"])
     func nothingElseIsTakenForIt(_ environment: String) {
         #expect(ProcessMarker.marker(in: Array(environment.utf8)) == nil)
+    }
+
+    /// The long variable makes the environment larger than one read of /proc.
+    @Test(arguments: [0, 20_000]) func theMarkerIsFoundWhileAProcessReplacesItsProgram(padding: Int) throws {
+        let script = #"exec /bin/sh -c "$0" "$0""#
+        let environment = [ProcessMarker.variable: "node-1", "A": String(repeating: "a", count: padding)]
+        let child = try SpawnRequest(command: "/bin/sh", arguments: ["-c", script, script], environment: environment)
+            .spawn()
+        let pid = child.pid
+        let misses = (0..<amount(quick: 60, full: 500)).count { _ in ProcessMarker.marker(of: pid) != "node-1" }
+        try child.send(.kill)
+        #expect(try child.waitForEnd() == .ended(.signal(.kill)))
+        #expect(misses == 0)
     }
 
     @Test func theYoungestLeaderComesFirst() throws {

@@ -56,7 +56,7 @@ struct PodNames {
         if renamed.isEmpty { return nil }
         let advice =
             main.map { "keep the volumes by adding --main \(NodeName.name(of: $0)) to this and every later export" }
-            ?? "these pods start with empty volumes; see \"Upgrading an export\" in docs/guide/deploying.md"
+            ?? "these pods start with empty volumes; see \"Upgrading an export\" in docs/reference/compatibility.md"
         return "if you have applied an export of version 0.3.1 or older (\(ReadableText.few(renamed))), \(advice)"
     }
 }

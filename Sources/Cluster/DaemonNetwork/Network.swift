@@ -27,7 +27,7 @@ import WireModel
 /// Everything that lies between the nodes. Builds the parts of this target, and passes on what concerns several of them.
 package final class Network {
     package var report: (NetworkEvent) -> Void = { _ in }
-    package let book: AddressBook
+    package let book: SocketBook
     /// Whether the latest reset has allowed slow disks. A signal can interrupt an intercepted `fsync`, so a hunt
     /// allows them only when it needs them.
     package var allowsSlowDisks = true
@@ -56,7 +56,7 @@ package final class Network {
         self.plan = plan
         self.layout = layout
         self.loop = loop
-        book = AddressBook(loopback)
+        book = SocketBook(loopback)
         wire = WireSupervisor(plan, layout, loop, book)
         wire.received = { [unowned self] in received($0, &$1) }
         wire.report = { [unowned self] in handle($0) }

@@ -38,7 +38,7 @@ extension Worker: ConnectionDelegate {
 
     /// Returns what the other side may do. In a mesh with a secret, that depends on its proof in the opening handshake.
     private func privilege(of connection: Connection) -> LinkTable.Privilege {
-        guard admission != nil else { return .member(name: nil) }
+        guard accessPolicy != nil else { return .member(name: nil) }
         if let name = connection.provenName { return .member(name: name) }
         return connection.isOverLoopback ? .local : .client
     }

@@ -30,7 +30,7 @@ final class Worker {
     let log: Log
     let requestGuard: RequestGuard
     /// Decides who from other machines may use the node; nil if the mesh has no secret.
-    let admission: Admission?
+    let accessPolicy: AccessPolicy?
     let started: Instant
     var node: GossipNode
     var poolFile: PoolFile
@@ -87,7 +87,7 @@ final class Worker {
         self.poolFile = poolFile
         log = Log(level: settings.logLevel)
         requestGuard = RequestGuard(settings)
-        admission = Admission(settings, requestGuard)
+        accessPolicy = AccessPolicy(settings, requestGuard)
         transport = Transport(loop: loop, limits: Self.transportLimits)
         transport.secret = settings.secret
         started = loop.now

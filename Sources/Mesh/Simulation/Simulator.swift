@@ -44,7 +44,7 @@ package struct Simulator: Sendable {
 
     package let settings: SimulationSettings
     package internal(set) var now = Instant.origin
-    package internal(set) var traffic = Traffic()
+    package internal(set) var traffic = TrafficCounts()
     package internal(set) var ledger = Ledger()
     /// The current quality of links.
     package var quality: LinkQuality

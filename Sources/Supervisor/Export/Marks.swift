@@ -4,7 +4,7 @@ import ClusterConfig
 ///
 /// Ports from placeholders carry a mark, unless an override fixes them. Other numbers count as ports of nodes only behind
 /// a loopback address.
-struct NodePort {
+struct PortMention {
     /// We mark a port by adding this number to its distance from `base_port`. A node's own port also gets ``ownMark``.
     /// Arithmetic such as `{{port - 1}}` moves the result by less than ``reach``, so we still recognise it.
     private static let mark = 9_000_000_000_000
@@ -70,7 +70,7 @@ extension ClusterPlan {
         settings.host = HostMark(number: isOwn ? nil : number).text
         settings.name = exportedName(of: number)
         if settings.worker.port == nil {
-            let mark = NodePort.marked(number, isOwn: isOwn)
+            let mark = PortMention.marked(number, isOwn: isOwn)
             if settings.usualPort == nil { settings.port = mark } else { settings.usualPort = mark }
         }
         let host = hosts == .separate ? settings.host : NodeSettings.sharedHost

@@ -4,7 +4,7 @@ import ClusterConfig
 /// Fills in the texts of nodes, with the host names and ports of another place.
 ///
 /// The placeholders are first replaced by marks that no other text contains, and that say whose port or host each one is:
-/// numbers for ports (``NodePort``), characters for hosts (``HostMark``).
+/// numbers for ports (``PortMention``), characters for hosts (``HostMark``).
 struct NodeExporter {
     private static let loopbacks = ["localhost", "127.0.0.1", "[::1]"]
     /// Parts of the names of variables and options that hold secrets.
@@ -263,7 +263,8 @@ struct NodeExporter {
             let loopback = isShared ? Self.loopbacks.first { result.hasSuffix($0 + ":") } : nil
             let mark = result.last == ":" ? result.unicodeScalars.dropLast().last.flatMap(HostMark.init) : nil
             let owner = mark.map { $0.number ?? own }
-            guard let port = NodePort(digits, plan, followsLoopback: loopback != nil || isShared && mark != nil) else {
+            guard let port = PortMention(digits, plan, followsLoopback: loopback != nil || isShared && mark != nil)
+            else {
                 result += digits
                 continue
             }

@@ -13,7 +13,7 @@ import WireCalls
 /// the command's syncs.
 struct NodeView {
     private let node: Int
-    private let book: AddressBook
+    private let book: SocketBook
     private let syncs: CommandCalls.SyncObserver?
 
     var hasOwnHost: Bool { !book.loopback.isPlain }
@@ -26,10 +26,10 @@ struct NodeView {
         guard let host = SocketAddress(literal: own.host, port: 0), !host.isLocalhost, case .ipv4(let address, _) = host
         else {
             if syncs == nil, copy == nil { return nil }
-            book = AddressBook(Loopback(copy: copy))
+            book = SocketBook(Loopback(copy: copy))
             return
         }
-        book = AddressBook(Loopback(hosts: HostBlock(base: address)))
+        book = SocketBook(Loopback(hosts: HostBlock(base: address)))
         for node in status.nodes {
             book.apply(.added(node: node.number, ports: [node.port] + node.ports.values))
             for binding in (node.listens ?? []).compactMap({ Self.binding($0, of: node.number) }) {

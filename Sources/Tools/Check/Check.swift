@@ -9,11 +9,11 @@ import WebSocket
 
 // `check` tests a node against the rules of the protocol. The rules and their tests are in Rules/.
 //
-//     MeshCheck     runs the user's program in a TemporaryMesh; a node at a given address needs none
-//     Rule          a demand, with the function that tests it; Rule+All lists them
-//     NodeCheck     runs these functions, and plays each Client and Peer of the node; a Verdict is the result
-//     Mistake       recognises the usual causes of a broken rule
-//     CheckReport   prints the verdicts
+//     MeshCheck       runs the user's program in a TemporaryMesh; a node at a given address needs none
+//     Rule            a demand, with the function that tests it; Rule+All lists them
+//     NodeCheck       runs these functions, and plays each Client and Peer of the node; a RuleVerdict is the result
+//     GossipMistake   recognises the usual causes of a broken rule
+//     CheckReport     prints the verdicts
 
 extension Verb {
     package static let checkNode = Verb(
@@ -113,13 +113,13 @@ enum Check {
         _ rules: [Rule],
         _ invocation: Invocation,
         _ report: (Rule) -> Void
-    ) throws(Failure) -> [Verdict] {
+    ) throws(Failure) -> [RuleVerdict] {
         guard let url = try? WebSocketURL(text), url.scheme == .webSocket else {
             throw .usage("--address takes an address such as ws://localhost:4001, not \"\(text)\"", of: invocation.verb)
         }
         do {
             let check = try NodeCheck([CheckedNode(name: text, address: url)], nil, until: invocation.deadline)
-            var verdicts: [Verdict] = []
+            var verdicts: [RuleVerdict] = []
             for rule in rules {
                 report(rule)
                 verdicts.append(try check.verdict(on: rule, after: verdicts))
@@ -138,11 +138,11 @@ enum Check {
         _ rules: [Rule],
         _ invocation: Invocation,
         _ report: @escaping (Rule) -> Void
-    ) throws(Failure) -> [Verdict] {
+    ) throws(Failure) -> [RuleVerdict] {
         let interruption = try reporting(SignalWatch([.interrupt, .terminate, .hangUp]))
         let mesh = try TemporaryMesh(for: plan, in: layout, copyingWhole: try TemporaryMesh.wholePaths(invocation))
         for warning in mesh.warnings { invocation.console.note(warning) }
-        var result: Result<[Verdict], Failure>
+        var result: Result<[RuleVerdict], Failure>
         // Start and stop the daemon without a deadline or Ctrl-C: an interrupted command would leave it running.
         let start = DaemonStart(
             mesh.layout,

@@ -9,10 +9,10 @@ struct CheckReport {
 
     /// What was checked: a command or an address.
     let subject: String
-    var verdicts: [Verdict]
+    var verdicts: [RuleVerdict]
     let duration: Duration
 
-    private var broken: [Verdict] { verdicts.filter(\.isBroken) }
+    private var broken: [RuleVerdict] { verdicts.filter(\.isBroken) }
 
     /// Prints the report; throws if a rule is broken.
     func show(_ invocation: Invocation) throws(Failure) {
@@ -53,7 +53,7 @@ struct CheckReport {
         return sections
     }
 
-    private static func line(_ verdict: Verdict, _ style: Style) -> String {
+    private static func line(_ verdict: RuleVerdict, _ style: Style) -> String {
         let start = String(verdict.rule.number).rightAligned(in: 3) + "  "
         switch verdict.outcome {
         case .kept: return style(.good, "  ✓") + start + verdict.rule.title
@@ -63,7 +63,7 @@ struct CheckReport {
     }
 
     /// Returns what was sent, expected and received, and a hint at the usual cause.
-    private static func details(_ verdict: Verdict, _ style: Style) -> String {
+    private static func details(_ verdict: RuleVerdict, _ style: Style) -> String {
         guard case .broken(let finding) = verdict.outcome else { return "" }
         let received = finding.received.isEmpty ? ["nothing"] : finding.received
         let hint = ReadableText.lines(of: verdict.hint, width: width - indentation)
@@ -129,7 +129,7 @@ extension Rule {
     }
 }
 
-extension Verdict {
+extension RuleVerdict {
     fileprivate var json: JSONValue {
         var members = rule.members
         switch outcome {

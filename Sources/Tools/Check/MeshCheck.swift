@@ -22,8 +22,8 @@ struct MeshCheck {
     let report: (Rule) -> Void
 
     /// Returns the verdicts in the order of the rules' numbers.
-    func run(_ rules: [Rule]) throws(Failure) -> [Verdict] {
-        var verdicts: [Verdict] = []
+    func run(_ rules: [Rule]) throws(Failure) -> [RuleVerdict] {
+        var verdicts: [RuleVerdict] = []
         // Whether the node runs at all, greets, and runs without its peers decides which other rules can be judged.
         let basics = Rule.running.union([Rule.greeting])
         let first = rules.filter { basics.contains($0.number) }
@@ -57,7 +57,7 @@ struct MeshCheck {
         if !isDone { throw Failure(.timedOut, "timed out: the hook `\(givesIDs ? "init" : "setup")` is still running") }
     }
 
-    private func examine(_ count: Int, _ rules: [Rule], _ verdicts: inout [Verdict]) throws(Failure) {
+    private func examine(_ count: Int, _ rules: [Rule], _ verdicts: inout [RuleVerdict]) throws(Failure) {
         guard !rules.isEmpty else { return }
         let names = (1...count).map { mesh.node($0).name }
         let logs = names.map { LogFile(of: $0, at: mesh.layout.logPath(of: $0)) }

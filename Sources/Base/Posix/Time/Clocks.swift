@@ -66,7 +66,7 @@ extension Timestamp: CustomStringConvertible {
     /// Reads RFC 3339 in UTC, with `T` and `Z` as capitals and any number of fraction digits, of which three count; nil
     /// for anything else, including days that the calendar does not have. A leap second (`:60`) is refused.
     package init?(_ text: String) {
-        var digits = FieldReader(bytes: text.utf8[...])
+        var digits = DigitReader(bytes: text.utf8[...])
         guard
             let year = digits.field(4, then: "-"), let month = digits.field(2, then: "-"),
             let day = digits.field(2, then: "T"), let hour = digits.field(2, then: ":"),
@@ -104,7 +104,7 @@ extension Timestamp {
 }
 
 /// Reads fields of digits off the front of a text.
-private struct FieldReader {
+private struct DigitReader {
     var bytes: Substring.UTF8View
 
     mutating func field(_ width: Int, then separator: Unicode.Scalar?) -> Int64? {

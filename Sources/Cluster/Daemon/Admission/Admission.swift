@@ -12,7 +12,7 @@ import Supervision
 // cluster that has members already, in place of `adding` and `added`.
 
 /// What ``Admission`` knows of a node.
-protocol Candidate {
+protocol AdmissionCandidate {
     var planned: NodeSettings { get }
     var state: NodeState { get }
     var membership: Membership { get }
@@ -33,8 +33,8 @@ enum StartCondition {
     case knownPeer
 }
 
-struct Admission<Node: Candidate> {
-    enum Verdict {
+struct Admission<Node: AdmissionCandidate> {
+    enum Decision {
         case start, wait
         /// The node starts as soon as one of these listens. They may need it to get ready, as for a quorum.
         case startIfListening([Node])
@@ -84,7 +84,7 @@ struct Admission<Node: Candidate> {
     }
 
     /// Decides whether a node that wants a process gets it now.
-    func verdict(on node: Node) -> Verdict {
+    func decision(on node: Node) -> Decision {
         let condition = node.startCondition
         if node.planned.awaitsID || holdsBack(node) || condition == .freePort || condition == .restoredFiles {
             return .wait
@@ -149,7 +149,7 @@ struct Admission<Node: Candidate> {
     }
 }
 
-extension Node: Candidate {
+extension Node: AdmissionCandidate {
     var hasProcess: Bool { process != nil }
     var skipsTurn: Bool { !options.restartsInTurn && history.exitedAt != nil }
     var startCondition: StartCondition? { powerCuts > 0 ? .restoredFiles : driver.startCondition }

@@ -69,7 +69,7 @@ final class StartGate {
     }
 
     private func mayStart(_ node: Node) -> Bool {
-        switch isOpen && exiting.isEmpty && areMovesOver ? nodes.admission.verdict(on: node) : .wait {
+        switch isOpen && exiting.isEmpty && areMovesOver ? nodes.admission.decision(on: node) : .wait {
         case .start: return true
         case .wait: return false
         case .startIfListening(let peers):

@@ -26,7 +26,7 @@ final class KernelLinks {
 
     private unowned let mesh: MeshWatch
     private let nodes: NodeRegistry
-    private let book: AddressBook
+    private let book: SocketBook
     private let loop: EventLoop
     private var formation: ClusterFormation { mesh.current.formation }
     private lazy var timer = DeadlineTimer(loop) { [unowned self] in checkAndReschedule() }
@@ -36,7 +36,7 @@ final class KernelLinks {
     private var cost: Duration = .zero
     private var links: [String: Set<String>] = [:]
 
-    init(_ mesh: MeshWatch, _ nodes: NodeRegistry, _ book: AddressBook, _ loop: EventLoop) {
+    init(_ mesh: MeshWatch, _ nodes: NodeRegistry, _ book: SocketBook, _ loop: EventLoop) {
         self.mesh = mesh
         self.nodes = nodes
         self.book = book

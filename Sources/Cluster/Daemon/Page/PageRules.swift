@@ -15,7 +15,7 @@ struct PageRules {
     /// The ticket of the ``PagePass``, which opens a session as the key does.
     var ticket: String?
 
-    enum Verdict: Equatable {
+    enum Decision: Equatable {
         case file(String)
         /// The key is right; the answer sets this cookie.
         case session(cookie: String)
@@ -45,7 +45,7 @@ struct PageRules {
             + "then: supervisor up --update"
     }
 
-    func decide(on request: HTTPRequestHead, body: [UInt8]) throws(RequestRefusal) -> Verdict {
+    func decide(on request: HTTPRequestHead, body: [UInt8]) throws(RequestRefusal) -> Decision {
         let host = request.fields["Host"] ?? ""
         guard let (name, port) = Self.parts(of: host.lowercased()), isOwn(name) else {
             let scheme = request.fields["X-Forwarded-Proto"] == "https" ? "https" : "http"

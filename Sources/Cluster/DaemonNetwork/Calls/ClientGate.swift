@@ -20,8 +20,8 @@ final class ClientGate: EventSource {
             DaemonLog.noting {
                 guard case (let packet, let descriptor?)? = try service.receive() else { return }
                 let socket = FileDescriptor(owning: descriptor)
-                let answer = try gate.carry(try ClientRequest(parsing: packet), on: socket)
-                try service.send(answer?.bytes ?? ClientRequest.declined)
+                let answer = try gate.carry(try ClientLinkRequest(parsing: packet), on: socket)
+                try service.send(answer?.bytes ?? ClientLinkRequest.declined)
             }
             gate.connector.loop.deregister(self)
         }
@@ -32,7 +32,7 @@ final class ClientGate: EventSource {
     private let wire: WireHandle
 
     init(_ layout: Layout, _ connector: Connector, _ wire: WireHandle) throws(SystemCallError) {
-        listener = try LocalService(listeningAt: ClientRequest.service(ofCopyIn: layout.directory))
+        listener = try LocalService(listeningAt: ClientLinkRequest.service(ofCopyIn: layout.directory))
         self.connector = connector
         self.wire = wire
         super.init()
@@ -48,10 +48,10 @@ final class ClientGate: EventSource {
     }
 
     /// Returns nil if the target belongs to no node.
-    private func carry(_ request: ClientRequest, on socket: consuming FileDescriptor) throws(SystemCallError)
-        -> ClientRequest.Answer?
+    private func carry(_ request: ClientLinkRequest, on socket: consuming FileDescriptor) throws(SystemCallError)
+        -> ClientLinkRequest.Answer?
     {
-        var answer = ClientRequest.Answer()
+        var answer = ClientLinkRequest.Answer()
         if let payload = request.payload {
             guard let route = try request.enterRoute(from: socket, connector.book) else { return nil }
             wire.send(.datagram(route: route.json, payload))

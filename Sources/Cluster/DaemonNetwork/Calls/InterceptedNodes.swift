@@ -8,7 +8,7 @@ import WireCalls
 /// The nodes whose system calls this daemon answers, and what their ``NodeCalls`` need for that.
 final class InterceptedNodes {
     let loop: EventLoop
-    let book: AddressBook
+    let book: SocketBook
     let layout: Layout
     let endpoints: Endpoints
     let wire: WireSupervisor

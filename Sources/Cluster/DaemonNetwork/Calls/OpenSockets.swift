@@ -4,11 +4,11 @@ import WireCalls
 
 /// Tells which sockets of the address book are still open. Closing is not intercepted, so this asks the kernel.
 struct OpenSockets {
-    private let book: AddressBook
+    private let book: SocketBook
     /// The inodes of the open UDP sockets; nil if the kernel cannot tell, and then all count as open.
     private lazy var datagramInodes = (try? TCPSocket.serving(.udp)).map { Set($0.map(\.inode)) }
 
-    init(_ book: AddressBook) {
+    init(_ book: SocketBook) {
         self.book = book
     }
 

@@ -11,7 +11,7 @@ struct RefusedPort {
     let error: SystemCallError
 
     /// Returns what blocks the address, with advice; nil if that would add nothing to the program's own error.
-    func explanation(for node: Int, _ book: AddressBook) -> LastExit.Explanation? {
+    func explanation(for node: Int, _ book: SocketBook) -> LastExit.Explanation? {
         let (number, isShared) = (asked.port ?? 0, book.loopback.hosts == nil)
         let port = "\(transport.rawValue.uppercased()) port \(number)"
         let separate = "put `hosts: separate` and `worker: {port: \(number)}` into cluster.yaml"
@@ -46,7 +46,7 @@ struct RefusedPort {
     }
 
     /// Returns a node whose socket is at one of the addresses that a wildcard would include.
-    private func otherNode(than node: Int, _ book: AddressBook) -> Int? {
+    private func otherNode(than node: Int, _ book: SocketBook) -> Int? {
         guard asked.isAny, book.loopback.isPlain else { return nil }
         return book.nodes.first { other in
             other != node

@@ -34,7 +34,7 @@ final class Blackhole {
             _ dial: Dial,
             from port: UInt16? = nil,
             at blackhole: Blackhole,
-            _ book: AddressBook
+            _ book: SocketBook
         ) throws(SystemCallError) {
             self.blackhole = blackhole
             result = try socket.preferring(port: port) { () throws(SystemCallError) in

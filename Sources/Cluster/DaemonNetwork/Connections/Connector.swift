@@ -11,7 +11,7 @@ import WireModel
 /// the program's socket to the daemon, and gives both ends to the wire process.
 final class Connector {
     let loop: EventLoop
-    let book: AddressBook
+    let book: SocketBook
     let endpoints: Endpoints
     let report: (NetworkEvent) -> Void
     let redirection: Redirection
@@ -27,7 +27,7 @@ final class Connector {
     private var held: [ObjectIdentifier: HeldConnection] = [:]
     private var hasExplainedHolding = false
 
-    init(_ plan: ClusterPlan, _ layout: Layout, _ book: AddressBook, _ wire: WireHandle, _ links: RelayedLinks) {
+    init(_ plan: ClusterPlan, _ layout: Layout, _ book: SocketBook, _ wire: WireHandle, _ links: RelayedLinks) {
         self.plan = plan
         self.layout = layout
         self.book = book

@@ -28,7 +28,7 @@ final class GuardedDials {
 
     private unowned let connector: Connector
     private let loop: EventLoop
-    private let book: AddressBook
+    private let book: SocketBook
     let tables: Gateways
     /// By the inode of the program's socket.
     private var pending: [UInt64: Pending] = [:]

@@ -19,11 +19,11 @@ final class Handshakes {
 
     private let loop: EventLoop
     private let endpoints: Endpoints
-    private let book: AddressBook
+    private let book: SocketBook
     private var waiting: [Int: Waiting] = [:]
     private var lastID = 0
 
-    init(_ loop: EventLoop, _ endpoints: Endpoints, _ book: AddressBook) {
+    init(_ loop: EventLoop, _ endpoints: Endpoints, _ book: SocketBook) {
         self.loop = loop
         self.endpoints = endpoints
         self.book = book

@@ -72,14 +72,14 @@ final class Redirection {
     }
 
     private let loop: EventLoop
-    private let book: AddressBook
+    private let book: SocketBook
     /// One for each address that is dialled. Some programs dial all peers from the port at which they listen themselves,
     /// and can do so only if the peers' addresses differ.
     private var listeners: [SocketAddress: RedirectListener] = [:]
     /// Where connections hang, by the address that the program wanted to connect to.
     private var blackholes: [SocketAddress: Blackhole] = [:]
 
-    init(_ loop: EventLoop, _ book: AddressBook) {
+    init(_ loop: EventLoop, _ book: SocketBook) {
         self.loop = loop
         self.book = book
     }

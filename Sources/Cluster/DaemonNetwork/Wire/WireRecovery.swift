@@ -8,7 +8,7 @@ import WireCalls
 struct WireRecovery {
     let endpoints: [Endpoint]
     let intercepted: [NodeCalls]
-    let book: AddressBook
+    let book: SocketBook
     let report: (NetworkEvent) -> Void
 
     /// Whether nodes run without the filter, which only a new process can get: the first release has started them, or

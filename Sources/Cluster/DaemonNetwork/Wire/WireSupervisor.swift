@@ -23,7 +23,7 @@ final class WireSupervisor {
     private let plan: ClusterPlan
     private let layout: Layout
     private let loop: EventLoop
-    private let book: AddressBook
+    private let book: SocketBook
     var received: (WireReport, inout ReceivedDescriptors) -> Void = { _, _ in }
     var report: (Event) -> Void = { _ in }
     private(set) lazy var process = WireHandle(
@@ -44,7 +44,7 @@ final class WireSupervisor {
     /// Why connections are not intercepted, although nodes run programs of the user's own.
     private(set) var obstacle: String?
 
-    init(_ plan: ClusterPlan, _ layout: Layout, _ loop: EventLoop, _ book: AddressBook) {
+    init(_ plan: ClusterPlan, _ layout: Layout, _ loop: EventLoop, _ book: SocketBook) {
         self.plan = plan
         self.layout = layout
         self.loop = loop

@@ -121,17 +121,17 @@ package struct MessageStream {
         let arrival = context.link.latestArrival(now: context.now)
         let context = context.arriving(at: arrival)
         if form == nil, !opening.isEmpty { begin(with: opening, context) }
-        var verdict = Verdict.passes(nil)
-        if form == .bytes, !opening.isEmpty { verdict = count(.empty, context) }
-        if form == .lines { verdict = endLine(context) }
-        if form == .http, side == .accepter { verdict = endHTTP(type: title, context) }
-        if case .passes(let caught) = verdict { release(send, arrival, caught) }
+        var decision = Decision.passes(nil)
+        if form == .bytes, !opening.isEmpty { decision = count(.empty, context) }
+        if form == .lines { decision = endLine(context) }
+        if form == .http, side == .accepter { decision = endHTTP(type: title, context) }
+        if case .passes(let caught) = decision { release(send, arrival, caught) }
     }
 
     // MARK: Byte streams
 
     /// What happens to the bytes of a stream that were just read, together with those that are held back.
-    private enum Verdict {
+    private enum Decision {
         /// They go on, or into the traps that their message has sprung.
         case passes(TrappedMessage?)
         case isHeld
@@ -149,9 +149,9 @@ package struct MessageStream {
         var passing = JoinedPieces()
         while !rest.isEmpty, form != .webSocket {
             let unread = rest
-            let verdict = read(&rest, context)
+            let decision = read(&rest, context)
             let piece = UnsafeRawBufferPointer(rebasing: unread[..<(unread.count - rest.count)])
-            switch verdict {
+            switch decision {
             case .passes(nil) where held.isEmpty: passing.append(piece, arrival, send)
             case .passes(let caught):
                 passing.flush(send)
@@ -166,7 +166,7 @@ package struct MessageStream {
     }
 
     /// Consumes bytes up to the end of a message or an upgrade, or else all of them.
-    private mutating func read(_ rest: inout UnsafeRawBufferPointer, _ context: StreamContext) -> Verdict {
+    private mutating func read(_ rest: inout UnsafeRawBufferPointer, _ context: StreamContext) -> Decision {
         switch form {
         case nil: opening.append(contentsOf: rest)
         case .lines: return readLine(&rest, context)
@@ -192,9 +192,9 @@ package struct MessageStream {
     }
 
     /// Reports a piece of an unknown protocol. The first one includes the opening.
-    private mutating func count(_ piece: UnsafeRawBufferPointer, _ context: StreamContext) -> Verdict {
+    private mutating func count(_ piece: UnsafeRawBufferPointer, _ context: StreamContext) -> Decision {
         let byteCount = opening.count + piece.count
-        func pass(_ start: UnsafeRawBufferPointer) -> Verdict {
+        func pass(_ start: UnsafeRawBufferPointer) -> Decision {
             context.report(binary: start, ofBytes: byteCount)
             return .passes(context.springTraps(type: .empty, summary: start.summary(ofBytes: byteCount, isText: false)))
         }
@@ -241,7 +241,7 @@ package struct MessageStream {
         return side == .dialler && isRequest ? .http : .lines
     }
 
-    private mutating func readLine(_ rest: inout UnsafeRawBufferPointer, _ context: StreamContext) -> Verdict {
+    private mutating func readLine(_ rest: inout UnsafeRawBufferPointer, _ context: StreamContext) -> Decision {
         if text.byteCount == 0 { unitFate = context.link.dropsByType ? .isHeld : .passes }
         guard let last = boundary.end(in: rest) else {
             text.append(exchange(&rest, with: .empty))
@@ -256,7 +256,7 @@ package struct MessageStream {
         return endLine(context)
     }
 
-    private mutating func endLine(_ context: StreamContext) -> Verdict {
+    private mutating func endLine(_ context: StreamContext) -> Decision {
         defer { text.removeAll() }
         if text.isBlank { return exchange(&followsLostLine, with: false) ? .isLost : .passes(nil) }
         let isLost = unitFate == .isHeld && context.link.drops(text)
@@ -267,7 +267,7 @@ package struct MessageStream {
 
     private mutating func readFrame(_ rest: inout UnsafeRawBufferPointer, _ context: StreamContext)
         throws(BrokenFraming)
-        -> Verdict
+        -> Decision
     {
         if lengths?.isBetweenMessages == true { unitFate = context.link.dropsByType ? .isHeld : .passes }
         if held.count > Self.maxHeldBytes { unitFate = .passes }
@@ -280,7 +280,7 @@ package struct MessageStream {
 
     private mutating func readCommand(_ rest: inout UnsafeRawBufferPointer, _ context: StreamContext)
         throws(BrokenFraming)
-        -> Verdict
+        -> Decision
     {
         guard try commands.read(&rest, into: &text) else { return .passes(nil) }
         defer { text.removeAll() }
@@ -291,7 +291,7 @@ package struct MessageStream {
     }
 
     private mutating func readRequest(_ rest: inout UnsafeRawBufferPointer, _ context: StreamContext) throws(HTTPError)
-        -> Verdict
+        -> Decision
     {
         while let event = try requests.next(&rest) {
             switch event {
@@ -308,7 +308,7 @@ package struct MessageStream {
     }
 
     private mutating func readResponse(_ rest: inout UnsafeRawBufferPointer, _ context: StreamContext) throws(HTTPError)
-        -> Verdict
+        -> Decision
     {
         while let event = try responses.next(&rest) {
             switch event {
@@ -332,14 +332,14 @@ package struct MessageStream {
     }
 
     /// Lets traps count a piece of a chunked body: programs such as etcd send all their messages in one that never ends.
-    private func continueHTTP(_ context: StreamContext) -> Verdict {
+    private func continueHTTP(_ context: StreamContext) -> Decision {
         guard isChunked, !title.isEmpty, text.byteCount > 0 else { return .passes(nil) }
         let noun = side == .dialler ? "request" : "response"
         return .passes(context.springTraps(type: .empty, summary: "piece of an HTTP \(noun) (\(title.prefix(40)))"))
     }
 
     /// Reports a request or response with the type of its body, or else with its method or status.
-    private mutating func endHTTP(type: String, _ context: StreamContext) -> Verdict {
+    private mutating func endHTTP(type: String, _ context: StreamContext) -> Decision {
         if title.isEmpty { return .passes(nil) }
         // Other members than `type` do not count here, because filters and saved stories name such messages by method.
         let type = text.bytes.withUnsafeBytes { JSONPeek.string("type", in: $0).map(Array.init) } ?? Array(type.utf8)

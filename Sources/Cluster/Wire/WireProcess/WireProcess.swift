@@ -38,7 +38,7 @@ package final class WireProcess: EventSource {
     /// Nil until a node speaks Maelstrom's protocol.
     private var pipes: PipeCarrier?
     private var faults = Faults()
-    let book = AddressBook()
+    let book = SocketBook()
     private(set) lazy var network = WireNetwork(self)
     /// The connections on which transactions are repeated, and the nodes among their ends that form a loop.
     private var repeating: [Int: RelayedConnection] = [:]

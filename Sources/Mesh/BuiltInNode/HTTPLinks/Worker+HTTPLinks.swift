@@ -20,12 +20,12 @@ extension Worker {
         if address.scheme == .webSocket && settings.usesWebSocket {
             return transport.dial(address, firstMessage: greeting)
         }
-        guard settings.address != nil, admission == nil || address.isLoopback else { return nil }
+        guard settings.address != nil, accessPolicy == nil || address.isLoopback else { return nil }
         return transport.dial(requestsTo: address)
     }
 
     /// What the sender of an HTTP request may do. In a mesh with a secret, only processes on this machine get this far.
-    private var privilegeOverHTTP: LinkTable.Privilege { admission == nil ? .member(name: nil) : .local }
+    private var privilegeOverHTTP: LinkTable.Privilege { accessPolicy == nil ? .member(name: nil) : .local }
 
     /// Creates the link for a dial that has connected over HTTP. The state machine then sends HANDSHAKE.
     func openedHTTPLink(_ dial: DialID, to address: NodeAddress, over connection: Connection) {

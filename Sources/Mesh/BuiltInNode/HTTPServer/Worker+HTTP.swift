@@ -14,7 +14,7 @@ extension Worker {
         }
         // Let a preflight request pass, because browsers send no token with it.
         if CrossOrigin.preflightFields(for: request) != nil { return nil }
-        if let (status, reason) = admission?.refusal(of: request, on: connection) {
+        if let (status, reason) = accessPolicy?.refusal(of: request, on: connection) {
             return .refusal(status: status, code: "unauthorized", reason)
         }
         guard connection.isSurplus, !mayUseReservedConnection(request) else { return nil }
@@ -28,7 +28,7 @@ extension Worker {
 
     /// Returns whether a request may use a reserved connection. Those of peers and health checks may.
     private func mayUseReservedConnection(_ request: HTTPRequestHead) -> Bool {
-        if request.isUpgrade { return admission?.hasProof(request) ?? false }
+        if request.isUpgrade { return accessPolicy?.hasProof(request) ?? false }
         return request.fields[HTTPLink.field] != nil || request.path == "/healthz"
     }
 
@@ -72,7 +72,7 @@ extension Worker {
             connection.respondError(status: isStopping || awaitsFaults ? 503 : 403, code: "unavailable", reason)
             return
         }
-        switch admission?.proof(in: request, on: connection) {
+        switch accessPolicy?.proof(in: request, on: connection) {
         case .accepted(let member): connection.upgrade(to: member)
         case .refused(let status, let fields, let reason):
             connection.respondError(status: status, code: "unauthorized", reason, fields: fields)

@@ -73,7 +73,7 @@ extension Simulator {
 }
 
 /// Counters for the messages and connections of a simulated network.
-package struct Traffic: Equatable, Sendable {
+package struct TrafficCounts: Equatable, Sendable {
     /// Connections that nodes tried to open.
     package var dials = 0
     /// Dials cancelled because the peer had reached the node first.
@@ -117,13 +117,13 @@ package struct Traffic: Equatable, Sendable {
         }
     }
 
-    package static func - (later: Traffic, earlier: Traffic) -> Traffic {
-        var difference = Traffic()
+    package static func - (later: TrafficCounts, earlier: TrafficCounts) -> TrafficCounts {
+        var difference = TrafficCounts()
         for count in counts { difference[keyPath: count] = later[keyPath: count] - earlier[keyPath: count] }
         return difference
     }
 
-    private static var counts: [WritableKeyPath<Traffic, Int>] {
+    private static var counts: [WritableKeyPath<TrafficCounts, Int>] {
         [
             \.dials, \.cancelledDials, \.duplicateLinks, \.copiesToNatives, \.copiesToNaives, \.digests,
             \.reconciliationMessages, \.handshakes, \.otherMessages, \.bytes, \.lost, \.duplicated, \.reordered,

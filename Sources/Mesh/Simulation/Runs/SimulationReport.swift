@@ -26,7 +26,7 @@ package struct SimulationReport: Equatable, Sendable {
     /// How often a native node received a transaction that it lacked.
     package private(set) var deliveries = 0
     /// The traffic after the mesh had formed.
-    package private(set) var traffic = Traffic()
+    package private(set) var traffic = TrafficCounts()
     /// The time until 50 %, 99 % and all of the running native nodes have a submitted transaction; nil if no transaction
     /// got that far.
     package private(set) var half: Spread?
@@ -47,7 +47,7 @@ package struct SimulationReport: Equatable, Sendable {
     /// A digest of the run. Equal runs have equal digests.
     package private(set) var fingerprint = Digest256.zero
 
-    private var trafficBefore = Traffic()
+    private var trafficBefore = TrafficCounts()
     private var bytesBefore: [Int] = []
 
     init(seed: UInt64) {

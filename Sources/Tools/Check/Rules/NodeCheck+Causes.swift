@@ -22,7 +22,7 @@ extension NodeCheck {
             // a file.
             if !rule.needs.isEmpty, try exitDuringRule() != nil { finding.crash = log.crash }
         }
-        finding.mistake = finding.mistake ?? finding.crash.flatMap { Mistake(error: $0.line) }
+        finding.mistake = finding.mistake ?? finding.crash.flatMap { GossipMistake(error: $0.line) }
         if let place = finding.crash?.source {
             finding.source = [quote(place.path) { number, _ in number == place.number }.first ?? place.text]
         } else if let mistake = finding.mistake {

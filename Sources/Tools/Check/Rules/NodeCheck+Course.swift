@@ -78,7 +78,7 @@ extension NodeCheck {
     }
 
     /// Finds out whether the node reacts to another spelling of HANDSHAKE.
-    private func misspelling() throws(CheckError) -> Mistake? {
+    private func misspelling() throws(CheckError) -> GossipMistake? {
         // Try other spellings only on a node that the supervisor has started, because an unknown type may crash the
         // program.
         guard control != nil, try exitDuringRule() == nil else { return nil }

@@ -121,7 +121,7 @@ package final class NodeCheck {
     /// How the node has started; nil if somebody else has started it.
     var start: NodeStart?
     /// The verdicts, and the crashes of the node, before the current check.
-    private(set) var earlierVerdicts: [Verdict] = []
+    private(set) var earlierVerdicts: [RuleVerdict] = []
     private(set) var earlierCrashCount = 0
     private let finalDeadline: Instant
     private var isInterrupted = false
@@ -150,11 +150,11 @@ package final class NodeCheck {
     /// Checks a rule, unless that is impossible after the verdicts on others.
     ///
     /// - Throws: only if the check itself fails, never ``CheckError/broken(_:)`` or ``CheckError/impossible(_:)``.
-    package func verdict(on rule: Rule, after verdicts: [Verdict]) throws(CheckError) -> Verdict {
+    package func verdict(on rule: Rule, after verdicts: [RuleVerdict]) throws(CheckError) -> RuleVerdict {
         if rule.setup != .node, control == nil {
-            return Verdict(rule, .skipped("needs nodes that the supervisor starts"))
+            return RuleVerdict(rule, .skipped("needs nodes that the supervisor starts"))
         }
-        if let obstacle = rule.obstacle(verdicts) { return Verdict(rule, .skipped(obstacle)) }
+        if let obstacle = rule.obstacle(verdicts) { return RuleVerdict(rule, .skipped(obstacle)) }
         _ = control?.newLog()
         earlierVerdicts = verdicts
         earlierCrashCount = try control?.condition().crashCount ?? 0
@@ -162,12 +162,12 @@ package final class NodeCheck {
         for peer in peers { peer.isSubject = false }
         do {
             try rule.check(self)()
-            return Verdict(rule, .kept)
+            return RuleVerdict(rule, .kept)
         } catch .broken(var finding) {
             try explain(&finding, of: rule)
-            return Verdict(rule, finding, after: verdicts)
+            return RuleVerdict(rule, finding, after: verdicts)
         } catch .impossible(let reason) {
-            return Verdict(rule, .skipped(reason))
+            return RuleVerdict(rule, .skipped(reason))
         } catch {
             throw error
         }
@@ -225,7 +225,12 @@ package final class NodeCheck {
     /// The finding that the node does not do what is expected.
     ///
     /// - Parameter hint: what is wrong; nil for the hint of the rule.
-    func broken(_ expected: String, butGot received: [String]? = nil, hint: String? = nil, mistake: Mistake? = nil)
+    func broken(
+        _ expected: String,
+        butGot received: [String]? = nil,
+        hint: String? = nil,
+        mistake: GossipMistake? = nil
+    )
         -> CheckError
     {
         var finding = Finding(sent: transcript.sent.lines, expected: expected)

@@ -44,7 +44,7 @@ final class IncomingConnection {
     /// The data of the first HANDSHAKE.
     var handshake: [String]?
     /// What is wrong with the first message, if it is not a HANDSHAKE.
-    var mistake: Mistake?
+    var mistake: GossipMistake?
     var hasSent = false
 
     init(_ connection: Connection) {
@@ -235,8 +235,8 @@ extension NodeCheck: ConnectionDelegate {
             if isFromNode(call) { peer.copies[number, default: 0] += 1 }
         } else if call.handshake == nil {
             // Anything but a HANDSHAKE is reported as what came instead.
-            do throws(Mistake) {
-                call.handshake = try Mistake.addresses(inHandshake: payload)
+            do throws(GossipMistake) {
+                call.handshake = try GossipMistake.addresses(inHandshake: payload)
             } catch {
                 call.mistake = call.mistake ?? error
             }

@@ -80,7 +80,7 @@ package struct Finding: Equatable, Sendable {
     /// What is wrong in this case; nil for the rule's hint at the usual cause.
     package var hint: String?
     /// The mistake, if it was recognised.
-    package var mistake: Mistake?
+    package var mistake: GossipMistake?
     /// The error that has ended the program.
     package var crash: CrashReason?
     /// The lines of the program that are at fault, each with its file and number.
@@ -104,7 +104,7 @@ package struct Finding: Equatable, Sendable {
 }
 
 /// The result of checking a rule.
-package struct Verdict: Sendable {
+package struct RuleVerdict: Sendable {
     package enum Outcome: Equatable, Sendable {
         case kept
         /// The node breaks the rule.
@@ -122,7 +122,7 @@ package struct Verdict: Sendable {
     }
 
     /// Blames the rule, unless one of the earlier verdicts shows the same mistake.
-    package init(_ rule: Rule, _ finding: Finding, after verdicts: [Verdict]) {
+    package init(_ rule: Rule, _ finding: Finding, after verdicts: [RuleVerdict]) {
         let first = verdicts.first { $0.finding?.hasSameCause(as: finding) == true }
         self.init(rule, first.map { .skipped($0.rule.asObstacle) } ?? .broken(finding))
     }
@@ -136,7 +136,7 @@ package struct Verdict: Sendable {
 
 extension Rule {
     /// Returns the reason why the rule cannot be judged after these verdicts; nil if it can.
-    package func obstacle(_ verdicts: [Verdict]) -> String? {
+    package func obstacle(_ verdicts: [RuleVerdict]) -> String? {
         let obstacles = verdicts.filter { verdict in
             guard let finding = verdict.finding else { return false }
             return needs.contains(verdict.rule.number) || finding.isFatal && !needs.isEmpty

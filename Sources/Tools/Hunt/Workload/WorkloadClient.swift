@@ -31,7 +31,7 @@ package final class WorkloadClient {
     let layout: Layout
     private let enclosure: Enclosure?
     let transport: Transport
-    private let book: AddressBook
+    private let book: SocketBook
     /// Whether a value that occurs twice in an answer counts twice, unless `each` finds it.
     package var countsRepeats = true
     /// The time that each request gets beyond its `timeout`, because the node may have to ask distant peers.
@@ -53,7 +53,7 @@ package final class WorkloadClient {
         enclosure: Enclosure? = nil,
         loopback: Loopback = Loopback()
     ) {
-        book = AddressBook(loopback)
+        book = SocketBook(loopback)
         for node in nodes { book.apply(.added(node: node.number, ports: node.listeningPorts)) }
         self.enclosure = enclosure
         self.plan = plan

@@ -6,7 +6,7 @@ import Testing
 @testable import Daemon
 
 @Suite struct AdmissionTests {
-    private struct Fake: Candidate {
+    private struct Fake: AdmissionCandidate {
         var planned: NodeSettings
         var state: NodeState
         var membership: Membership
@@ -25,7 +25,7 @@ import Testing
     }
 
     private func lastStarts(_ nodes: [Fake]) -> Bool {
-        if case .start = Admission(nodes: nodes).verdict(on: nodes[nodes.count - 1]) { true } else { false }
+        if case .start = Admission(nodes: nodes).decision(on: nodes[nodes.count - 1]) { true } else { false }
     }
 
     private func hook(_ nodes: [Fake], failed: [String] = []) -> String? {

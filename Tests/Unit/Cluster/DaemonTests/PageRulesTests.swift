@@ -16,7 +16,7 @@ import Testing
         host: String = "localhost:4000",
         fields: [(String, String)] = [],
         body: String = ""
-    ) throws(RequestRefusal) -> PageRules.Verdict {
+    ) throws(RequestRefusal) -> PageRules.Decision {
         let head = HTTPRequestHead(method: method, target: target, fields: HTTPFields([("Host", host)] + fields))
         return try rules.decide(on: head, body: Array(body.utf8))
     }
@@ -123,8 +123,8 @@ import Testing
     }
 
     @Test func httpsIsTheSamePageAndKeepsItsCookieToItself() throws {
-        let verdict = try decide("/session", "POST", fields: [("Origin", "https://localhost:4000")], body: "k3y")
-        #expect(verdict == .session(cookie: "mesh-4000=k3y; Path=/v1; HttpOnly; SameSite=Strict; Secure"))
+        let decision = try decide("/session", "POST", fields: [("Origin", "https://localhost:4000")], body: "k3y")
+        #expect(decision == .session(cookie: "mesh-4000=k3y; Path=/v1; HttpOnly; SameSite=Strict; Secure"))
     }
 
     @Test func theBrowserVouchesForThePageWhenAProxyRewritesTheHost() {

@@ -15,8 +15,8 @@ struct CheckReportTests {
     private let report = CheckReport(
         subject: "node index.js",
         verdicts: [
-            Verdict(Rule.all[3], .kept), Verdict(Rule.all[4], .broken(finding)),
-            Verdict(Rule.all[10], .skipped("needs rule 5")),
+            RuleVerdict(Rule.all[3], .kept), RuleVerdict(Rule.all[4], .broken(finding)),
+            RuleVerdict(Rule.all[10], .skipped("needs rule 5")),
         ],
         duration: .milliseconds(1_500)
     )
@@ -44,10 +44,10 @@ struct CheckReportTests {
     }
 
     @Test func theReportShowsNothingButTheReasonIfTheNodeDoesNotRun() {
-        let broken = Verdict(Rule.all[1], .broken(Finding(expected: "it runs", received: ["it exits"])))
+        let broken = RuleVerdict(Rule.all[1], .broken(Finding(expected: "it runs", received: ["it exits"])))
         let report = CheckReport(
             subject: "node index.js",
-            verdicts: [broken, Verdict(Rule.all[4], .skipped("needs rule 2"))],
+            verdicts: [broken, RuleVerdict(Rule.all[4], .skipped("needs rule 2"))],
             duration: .zero
         )
         let text = report.text(Style(hasColours: false))
@@ -58,14 +58,14 @@ struct CheckReportTests {
     @Test func theReportPrefersTheHintOfAFindingToThatOfItsRule() {
         var finding = Self.finding
         finding.hint = "The message is not JSON."
-        let report = CheckReport(subject: "", verdicts: [Verdict(Rule.all[4], .broken(finding))], duration: .zero)
+        let report = CheckReport(subject: "", verdicts: [RuleVerdict(Rule.all[4], .broken(finding))], duration: .zero)
         let text = report.text(Style(hasColours: false))
         #expect(text.contains("hint        The message is not JSON.\n") && !text.contains("Dial every address"))
         #expect(report.json["rules"]?.array?[0]["hint"] == "The message is not JSON.")
     }
 
     @Test func theReportMarksTheRulesThatTheCourseDoesNotRequire() {
-        let report = CheckReport(subject: "", verdicts: Rule.all.map { Verdict($0, .kept) }, duration: .zero)
+        let report = CheckReport(subject: "", verdicts: Rule.all.map { RuleVerdict($0, .kept) }, duration: .zero)
         let text = report.text(Style(hasColours: false))
         #expect(text.contains("the course's bonus\n  ✓ 17") && text.contains("beyond the course\n  ✓ 21"))
         #expect([16, 17, 20, 21].map { Rule.all[$0 - 1].json["extra"]?.string } == [nil, "bonus", "bonus", "beyond"])

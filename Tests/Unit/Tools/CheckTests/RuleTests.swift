@@ -16,25 +16,25 @@ struct RuleTests {
     }
 
     @Test func aRuleIsSkippedIfOneThatItNeedsIsBroken() {
-        let broken = Verdict(Rule.all[4], .broken(Finding(expected: "")))
+        let broken = RuleVerdict(Rule.all[4], .broken(Finding(expected: "")))
         #expect(Rule.all[5].obstacle([broken]) == "needs rule 5")
-        #expect(Rule.all[5].obstacle([Verdict(Rule.all[4], .kept)]) == nil)
+        #expect(Rule.all[5].obstacle([RuleVerdict(Rule.all[4], .kept)]) == nil)
         #expect(Rule.all[20].obstacle([broken]) == nil)
     }
 
     @Test func aNodeThatKeepsCrashingIsJudgedOnlyByItsFile() {
         var finding = Finding(expected: "")
         finding.isFatal = true
-        let broken = Verdict(Rule.all[4], .broken(finding))
+        let broken = RuleVerdict(Rule.all[4], .broken(finding))
         #expect(Rule.all[20].obstacle([broken]) == "needs rule 5")
         #expect(Rule.all[0].obstacle([broken]) == nil)
     }
 
     @Test func eachCrashIsShownOnce() {
-        func verdict(_ error: String, line: Int, after earlier: Verdict...) -> Verdict {
+        func verdict(_ error: String, line: Int, after earlier: RuleVerdict...) -> RuleVerdict {
             var finding = Finding(expected: "")
             finding.crash = CrashReason(log: [error, "    at dial (/lab/index.js:\(line):3)"])
-            return Verdict(Rule.all[16 + earlier.count], finding, after: earlier)
+            return RuleVerdict(Rule.all[16 + earlier.count], finding, after: earlier)
         }
         let first = verdict("Error: port 4001", line: 7)
         #expect(verdict("Error: port 4002", line: 7, after: first).outcome == .skipped("needs rule 17"))

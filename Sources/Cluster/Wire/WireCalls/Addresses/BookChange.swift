@@ -63,7 +63,7 @@ package struct Remark: Hashable, Sendable {
     package let limitsFaults: Bool
 }
 
-/// A change of the ``AddressBook``. The daemon and the wire process send these to each other to keep their books equal.
+/// A change of the ``SocketBook``. The daemon and the wire process send these to each other to keep their books equal.
 package enum BookChange: Equatable {
     case loopback(Loopback)
     /// The node exists, and is expected at the ports that cluster.yaml declares.

@@ -10,10 +10,10 @@ struct SharedPort {
     let home: SocketAddress
     /// The socket that the book has for the port: the last one that has bound or connected.
     private let latest: Binding
-    private let book: AddressBook
+    private let book: SocketBook
 
     /// Returns nil if the socket simply gets all that is sent to its port, which is the usual case.
-    init?(of socket: Binding, _ book: AddressBook) {
+    init?(of socket: Binding, _ book: SocketBook) {
         guard book.loopback.hosts != nil, socket.origin == .program,
             socket.peer != nil || socket.actual.port != socket.asked.port, !socket.asked.isGroup
         else { return nil }

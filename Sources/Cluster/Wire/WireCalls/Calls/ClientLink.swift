@@ -5,9 +5,9 @@ import Posix
 
 // With `run --client-faults`, the command is a member of the network, with the number `NodeName.clientNumber`.
 //
-//     ClientLink      is part of TestCalls, and hands the command's socket to the daemon at each dial and datagram
-//     ClientRequest   travels with the socket
-//     ClientGate      in the daemon, treats the request like a node's call
+//     ClientLink          is part of TestCalls, and hands the command's socket to the daemon at each dial and datagram
+//     ClientLinkRequest   travels with the socket
+//     ClientGate          in the daemon, treats the request like a node's call
 //
 // The daemon cannot answer the command's calls itself: under Yama, only an ancestor may take a process's sockets.
 
@@ -18,22 +18,23 @@ final class ClientLink {
     private static let ownFilters = SystemCallFilters.count(of: CurrentProcess.pid) ?? 0
 
     private let directory: String
-    private let book: AddressBook
+    private let book: SocketBook
 
-    init(toCopyIn directory: String, _ book: AddressBook) {
+    init(toCopyIn directory: String, _ book: SocketBook) {
         self.directory = directory
         self.book = book
     }
 
     /// Sends a request to the daemon. Returns nil if the daemon does not handle it, so that the caller has to.
-    func ask(_ request: ClientRequest, on socket: borrowing FileDescriptor, for call: InterceptedCall) -> ClientRequest
+    func ask(_ request: ClientLinkRequest, on socket: borrowing FileDescriptor, for call: InterceptedCall)
+        -> ClientLinkRequest
         .Answer?
     {
         if Self.isOfVerb(call.thread) { return nil }
         do {
-            let daemon = try LocalService(connectingTo: ClientRequest.service(ofCopyIn: directory))
+            let daemon = try LocalService(connectingTo: ClientLinkRequest.service(ofCopyIn: directory))
             try daemon.send(request.bytes, with: [socket.rawValue])
-            return try ClientRequest.Answer(parsing: try daemon.receive()?.packet ?? [])
+            return try ClientLinkRequest.Answer(parsing: try daemon.receive()?.packet ?? [])
         } catch {
             book.remark("faults have not reached some traffic of the client, because the daemon did not answer", on: [])
             return nil

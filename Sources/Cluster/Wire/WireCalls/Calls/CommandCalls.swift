@@ -20,7 +20,7 @@ package final class CommandCalls: EventSource {
     package static func spawn(
         _ request: SpawnRequest,
         on host: Int?,
-        _ book: AddressBook,
+        _ book: SocketBook,
         _ loop: EventLoop,
         syncs: SyncObserver? = nil,
         ended: @escaping () -> Void = {}

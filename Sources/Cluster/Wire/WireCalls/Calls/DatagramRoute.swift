@@ -26,7 +26,7 @@ package struct DatagramRoute: Equatable, Sendable {
     var staysOnHost: Bool { to == from && crossing == nil }
 
     /// Leads the datagram to a socket whose address is translated.
-    mutating func redirect(to receiver: AddressBook.Destination) {
+    mutating func redirect(to receiver: SocketBook.Destination) {
         destination = receiver.address
         hasReceiver = receiver.binding != nil
         // A socket that is connected to the sender's actual port receives from no other.
@@ -38,14 +38,14 @@ package struct DatagramRoute: Equatable, Sendable {
     }
 
     /// Leads the datagram to another socket of the receiver's ``SharedPort``, if a kernel would choose that.
-    mutating func chooseAmongSharers(of receiver: AddressBook.Destination, _ book: AddressBook) {
+    mutating func chooseAmongSharers(of receiver: SocketBook.Destination, _ book: SocketBook) {
         guard let binding = receiver.binding, let port = SharedPort(of: binding, book) else { return }
         destination = port.receiver(from: source, isSender: isSender)
     }
 
     /// Sends a datagram without the sender's socket, which may be closed by now. Keeping a duplicate of that socket
     /// instead would keep its port from the node's next process.
-    package func send(_ payload: UnsafeRawBufferPointer, noting book: AddressBook) throws(SystemCallError) {
+    package func send(_ payload: UnsafeRawBufferPointer, noting book: SocketBook) throws(SystemCallError) {
         if isSent { return }
         let datagram = Datagram(payload, to: destination)
         do {
@@ -61,7 +61,7 @@ package struct DatagramRoute: Equatable, Sendable {
 
 extension DatagramRoute {
     /// - Parameter chosen: the source address that the sender has chosen for this datagram.
-    init(from sender: Binding, as chosen: SocketAddress?, to destination: AddressBook.Destination, _ loopback: Loopback)
+    init(from sender: Binding, as chosen: SocketAddress?, to destination: SocketBook.Destination, _ loopback: Loopback)
     {
         let target = destination.address
         let actual = (chosen?.with(port: sender.actual.port ?? 0) ?? sender.actual).asSource(towards: target)

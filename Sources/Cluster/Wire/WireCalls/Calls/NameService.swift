@@ -55,12 +55,12 @@ package struct NameService {
         return addresses.allSatisfy { (try? responder(at: $0)) != nil } ? [:] : ["GRPC_DNS_RESOLVER": "native"]
     }()
 
-    private let book: AddressBook
+    private let book: SocketBook
     private let asker: Int?
     /// The latest answers that a resolver may have ignored, each with the inode of its socket.
     private var answered: [(inode: UInt64, answer: [UInt8])] = []
 
-    init(_ book: AddressBook, asker: Int?) {
+    init(_ book: SocketBook, asker: Int?) {
         self.book = book
         self.asker = asker
     }

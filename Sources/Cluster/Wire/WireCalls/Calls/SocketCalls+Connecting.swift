@@ -48,8 +48,11 @@ extension SocketCalls {
         // Servers trust clients on their own host, and know them by the address of `localhost`.
         let isLocalClient = destination.node == host && (dialled.isLocalhost || dialled.isAny)
         if !isLocalClient { try bindToOwnHost(socket, at: local, towards: destination) }
-        if let answer = client?.ask(ClientRequest(dialled: dialled, target: destination.address), on: socket, for: call)
-        {
+        if let answer = client?.ask(
+            ClientLinkRequest(dialled: dialled, target: destination.address),
+            on: socket,
+            for: call
+        ) {
             if let peer = answer.peer { try book.note(socket, dialled: dialled, actual: peer) }
             return finish(call, answer.result)
         }
@@ -91,7 +94,7 @@ extension SocketCalls {
     private func bindToOwnHost(
         _ socket: borrowing FileDescriptor,
         at local: SocketAddress,
-        towards destination: AddressBook.Destination
+        towards destination: SocketBook.Destination
     ) throws(SystemCallError) {
         guard let host, loopback.hosts != nil, destination.node != nil, destination.address.ipFamily == .ipv4,
             local.isAny, local.port == 0
@@ -249,7 +252,7 @@ extension SocketCalls {
     }
 }
 
-extension AddressBook {
+extension SocketBook {
     /// Returns where a socket was connected in place of the address that it has dialled.
     package func detour(of socket: borrowing FileDescriptor) throws(SystemCallError) -> SocketAddress? {
         detours[try TCPSocket.inode(of: socket)]?.actual

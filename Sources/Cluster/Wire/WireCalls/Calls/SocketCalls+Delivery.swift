@@ -10,7 +10,7 @@ extension SocketCalls {
     /// Sends a datagram whose sender or receiver is not a node.
     func send(
         _ datagram: Datagram,
-        unobservedTo destination: AddressBook.Destination,
+        unobservedTo destination: SocketBook.Destination,
         from socket: borrowing FileDescriptor,
         at local: SocketAddress
     ) throws(SystemCallError) {
@@ -80,7 +80,7 @@ extension SocketCalls {
                 try Datagram(datagram.payload, to: single.mapped(like: local)).send(from: socket)
                 continue
             }
-            let destination = AddressBook.Destination(node: receiver.node, address: address, binding: receiver)
+            let destination = SocketBook.Destination(node: receiver.node, address: address, binding: receiver)
             // Connecting has given an unbound socket the machine's address, where no node is.
             let isUnbound = loopback.hosts != nil && sender.origin == .sending
             var route = DatagramRoute(from: sender, as: isUnbound ? localhost : nil, to: destination, loopback)
@@ -134,7 +134,7 @@ extension SocketCalls {
         guard let client, target.isOfThisMachine else { return false }
         _ = try boundAddress(of: socket)
         for segment in datagram.segments(from: socket) {
-            let request = ClientRequest(dialled: target, target: target, payload: Array(segment))
+            let request = ClientLinkRequest(dialled: target, target: target, payload: Array(segment))
             if client.ask(request, on: socket, for: call) == nil { return false }
         }
         try sink(datagram, from: socket, insteadOf: target)

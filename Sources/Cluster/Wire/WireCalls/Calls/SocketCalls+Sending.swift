@@ -146,7 +146,7 @@ extension SocketCalls {
     /// Returns whether a datagram is for a check or a user's client that is connected to the node's inner address. Such a
     /// client stands inside the NAT, and would not get an answer from the gateway.
     private func answersClient(
-        at destination: AddressBook.Destination,
+        at destination: SocketBook.Destination,
         from socket: borrowing FileDescriptor
     ) throws(SystemCallError) -> Bool {
         guard destination.binding == nil, book.node(behind: destination.address) == nil,

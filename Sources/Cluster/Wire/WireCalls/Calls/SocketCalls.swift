@@ -5,7 +5,7 @@ import Posix
 // program sees the same network whoever answers.
 //
 //     Addresses/   Loopback translates addresses for separate hosts and for copies, whose ports are in a PortMap; the
-//                  AddressBook knows which node is at an address; MachineServices decides what else a copy may reach; a
+//                  SocketBook knows which node is at an address; MachineServices decides what else a copy may reach; a
 //                  SharedPort chooses among the UDP sockets that a node has on one port
 //     NAT/         what private nodes and NATs let pass; NATTable has the map
 //     Calls/       SocketCalls carries out one call on a duplicate of the program's socket, and leaves traffic between
@@ -41,7 +41,7 @@ package protocol NodeTraffic: AnyObject {
 /// Answers the socket calls of one process and its descendants.
 package final class SocketCalls {
     package let calls: InterceptedCalls
-    let book: AddressBook
+    let book: SocketBook
     /// The node whose `localhost` the processes have; nil if they have none of their own.
     let host: Int?
     /// Nil for a command, whose sockets belong to no node, so that no fault affects them.
@@ -56,7 +56,7 @@ package final class SocketCalls {
     /// The datagrams that were begun with MSG_MORE, by the inode of their socket.
     var unfinished: [UInt64: (address: SocketAddress, bytes: [UInt8])] = [:]
 
-    package init(_ calls: consuming InterceptedCalls, on host: Int?, _ book: AddressBook) {
+    package init(_ calls: consuming InterceptedCalls, on host: Int?, _ book: SocketBook) {
         self.calls = calls
         self.host = host
         self.book = book

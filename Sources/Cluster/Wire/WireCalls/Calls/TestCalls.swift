@@ -168,7 +168,7 @@ package final class TestCalls {
         guard client.sockets == nil, let copy = client.copy, let descriptor = try calls?.descriptor.duplicate() else {
             return client.sockets
         }
-        let book = AddressBook(copy.loopback)
+        let book = SocketBook(copy.loopback)
         book.replacedHosts = copy.originalHosts
         book.changed = { [unowned client] change in
             // The command of a copy may have exited. The book limits the remarks, so they fit into the socket.

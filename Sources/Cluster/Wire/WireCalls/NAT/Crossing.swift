@@ -45,7 +45,7 @@ extension Crossing {
     }
 }
 
-extension AddressBook {
+extension SocketBook {
     /// Returns whether a node is private or behind a NAT.
     package func isGuarded(_ node: Int) -> Bool { !places.isEmpty && places[node]?.canBeDialled == false }
 

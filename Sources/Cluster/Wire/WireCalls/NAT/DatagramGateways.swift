@@ -11,7 +11,7 @@ import Posix
 package final class DatagramGateways {
     package typealias DropObserver = (UnsafeRawBufferPointer, _ from: String, _ to: String, DropReason) -> Void
 
-    private let book: AddressBook
+    private let book: SocketBook
     private let loop: EventLoop
     private let dropped: DropObserver
     private let input = UnsafeMutableRawBufferPointer.allocate(byteCount: 1 << 16, alignment: 16)
@@ -22,7 +22,7 @@ package final class DatagramGateways {
         }
     }
 
-    package init(_ book: AddressBook, _ loop: EventLoop, dropped: @escaping DropObserver) {
+    package init(_ book: SocketBook, _ loop: EventLoop, dropped: @escaping DropObserver) {
         self.book = book
         self.loop = loop
         self.dropped = dropped

@@ -18,12 +18,12 @@ package final class Gateways {
         var ports: [UInt16: MappedPort] = [:]
     }
 
-    private let book: AddressBook
+    private let book: SocketBook
     private let transport: IPProtocol
     private let open: PortOpener
     private var gateways: [Int: Gateway] = [:]
 
-    init(_ book: AddressBook, _ transport: IPProtocol, open: @escaping PortOpener) {
+    init(_ book: SocketBook, _ transport: IPProtocol, open: @escaping PortOpener) {
         self.book = book
         self.transport = transport
         self.open = open
@@ -113,7 +113,7 @@ package final class Gateways {
 /// The rules for connections.
 extension Gateways {
     /// A mapped TCP port needs no socket of its own, because the daemon sees each dial to it.
-    package convenience init(forConnections book: AddressBook) {
+    package convenience init(forConnections book: SocketBook) {
         self.init(book, .tcp) { _, gateway throws(SystemCallError) in
             let probe = try StreamSocket.make(for: gateway)
             try probe.bind(to: gateway)

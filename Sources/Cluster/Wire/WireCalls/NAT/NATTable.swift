@@ -6,7 +6,7 @@ import Supervision
 // A node is *guarded* if it is private or behind a NAT. Its packets then cross a table of what it has sent.
 //
 //     NATTable           the rules of one node and one protocol
-//     Crossing           the addresses of a packet that has to cross a table; the AddressBook says which packets do
+//     Crossing           the addresses of a packet that has to cross a table; the SocketBook says which packets do
 //     Gateways           the tables of all nodes for one protocol; the daemon has those of TCP, in GuardedDials
 //     DatagramGateways   those of UDP in the wire process, with a socket at each mapped port
 

@@ -56,7 +56,7 @@ struct KafkaWorkload: MaelstromWorkload {
 
     /// Reads the whole log of each key that has a message which no poll has returned yet.
     func finalReads(after calls: [Call]) -> [Request] {
-        Set(Log(calls).unseenSends.map(\.key)).sorted().map { request(for: .read, key: $0) }
+        Set(KafkaLog(calls).unseenSends.map(\.key)).sorted().map { request(for: .read, key: $0) }
     }
 
     func request(for operation: ClientOperation, key: String) -> Request {
@@ -80,7 +80,7 @@ struct KafkaWorkload: MaelstromWorkload {
     }
 
     func values(in reply: JSONValue) -> [String] {
-        Log.entries(in: reply).flatMap(\.entries).map { notation.text(of: $0.message) }
+        KafkaLog.entries(in: reply).flatMap(\.entries).map { notation.text(of: $0.message) }
     }
 
     func gist(of reply: JSONValue) -> String {
@@ -96,14 +96,14 @@ struct KafkaWorkload: MaelstromWorkload {
 
     private static func lastOffsets(in reply: JSONValue) -> [String: Int] {
         Dictionary(
-            Log.entries(in: reply).flatMap { key, entries in entries.map { (key, $0.offset) } },
+            KafkaLog.entries(in: reply).flatMap { key, entries in entries.map { (key, $0.offset) } },
             uniquingKeysWith: max
         )
     }
 }
 
 /// What the sends, polls and commits of a history say about the logs.
-private struct Log {
+private struct KafkaLog {
     /// A message at an offset. It is a class because the checker sorts and groups entries, and a call is costly to copy.
     final class Entry {
         let key: String
@@ -211,7 +211,7 @@ struct LogChecker: Checker {
 
     func verdict(on observation: Observation) -> Verdict {
         let history = observation.history
-        let log = Log(history.calls + history.after.filter(\.isRead))
+        let log = KafkaLog(history.calls + history.after.filter(\.isRead))
         if let send = log.repeatedSend { return .ambiguous(value: send.message.text(), key: send.key) }
         let entries = (log.sends + log.polls.flatMap(\.entries)).sorted(on: \.call.ended)
         var byOffset: [String: [Int: Entry]] = [:]
@@ -225,7 +225,7 @@ struct LogChecker: Checker {
             ?? (log.sends.isEmpty ? .unknown("no send was acknowledged") : loss(in: log, history))
     }
 
-    private typealias Entry = Log.Entry
+    private typealias Entry = KafkaLog.Entry
 
     private func breach(_ text: String, _ calls: [Call], leniency: String? = nil) -> Breach {
         var breach = Breach(
@@ -239,7 +239,7 @@ struct LogChecker: Checker {
     }
 
     /// Finds a polled message that no client has sent, or whose send was refused.
-    private func stray(in log: Log, _ history: History) -> Breach? {
+    private func stray(in log: KafkaLog, _ history: History) -> Breach? {
         for entry in log.polls.flatMap(\.entries)
         where !history.earlier.contains(Notation.story.text(of: entry.message)) {
             var found: String { "\(entry.call.node) returns \(entry.message.text()) at \(entry.place)" }
@@ -279,7 +279,7 @@ struct LogChecker: Checker {
     }
 
     /// Finds a poll whose offsets do not rise from the one that the client has asked for.
-    private func disorder(in log: Log) -> Breach? {
+    private func disorder(in log: KafkaLog) -> Breach? {
         for poll in log.polls {
             if let first = poll.entries.first, first.offset < poll.start {
                 return breach(
@@ -295,7 +295,7 @@ struct LogChecker: Checker {
     }
 
     /// Finds a poll that returns a later message of a log without an earlier one.
-    private func skip(in log: Log, _ known: [String: [Entry]]) -> Breach? {
+    private func skip(in log: KafkaLog, _ known: [String: [Entry]]) -> Breach? {
         for poll in log.polls where !poll.entries.isEmpty {
             let due = known[poll.key, default: []].drop { $0.offset < poll.start }
             guard let (skipped, next) = zip(due, poll.entries).first(where: { $0.offset != $1.offset }) else {
@@ -314,7 +314,7 @@ struct LogChecker: Checker {
     }
 
     /// Finds a client whose later message has got the lower offset.
-    private func overtaking(in log: Log) -> Breach? {
+    private func overtaking(in log: KafkaLog) -> Breach? {
         var latest: [Int: [String: Entry]] = [:]
         for send in log.sends.sorted(on: \.call.began) {
             guard let client = send.call.client,
@@ -329,7 +329,7 @@ struct LogChecker: Checker {
     }
 
     /// Finds a committed offset from which a new client would miss a message that nobody has processed.
-    private func earlyCommit(in log: Log, _ known: [String: [Entry]]) -> Breach? {
+    private func earlyCommit(in log: KafkaLog, _ known: [String: [Entry]]) -> Breach? {
         for (key, offset, call) in log.listings {
             let committed = log.commits[key]?.filter { $0.began <= call.ended }.map(\.offset).max()
             guard let missed = known[key]?.first(where: { committed ?? .min < $0.offset && $0.offset < offset }) else {
@@ -344,7 +344,7 @@ struct LogChecker: Checker {
     }
 
     /// Finds nodes that acknowledge commits and never list one. Offset 0 does not count, because it is a common default.
-    private func forgottenCommit(in log: Log) -> Breach? {
+    private func forgottenCommit(in log: KafkaLog) -> Breach? {
         guard log.dueListings.count >= Self.minMissedCommits, log.listings.allSatisfy({ $0.offset <= 0 }),
             let (key, commit, listing) = log.dueListings.last
         else { return nil }
@@ -354,7 +354,7 @@ struct LogChecker: Checker {
     }
 
     /// Finds an acknowledged message that no node returns, although each was asked for the whole log.
-    private func loss(in log: Log, _ history: History) -> Verdict {
+    private func loss(in log: KafkaLog, _ history: History) -> Verdict {
         let lost = log.unseenSends
         guard let first = lost.first else { return .kept }
         let reads = history.after.filter { $0.isRead && $0.key == first.call.key }

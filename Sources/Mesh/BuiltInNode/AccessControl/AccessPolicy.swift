@@ -11,7 +11,7 @@ import WebSocket
 /// | a process on this machine | do what it could without a secret, but exchange only loopback addresses |
 /// | a client on another machine that sends the client token | read the node's state and submit transactions |
 /// | anybody else | ask for `/healthz` |
-struct Admission {
+struct AccessPolicy {
     enum Proof {
         case accepted(MeshSecret.Member)
         /// Answered with this status, these fields and this reason.

@@ -3,7 +3,7 @@ import Posix
 import Supervision
 
 /// Knows which node is at an address, from the sockets that the nodes' programs have bound.
-package final class AddressBook {
+package final class SocketBook {
     /// Where something leads that a program dials or sends to.
     package struct Destination: Equatable {
         /// Nil for an address that belongs to no node.

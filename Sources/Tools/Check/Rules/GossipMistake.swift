@@ -1,7 +1,7 @@
 import JSON
 
 /// A mistake that a node's message or error gives away, whichever rule it breaks.
-package enum Mistake: Error, Equatable, Sendable {
+package enum GossipMistake: Error, Equatable, Sendable {
     case objectNotEncoded
     case encodedTwice
     /// The program sends or expects this type in place of `HANDSHAKE`.
@@ -26,7 +26,7 @@ package enum Mistake: Error, Equatable, Sendable {
     }
 
     /// Returns the addresses in a message that should be a HANDSHAKE.
-    package static func addresses(inHandshake payload: UnsafeRawBufferPointer) throws(Mistake) -> [String] {
+    package static func addresses(inHandshake payload: UnsafeRawBufferPointer) throws(GossipMistake) -> [String] {
         let message: JSONValue
         do {
             message = try JSONValue(parsing: payload)

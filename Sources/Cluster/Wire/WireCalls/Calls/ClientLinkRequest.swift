@@ -5,7 +5,7 @@ import JSON
 import Posix
 
 /// A dial or a datagram of the client, which a ``ClientLink`` sends to the daemon.
-package struct ClientRequest {
+package struct ClientLinkRequest {
     package struct Answer {
         /// The result of `connect`; nil if the kernel has to finish the call.
         package var result: InterceptedCall.Result?
@@ -30,7 +30,7 @@ package struct ClientRequest {
     }
 
     /// Returns nil if the target belongs to no node.
-    package func dial(from socket: borrowing FileDescriptor, _ book: AddressBook) throws(SystemCallError) -> Dial? {
+    package func dial(from socket: borrowing FileDescriptor, _ book: SocketBook) throws(SystemCallError) -> Dial? {
         guard let node = book.node(.tcp, actuallyAt: target) else { return nil }
         let source = try socket.localAddress().unmapped
         return Dial(from: NodeName.clientNumber, to: node, dialled: dialled, target: target, source: source)
@@ -38,7 +38,7 @@ package struct ClientRequest {
 
     /// Enters the socket in the book, so that the answers take the client's link too, and returns the datagram's way.
     /// Returns nil if the target belongs to no node.
-    package func enterRoute(from socket: borrowing FileDescriptor, _ book: AddressBook) throws(SystemCallError)
+    package func enterRoute(from socket: borrowing FileDescriptor, _ book: SocketBook) throws(SystemCallError)
         -> DatagramRoute?
     {
         guard let node = book.node(.udp, actuallyAt: target) else { return nil }
@@ -56,13 +56,13 @@ package struct ClientRequest {
         // The wire sends the datagram from a second socket with the same port.
         if local.isAny { try socket.allowSharingPort() }
         if book.socket(.udp, at: local) != sender { book.record(.bound(sender)) }
-        let receiver = AddressBook.Destination(node: node, address: target, binding: book.socket(.udp, at: target))
+        let receiver = SocketBook.Destination(node: node, address: target, binding: book.socket(.udp, at: target))
         return DatagramRoute(from: sender, as: nil, to: receiver, book.loopback)
     }
 }
 
 /// The addresses travel as JSON. A zero byte and the payload follow for a datagram.
-extension ClientRequest {
+extension ClientLinkRequest {
     package init(parsing bytes: [UInt8]) throws(DocumentError) {
         let fields = try FieldReader(parsing: bytes.prefix { $0 != 0 })
         let wanted = try fields.address("dialled")
@@ -80,8 +80,8 @@ extension ClientRequest {
     }
 }
 
-extension ClientRequest.Answer {
-    /// Returns nil for ``ClientRequest/declined``.
+extension ClientLinkRequest.Answer {
+    /// Returns nil for ``ClientLinkRequest/declined``.
     init?(parsing bytes: [UInt8]) throws(DocumentError) {
         let fields = try FieldReader(parsing: bytes)
         guard try fields.bool("taken") else { return nil }

@@ -10,10 +10,10 @@ private func address(_ text: String) -> SocketAddress {
     return address
 }
 
-extension AddressBook {
+extension SocketBook {
     /// Returns a book with three nodes, which are expected at the ports 4001 to 4003, or all at 2380.
-    fileprivate static func ofThree(_ loopback: Loopback = Loopback()) -> AddressBook {
-        let book = AddressBook(loopback)
+    fileprivate static func ofThree(_ loopback: Loopback = Loopback()) -> SocketBook {
+        let book = SocketBook(loopback)
         for node in 1...3 { book.record(.added(node: node, ports: [loopback.hosts == nil ? 4_000 + node : 2_380])) }
         return book
     }
@@ -36,12 +36,12 @@ extension AddressBook {
     }
 }
 
-@Suite struct AddressBookTests {
+@Suite struct SocketBookTests {
     private let hosts = HostBlock(base: 0x7F4D_0000)
     private let copy = Loopback.Copy(ports: PortMap(in: "/nowhere"), closedPort: 20_016, directory: "/copy")
 
     @Test func aSocketIsFoundAsTheKernelWouldFindIt() {
-        let book = AddressBook.ofThree()
+        let book = SocketBook.ofThree()
         book.bind(2, "127.0.0.2:7000")
         book.bind(3, "[::]:7001", .udp)
         #expect(book.leads("127.0.0.2:7000") == "2 127.0.0.2:7000")
@@ -53,7 +53,7 @@ extension AddressBook {
     }
 
     @Test func aNodeIsExpectedAtItsDeclaredAndFormerPortsUntilItIsRemoved() {
-        let book = AddressBook.ofThree()
+        let book = SocketBook.ofThree()
         book.bind(2, "127.0.0.1:7000")
         book.bind(2, "127.0.0.1:50000", origin: .kernel)
         book.record(.exited(node: 2))
@@ -65,7 +65,7 @@ extension AddressBook {
     }
 
     @Test func aPortStaysWithItsListenerWhenAnotherSocketOnlyReservesIt() {
-        let book = AddressBook.ofThree()
+        let book = SocketBook.ofThree()
         book.bind(2, "127.0.0.1:7000")
         book.bind(2, "127.0.0.1:7000", origin: .reserved)
         book.bind(2, "[::]:7000", at: "127.0.0.1:7000", origin: .reserved)
@@ -75,14 +75,14 @@ extension AddressBook {
     }
 
     @Test func aClosedClientSocketDoesNotHideALaterWildcard() {
-        let book = AddressBook.ofThree()
+        let book = SocketBook.ofThree()
         book.bind(1, "127.0.0.1:50000", .udp, origin: .sending)
         book.bind(2, "0.0.0.0:50000", .udp, origin: .sending)
         #expect(book.leads("127.0.0.1:50000", .udp, from: 3) == "2 127.0.0.1:50000")
     }
 
     @Test func onSeparateHostsLocalhostIsTheNodeWhereItHasThePort() {
-        let book = AddressBook.ofThree(Loopback(hosts: hosts))
+        let book = SocketBook.ofThree(Loopback(hosts: hosts))
         book.bind(2, "0.0.0.0:6379", at: "127.77.0.2:6379")
         book.bind(2, "[::]:6379", at: "127.77.0.2:50000")
         #expect(book.leads("[::1]:6379", from: 2) == "2 127.77.0.2:6379")
@@ -95,7 +95,7 @@ extension AddressBook {
     @Test func aCopyKeepsTheAddressesAndTranslatesThePorts() throws {
         try withTemporaryFolder { folder in
             let ports = PortMap(in: folder)
-            let book = AddressBook.ofThree(Loopback(copy: .init(ports: ports, closedPort: 20_016, directory: "/copy")))
+            let book = SocketBook.ofThree(Loopback(copy: .init(ports: ports, closedPort: 20_016, directory: "/copy")))
             let (declared, bound) = (try ports.assign(4_001), try ports.assign(7_000))
             book.bind(2, "0.0.0.0:7000", at: "0.0.0.0:\(bound)")
             #expect(book.leads("[::1]:4001", from: 2) == "1 [::1]:\(declared)")
@@ -123,7 +123,7 @@ extension AddressBook {
     }
 
     @Test func aCopyReachesAServiceOfTheMachineAndNamesItOnce() throws {
-        let book = AddressBook.ofThree(Loopback(copy: copy))
+        let book = SocketBook.ofThree(Loopback(copy: copy))
         let service = try StreamSocket.listen(on: .loopbackIPv4(port: 0))
         let place = "\(try service.localAddress())"
         #expect([book.leads(place), book.leads(place, from: 2)] == ["- \(place)", "- \(place)"])
@@ -132,20 +132,20 @@ extension AddressBook {
     }
 
     @Test func socketsThatHaveOnlySentMakeRoomFirst() {
-        let book = AddressBook.ofThree()
+        let book = SocketBook.ofThree()
         book.bind(2, "127.0.0.1:7000", .udp)
-        for port in 0..<AddressBook.maxSockets { book.bind(2, "0.0.0.0:\(40_000 + port)", .udp, origin: .sending) }
-        #expect(book.sockets(of: 2).count < AddressBook.maxSockets)
+        for port in 0..<SocketBook.maxSockets { book.bind(2, "0.0.0.0:\(40_000 + port)", .udp, origin: .sending) }
+        #expect(book.sockets(of: 2).count < SocketBook.maxSockets)
         let ports = ["127.0.0.1:7000", "127.0.0.1:40000", "127.0.0.1:44000"]
         #expect(ports.map { book.leads($0, .udp).prefix(1) } == ["2", "-", "2"])
     }
 
     @Test func anotherBookLearnsEverythingFromTheContents() throws {
-        let book = AddressBook.ofThree(Loopback(hosts: hosts, copy: copy))
+        let book = SocketBook.ofThree(Loopback(hosts: hosts, copy: copy))
         book.bind(2, "0.0.0.0:7000", .udp, at: "127.77.0.2:20029")
         book.record(.boundUnixSocket(node: 3, path: "/run/a"))
         book.remark("a remark", on: [3])
-        let other = AddressBook()
+        let other = SocketBook()
         for change in book.contents { other.apply(try BookChange(change.json)) }
         #expect(other.loopback == book.loopback)
         #expect(other.sockets(of: 2) == book.sockets(of: 2))

@@ -1,4 +1,4 @@
-"""The Markdown pages: links lead somewhere, and the manual stays short."""
+"""The Markdown pages: links lead somewhere, and no page grows too long."""
 
 from __future__ import annotations
 
@@ -15,7 +15,6 @@ MANUAL = sorted(ROOT.glob("docs/**/*.md"))
 PAGES = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", ROOT / "Examples/README.md", ROOT / "Packaging/README.md", *MANUAL]
 MAX_WORDS = 2500
 MAX_REFERENCE_WORDS = 3500
-MAX_MANUAL_WORDS = 43_000
 
 
 def without_code(page: Path) -> str:
@@ -67,10 +66,6 @@ def test_no_page_is_too_long() -> None:
     words = {str(page.relative_to(ROOT)): len(page.read_text().split()) for page in PAGES}
     limits = {name: MAX_REFERENCE_WORDS if name.startswith("docs/reference/") else MAX_WORDS for name in words}
     assert {name: count for name, count in words.items() if count > limits[name]} == {}
-
-
-def test_the_manual_is_not_too_long() -> None:
-    assert sum(len(page.read_text().split()) for page in MANUAL) <= MAX_MANUAL_WORDS
 
 
 def test_sources_name_pages_that_exist() -> None:

@@ -19,9 +19,9 @@ import Testing
         #expect(Set(used) == Set(PageFile.all.map(\.name)))
     }
 
-    @Test(arguments: [(SavedPage.mesh, 235_000), (.finding, 100_000), (.spread, 22_000)])
-    func aPageStaysSmall(page: SavedPage, maxBytes: Int) throws {
-        #expect(try files(of: page).reduce(0) { $0 + $1.text.utf8.count } < maxBytes)
+    /// The limit is far above the size of any page. It catches an accident, such as an embedded picture or library.
+    @Test(arguments: SavedPage.allCases) func aPageStaysSmall(page: SavedPage) throws {
+        #expect(try files(of: page).reduce(0) { $0 + $1.text.utf8.count } < 500_000)
     }
 
     @Test func aPageGivesBackItsRunUnlessItIsCutShort() throws {

@@ -39,12 +39,12 @@ import Testing
     }
 
     /// Thousands of random steps, against a sorted list that does the same slowly.
-    @Test(arguments: [1, 2, 3] as [UInt64])
+    @Test(arguments: seeds(quick: 1, full: 3))
     func agreesWithASortedList(seed: UInt64) {
         var random = SeededGenerator(seed: seed)
         var queue = TimerQueue<Int>()
         var model: [(deadline: Int64, number: Int, timer: TimerID)] = []
-        for number in 0..<20_000 {
+        for number in 0..<amount(quick: 5_000, full: 20_000) {
             switch Int.random(in: 0..<4, using: &random) {
             case 0, 1:
                 let deadline = Int64.random(in: 0..<500, using: &random)

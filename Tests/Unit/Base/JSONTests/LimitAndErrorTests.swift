@@ -73,7 +73,7 @@ struct LimitAndErrorTests {
         }
     }
 
-    @Test(arguments: [1, 2, 3, 4] as [UInt64])
+    @Test(arguments: seeds(quick: 1, full: 4))
     func mutatedTextsNeverCrashAndWhatIsAcceptedRoundTrips(seed: UInt64) throws {
         var generator = SeededGenerator(seed: seed)
         let alphabet = Array("{}[],:\"\\u0123eE+-.tfn \n\u{0}é😀".utf8) + [0x80, 0xC0, 0xED, 0xF4, 0xFF]

@@ -1,5 +1,6 @@
 import Glibc
 import Posix
+import TestSupport
 import Testing
 
 @Suite struct TimestampTests {
@@ -44,7 +45,7 @@ import Testing
 
     @Test func everyDayOfFourCenturiesComesBack() {
         let day: Int64 = 86_400_000
-        for index in stride(from: Int64(-74_000), to: 74_000, by: 1) {
+        for index in stride(from: Int64(-74_000), to: 74_000, by: amount(quick: 29, full: 1)) {
             let moment = Timestamp(milliseconds: index * day)
             guard Timestamp(moment.description) == moment else {
                 Issue.record("\(moment)")

@@ -71,7 +71,7 @@ struct LimitTests {
         }
     }
 
-    @Test(arguments: 0..<20 as Range<UInt64>)
+    @Test(arguments: 0..<UInt64(amount(quick: 3, full: 20)))
     func aDamagedDocumentIsReadOrRefused(seed: UInt64) {
         var random = SeededGenerator(seed: seed)
         let alphabet = Array("\n\r\t :-?[]{},#&*!|>'\"%@`\\0x9~<.a".utf8) + [0x00, 0xC3, 0xA9, 0xFF]

@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import Supervision
@@ -16,7 +17,7 @@ struct RandomLifecycleTests {
     @Test(arguments: [1, 2, 3, UInt64.random(in: 0 ... .max)])
     func invariantsHold(seed: UInt64) {
         for (index, policy) in Self.policies.enumerated() {
-            for round in 0..<20 {
+            for round in 0..<amount(quick: 2, full: 20) {
                 var world = ProcessWorld(policy: policy, seed: seed &+ UInt64(round))
                 for _ in 0..<500 where world.violations.isEmpty { world.step() }
                 world.finish(removing: round.isMultiple(of: 2))

@@ -1,6 +1,7 @@
 import Foundation
 import Gossip
 import Posix
+import TestSupport
 import Testing
 
 @testable import BuiltInNode
@@ -105,7 +106,8 @@ import Testing
     /// The file had grown, and the disk did not have its new content yet when the power failed.
     @Test(arguments: ["", ",\n", "\n]\n", ",\n{\"b\":"], ["", "]\n", "\n]\n"])
     func zerosAtTheEndAreRemoved(before: String, after: String) throws {
-        let zeros = String(repeating: "\0", count: PoolLines.pieceBytes + 5_000)
+        let spansPieces = isFullRun || (before.isEmpty && after.isEmpty)
+        let zeros = String(repeating: "\0", count: (spansPieces ? PoolLines.pieceBytes : 0) + 5_000)
         try folder.write("transactions.json", "[\n{\"a\":1}" + before + zeros + after)
         let loaded = try load()
         #expect(loaded.count == 1 && loaded.repair != nil)

@@ -1,5 +1,6 @@
 import Basics
 import Hashing
+import TestSupport
 import Testing
 
 @testable import Gossip
@@ -18,7 +19,7 @@ struct PoolIndexTests {
         return summary
     }
 
-    @Test(arguments: 1...8 as ClosedRange<UInt64>)
+    @Test(arguments: seeds(quick: 1, full: 8))
     func itBehavesLikeASet(seed: UInt64) throws {
         var random = SeededGenerator(seed: seed)
         var index = PoolIndex()

@@ -73,7 +73,7 @@ struct PoolTextTests {
     }
 
     /// The text is divided into transactions without a parser, which must make no difference.
-    @Test(arguments: 1...4 as ClosedRange<UInt64>)
+    @Test(arguments: seeds(quick: 1, full: 4))
     func isAPoolWheneverItIsAnArray(seed: UInt64) throws {
         let fragments = [
             "[", "]", "[", "]", ",", ",", "{", "}", "{\"a\":1}", "{\"b\":[\"]\"]}", "\"x,\"", "\"", "\\", "1", " ",
@@ -83,7 +83,7 @@ struct PoolTextTests {
         var random = SeededGenerator(seed: seed)
         var tape = JSONTape()
         var arrays = 0
-        for _ in 0..<20_000 {
+        for _ in 0..<amount(quick: 8_000, full: 20_000) {
             let middle = (0..<Int.random(in: 0...6, using: &random)).map { _ in
                 fragments[Int.random(in: fragments.indices, using: &random)]
             }
@@ -93,7 +93,7 @@ struct PoolTextTests {
             if count != nil { arrays += 1 }
             #expect((try? summary(of: text))?.count == count, "\(text)")
         }
-        #expect(arrays > 500, "the texts are good and bad ones")
+        #expect(arrays > amount(quick: 200, full: 500), "the texts are good and bad ones")
     }
 
     @Test func holdsNoTransactionAsLargeAsAFile() {

@@ -1,4 +1,5 @@
 import Basics
+import TestSupport
 import Testing
 
 @testable import Simulation
@@ -7,7 +8,7 @@ import Testing
 struct ChaosTests {
     /// Each seed a network of its own, full or partial, with private and naive nodes or without, and everything going wrong
     /// that the simulator knows. `supervisor simulate --chaos --seeds 1000` runs many more, in a release build.
-    @Test(arguments: 0..<10 as Range<UInt64>)
+    @Test(arguments: 0..<UInt64(amount(quick: 1, full: 10)))
     func whateverBreaksNothingIsLostAndAllPoolsBecomeEqual(block: UInt64) {
         for seed in block * 3..<block * 3 + 3 {
             do {

@@ -1,11 +1,12 @@
 import Basics
+import TestSupport
 import Testing
 
 @testable import Simulation
 
 @Suite("Convergence")
 struct ConvergenceTests {
-    @Test(arguments: 1...6 as ClosedRange<UInt64>)
+    @Test(arguments: seeds(quick: 2, full: 6))
     func inTheGoodCaseEveryNodeGetsOneCopy(seed: UInt64) throws {
         var scenario = try Scenario(SimulationSettings(natives: 10), seed: seed)
         scenario.startAll(within: .milliseconds(5))
@@ -19,7 +20,7 @@ struct ConvergenceTests {
         #expect(scenario.simulator.traffic.copiesToNatives == scenario.simulator.submittedCount * 9, "seed \(seed)")
     }
 
-    @Test(arguments: 1...20 as ClosedRange<UInt64>)
+    @Test(arguments: seeds(quick: 3, full: 20))
     func crashesAndBrokenLinksLoseNothing(seed: UInt64) throws {
         var scenario = try Scenario(SimulationSettings(natives: 7), seed: seed)
         scenario.startAll(within: .milliseconds(50))
@@ -28,7 +29,7 @@ struct ConvergenceTests {
         try scenario.converge()
     }
 
-    @Test(arguments: 1...3 as ClosedRange<UInt64>)
+    @Test(arguments: seeds(quick: 1, full: 3))
     func aNodeThatWasAwayGetsWhatItMissedAndLittleMore(seed: UInt64) throws {
         var scenario = try Scenario(SimulationSettings(natives: 5), seed: seed)
         scenario.startAll(within: .zero)
@@ -59,7 +60,7 @@ struct ConvergenceTests {
         try scenario.converge()
     }
 
-    @Test(arguments: 1...10 as ClosedRange<UInt64>)
+    @Test(arguments: seeds(quick: 3, full: 10))
     func naiveNodesGetAndGiveEveryTransaction(seed: UInt64) throws {
         var settings = SimulationSettings(natives: 4)
         settings.naives = 2

@@ -1,5 +1,6 @@
 import Basics
 import Hashing
+import TestSupport
 import Testing
 
 @testable import Simulation
@@ -14,7 +15,7 @@ struct FormationTests {
         #expect(scenario.simulator.misinformedNodes == [], "seed \(seed)")
     }
 
-    @Test(arguments: 1...12 as ClosedRange<UInt64>)
+    @Test(arguments: seeds(quick: 3, full: 12))
     func tenNodesLinkUpInAnyStartOrder(seed: UInt64) throws {
         var scenario = try Scenario(SimulationSettings(natives: 10), seed: seed)
         scenario.startAll(within: .milliseconds(seed.isMultiple(of: 2) ? 5 : 2_000))
@@ -22,7 +23,7 @@ struct FormationTests {
         #expect(scenario.simulator.misinformedNodes == [], "seed \(seed)")
     }
 
-    @Test(arguments: 1...2 as ClosedRange<UInt64>)
+    @Test(arguments: seeds(quick: 1, full: 2))
     func fiftyNodesLinkUpWithFewNeedlessDials(seed: UInt64) throws {
         var scenario = try Scenario(SimulationSettings(natives: 50), seed: seed)
         scenario.startAll(within: .zero)

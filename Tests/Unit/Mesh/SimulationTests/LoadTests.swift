@@ -1,5 +1,6 @@
 import Basics
 import Gossip
+import TestSupport
 import Testing
 
 @testable import Simulation
@@ -42,7 +43,7 @@ struct LoadTests {
         #expect(report.traffic.reordered > 0)
     }
 
-    @Test(arguments: 1...4 as ClosedRange<UInt64>)
+    @Test(arguments: seeds(quick: 1, full: 4))
     func aPartialMeshReachesEveryNode(seed: UInt64) throws {
         var load = load(40, .partial(degree: 5))
         load.crash = 0.5
@@ -54,12 +55,12 @@ struct LoadTests {
     }
 
     /// The very first transaction takes `degree` - 1 copies a node, which is 0.06 of the copies of a hundred.
-    @Test(arguments: SimulationLoad.Origins.allCases, 1...2 as ClosedRange<UInt64>)
+    @Test(arguments: SimulationLoad.Origins.allCases, seeds(quick: 1, full: 2))
     func aPartialMeshUnderLoadGetsHardlyMoreThanOneCopyForEachDelivery(
         origins: SimulationLoad.Origins,
         seed: UInt64
     ) throws {
-        var load = load(60, .partial(degree: 8))
+        var load = load(amount(quick: 30, full: 60), .partial(degree: 8))
         load.settings.latency = .longTailed(median: .milliseconds(1))
         load.transactions = 100
         load.origins = origins

@@ -1,11 +1,14 @@
 import Basics
 import Gossip
+import TestSupport
 import Testing
 
 @testable import Simulation
 
 @Suite("Partial mesh")
 struct PartialMeshTests {
+    private let size = amount(quick: 30, full: 60)
+
     private func settings(_ natives: Int, degree: Int = 8) -> SimulationSettings {
         var settings = SimulationSettings(natives: natives)
         settings.topology = .partial(degree: degree)
@@ -17,9 +20,9 @@ struct PartialMeshTests {
         Double(copies) / Double(transactions * (nodes - 1)) - 1
     }
 
-    @Test(arguments: 1...3 as ClosedRange<UInt64>)
+    @Test(arguments: seeds(quick: 1, full: 3))
     func afterTheFirstATransactionTakesOneCopyANodeFromWhereverItComes(seed: UInt64) throws {
-        var scenario = try Scenario(settings(60), seed: seed)
+        var scenario = try Scenario(settings(size), seed: seed)
         scenario.startAll(within: .milliseconds(50))
         try scenario.simulator.run(for: .seconds(3))
         try scenario.submit(to: 5)
@@ -32,13 +35,13 @@ struct PartialMeshTests {
         }
         try scenario.converge(limit: .seconds(5))
         let copies = (scenario.simulator.traffic - before).copiesToNatives
-        let excess = redundancy(scenario, copies, of: 30, nodes: 60)
+        let excess = redundancy(scenario, copies, of: 30, nodes: size)
         #expect(excess < 0.2, "\(excess), seed \(seed)")
     }
 
     @Test func newcomersThatWaitForTheirWalksFillTheirPlacesWithFewerDials() throws {
         let dials = try [GossipLimits().walkingTime, .zero].map { time in
-            var settings = settings(50)
+            var settings = settings(amount(quick: 30, full: 50))
             settings.limits.walkingTime = time
             var scenario = try Scenario(settings, seed: 1)
             scenario.startAll(within: .seconds(1))
@@ -51,12 +54,12 @@ struct PartialMeshTests {
 
     /// A few networks in a hundred need more copies than that, so the median of several counts.
     @Test func aTreeWithBrokenLinksIsMendedAndComesToRest() throws {
-        let excesses = try (1...3 as ClosedRange<UInt64>).map(redundancyAfterBrokenLinks).sorted()
-        #expect(excesses[1] < 0.2, "\(excesses)")
+        let excesses = try seeds(quick: 1, full: 3).map(redundancyAfterBrokenLinks).sorted()
+        #expect(excesses[excesses.count / 2] < 0.2, "\(excesses)")
     }
 
     private func redundancyAfterBrokenLinks(seed: UInt64) throws -> Double {
-        var scenario = try Scenario(settings(60), seed: seed)
+        var scenario = try Scenario(settings(size), seed: seed)
         scenario.startAll(within: .milliseconds(50))
         try scenario.simulator.run(for: .seconds(5))
         for _ in 0..<100 {
@@ -72,17 +75,18 @@ struct PartialMeshTests {
         }
         try scenario.converge(limit: .seconds(5))
         let copies = (scenario.simulator.traffic - before).copiesToNatives
-        return redundancy(scenario, copies, of: 50, nodes: 60)
+        return redundancy(scenario, copies, of: 50, nodes: size)
     }
 
-    @Test(arguments: 1...3 as ClosedRange<UInt64>)
+    @Test(arguments: seeds(quick: 1, full: 3))
     func fourNodesOutOfFiveMayCrashAtOnce(seed: UInt64) throws {
-        var scenario = try Scenario(settings(100), seed: seed)
+        let count = amount(quick: 50, full: 100)
+        var scenario = try Scenario(settings(count), seed: seed)
         scenario.startAll(within: .milliseconds(50))
         try scenario.simulator.run(for: .seconds(3))
         try scenario.submit(5, to: 7)
         try scenario.converge(limit: .seconds(5))
-        for number in scenario.simulator.nodeNumbers.shuffled(using: &scenario.random).prefix(80) {
+        for number in scenario.simulator.nodeNumbers.shuffled(using: &scenario.random).prefix(count * 4 / 5) {
             try scenario.simulator.crash(number)
         }
         for _ in 0..<10 {
@@ -92,7 +96,7 @@ struct PartialMeshTests {
         try scenario.converge(limit: .seconds(5))
     }
 
-    @Test(arguments: 1...3 as ClosedRange<UInt64>)
+    @Test(arguments: seeds(quick: 1, full: 3))
     func crashesAndBrokenLinksLoseNothing(seed: UInt64) throws {
         var scenario = try Scenario(settings(30, degree: 4), seed: seed)
         scenario.startAll(within: .milliseconds(50))
@@ -101,7 +105,7 @@ struct PartialMeshTests {
         try scenario.converge()
     }
 
-    @Test(arguments: 1...3 as ClosedRange<UInt64>)
+    @Test(arguments: seeds(quick: 1, full: 3))
     func naiveNodesGetAndGiveEveryTransaction(seed: UInt64) throws {
         var mixed = settings(30, degree: 4)
         mixed.naives = 3

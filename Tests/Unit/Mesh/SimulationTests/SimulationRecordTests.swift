@@ -1,11 +1,12 @@
 import Basics
+import TestSupport
 import Testing
 
 @testable import Simulation
 
 @Suite("Record")
 struct SimulationRecordTests {
-    @Test(arguments: 1...5 as ClosedRange<UInt64>)
+    @Test(arguments: seeds(quick: 1, full: 5))
     func recordingChangesNothing(seed: UInt64) throws {
         var (plain, recorded) = try (
             SimulationRun(.chaos(seed: seed)), SimulationRun(.chaos(seed: seed), isRecorded: true)

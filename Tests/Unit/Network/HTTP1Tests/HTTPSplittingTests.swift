@@ -46,7 +46,7 @@ import Testing
         #expect(readResponses(responses) == readResponses([Self.responses]), "seed \(seed)")
     }
 
-    @Test(arguments: UInt64(0)..<20)
+    @Test(arguments: UInt64(0)..<UInt64(amount(quick: 3, full: 20)))
     func damagedMessagesAreReadOrRefusedAlikeWholeAndInPieces(seed: UInt64) {
         var generator = SeededGenerator(seed: seed)
         var refused = 0

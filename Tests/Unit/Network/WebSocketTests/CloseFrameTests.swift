@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import WebSocket
@@ -6,7 +7,7 @@ struct CloseFrameTests {
     /// All codes there are, against the table of RFC 6455, section 7.4, and IANA's registry.
     @Test func onlyRegisteredAndApplicationCodesAreValid() {
         let registered: Set<UInt16> = [1000, 1001, 1002, 1003, 1007, 1008, 1009, 1010, 1011, 1012, 1013, 1014]
-        for code in UInt16.min ... .max {
+        for code in 0...UInt16(amount(quick: 6_000, full: 65_535)) {
             let isValid = registered.contains(code) || (3000...4999).contains(code)
             let expected = isValid ? Received.close(code, "") : .error(.invalidCloseCode(code))
             if decode(Wire.close(code)) != [expected] { Issue.record("code \(code)") }

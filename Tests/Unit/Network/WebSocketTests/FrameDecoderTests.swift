@@ -101,7 +101,7 @@ struct FrameDecoderTests {
     }
 
     /// Whatever comes, the decoder does not trap, and gives the same however it is split.
-    @Test(arguments: 0..<20)
+    @Test(arguments: 0..<UInt64(amount(quick: 1, full: 20)))
     func mutatedStreamsDecodeAlikeAtAnySplit(seed: UInt64) {
         var generator = SeededGenerator(seed: seed)
         for _ in 0..<100 {
@@ -119,7 +119,7 @@ struct FrameDecoderTests {
     @Test(arguments: [WebSocketSide.server, .client])
     func noiseNeverTraps(side: WebSocketSide) {
         var generator = SeededGenerator(seed: 42)
-        for _ in 0..<20_000 {
+        for _ in 0..<amount(quick: 2_000, full: 20_000) {
             let noise = generator.bytes(upTo: 40)
             let middle = Int.random(in: 0...noise.count, using: &generator)
             #expect(decode(noise, splits: [middle], side: side) == decode(noise, side: side), "\(noise)")

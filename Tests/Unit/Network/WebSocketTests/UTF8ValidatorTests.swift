@@ -29,7 +29,7 @@ struct UTF8ValidatorTests {
     }
 
     @Test func everyScalarIsValid() {
-        for value in UInt32(0)...0x10FFFF {
+        for value in stride(from: UInt32(0), through: 0x10FFFF, by: amount(quick: 31, full: 1)) {
             guard let scalar = Unicode.Scalar(value) else { continue }
             let bytes = Array(UTF8.encode(scalar) ?? .encodedReplacementCharacter)
             if !isValid(bytes) { Issue.record("U+\(String(value, radix: 16)) is refused") }
@@ -39,7 +39,7 @@ struct UTF8ValidatorTests {
     /// Every lead byte with every second byte, completed by the lowest continuation bytes.
     @Test func everyPairOfLeadAndSecondByteIsJudgedCorrectly() {
         for lead in UInt8.min ... .max {
-            for second in UInt8.min ... .max {
+            for second in stride(from: UInt8.min, through: .max, by: amount(quick: 15, full: 1)) {
                 for tail in 0...3 {
                     let bytes = [lead, second] + [UInt8](repeating: 0x80, count: tail)
                     if isValid(bytes) != isValidForSwift(bytes) { Issue.record("\(bytes)") }
@@ -103,7 +103,7 @@ struct UTF8ValidatorTests {
         }
     }
 
-    @Test(arguments: 0..<8)
+    @Test(arguments: 0..<UInt64(amount(quick: 1, full: 8)))
     func agreesWithSwiftOnRandomBytes(seed: UInt64) {
         var generator = SeededGenerator(seed: seed)
         for _ in 0..<2_000 {

@@ -54,10 +54,14 @@ import Testing
         )
     }
 
-    @Test(arguments: [30, 60, 80, 200]) func linesFitTheTerminal(width: Int) {
+    @Test(arguments: [30, 60, 80, 200]) func linesFitTheTerminal(width: Int) throws {
         var lost = message(1, 2, String(repeating: "long ", count: 50))
         lost.isLost = true
-        for line in lines(lost, message(), width: width) { #expect(line.count <= max(width, 30), "\(line)") }
+        let fitted = lines(lost, message(), width: width)
+        try #require(fitted.count == 2)
+        #expect(fitted.allSatisfy { $0.count <= width && $0.contains("node-1 → node-2  TRANSACTION") }, "\(fitted)")
+        // The narrowest terminal has no room for a text. In the others, the long text fills the line.
+        #expect(width == 30 || (fitted[0].count == width && fitted[0].hasSuffix("…")), "\(fitted)")
     }
 
     @Test func aTextThatIsCutSaysSo() {

@@ -1,13 +1,15 @@
 import EventLoop
+import TestSupport
 import Testing
 
 @Suite struct ClusterSimulationTests {
-    @Test(arguments: [0, 500, 1_000] as [UInt64], [false, true])
-    func everyInvariantHoldsInRandomRuns(from first: UInt64, hasRoles: Bool) throws {
+    @Test(arguments: 0..<amount(quick: 1, full: 3), [false, true])
+    func everyInvariantHoldsInRandomRuns(block: Int, hasRoles: Bool) throws {
         let loop = try EventLoop()
         var reached: Set<String> = []
         var breaches: [String] = []
-        for seed in first..<first + 500 {
+        for run in 0..<amount(quick: 40, full: 500) {
+            let seed = UInt64(500 * block + run)
             let simulation = try ClusterSimulation(seed: seed, hasRoles: hasRoles, loop)
             if let breach = try simulation.run(steps: 60) { breaches.append("\(breach)\nseed \(seed)") }
             reached.formUnion(simulation.reached)
@@ -22,8 +24,11 @@ import Testing
         let hooks = (["init", "ready", "adding", "added", "removed"] + (hasRoles ? ["setup", "found"] : [])).map {
             "the hook \($0) fails"
         }
-        #expect(
-            Set(requests + hooks + ["takeover", "crash without a daemon", "children exit"]).subtracting(reached) == []
+        let missed = Set(requests + hooks + ["takeover", "crash without a daemon", "children exit"]).subtracting(
+            reached
         )
+        // A few dozen runs do not reach these rare outcomes.
+        let excused = isFullRun ? [] : ["remove fails", "the hook added fails", "the hook removed fails"]
+        #expect(missed.subtracting(excused) == [])
     }
 }

@@ -1,6 +1,7 @@
 import Basics
 import ClusterConfig
 import JSON
+import TestSupport
 import Testing
 
 @testable import MaelstromModel
@@ -106,7 +107,7 @@ import Testing
         )
     }
 
-    @Test(arguments: 1...20 as ClosedRange<UInt64>)
+    @Test(arguments: seeds(quick: 3, full: 20))
     func sequentialReadsAreStaleButNeverGoBack(seed: UInt64) {
         var services = Services(seed: seed)
         for value in 1...2_000 { _ = services.answer(write(value), to: .sequential, from: .node(1)) }

@@ -1,4 +1,5 @@
 import Basics
+import TestSupport
 import Testing
 
 @testable import WireModel
@@ -32,7 +33,7 @@ import Testing
     func ciphertextIsNoText(length: Int) {
         var random = SeededGenerator(seed: 1)
         let header: [UInt8] = [0x17, 3, 3, 0, UInt8(length)]
-        let found = (0..<300_000 / length).compactMap { _ in
+        let found = (0..<amount(quick: 30_000, full: 300_000) / length).compactMap { _ in
             (header + (0..<length).map { _ in UInt8(truncatingIfNeeded: random.next()) }).withUnsafeBytes(
                 EmbeddedText.find
             )

@@ -1,5 +1,6 @@
 import Basics
 import ControlAPI
+import TestSupport
 import Testing
 
 @testable import WireModel
@@ -69,7 +70,7 @@ private struct Flow {
     }
 
     /// The mean windows are from RFC 9438, section 5.1, table 1.
-    @Test(arguments: [(0.01, 12.0), (0.001, 38), (0.000_1, 187)])
+    @Test(arguments: [(0.01, 12.0), (0.001, 38), (0.000_1, 187)].prefix(amount(quick: 2, full: 3)))
     func lossLimitsTheWindow(loss: Double, segments: Double) {
         var flow = Flow(roundTrip: 100, loss: loss)
         flow.send(Int(20 / loss) * 1_448)

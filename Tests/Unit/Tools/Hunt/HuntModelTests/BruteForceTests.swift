@@ -1,4 +1,5 @@
 import Basics
+import TestSupport
 import Testing
 
 @testable import HuntModel
@@ -90,7 +91,7 @@ import Testing
     /// With 2 or 3 values they repeat all the time; with 6 seldom.
     @Test(arguments: [2, 3, 6])
     func register(values: Int) {
-        compare(LinearizabilityChecker(), rounds: 4_000) { dice in
+        compare(LinearizabilityChecker(), rounds: amount(quick: 800, full: 4_000)) { dice in
             var known = ["v0"]
             let calls = (0..<dice.number(3...8)).map { index in
                 let (time, old, new) = (

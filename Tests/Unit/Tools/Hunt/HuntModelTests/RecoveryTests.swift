@@ -1,4 +1,5 @@
 import ControlAPI
+import TestSupport
 import Testing
 
 @testable import HuntModel
@@ -300,7 +301,9 @@ private func probe(of count: Int) -> Story {
         #expect(stories.contains { $0.rounds == Story.maxRounds && $0.faults.map(\.kind) == [.kill] })
         let first = try #require(stories.flatMap(\.faults).first { $0.fileCall?.file == "snap" })
         #expect(first.titles.isEmpty && first.trigger?.isAfterCall == true && first.trigger?.delay != nil)
-        for story in stories { #expect(try Story(parsing: story.text(comments: [])) == story) }
+        for index in stride(from: 0, to: stories.count, by: amount(quick: 7, full: 1)) {
+            #expect(try Story(parsing: stories[index].text(comments: [])) == stories[index])
+        }
     }
 
     @Test(arguments: [false, true])

@@ -1,4 +1,5 @@
 import ControlAPI
+import TestSupport
 import Testing
 
 @testable import HuntModel
@@ -23,6 +24,7 @@ import Testing
         seed: UInt64 = 1,
         nodes: Int = 5,
         within seconds: Int = 60,
+        count: Int = 250,
         _ change: (inout Profile) -> Void = { _ in }
     )
         -> [Story]
@@ -34,7 +36,7 @@ import Testing
         profile.strategies.subtract([.reboots, .volume, .fileCalls])
         change(&profile)
         var generator = StoryGenerator(seed: seed)
-        return (0..<250).map { _ in generator.next(for: profile, within: .seconds(seconds)).story }
+        return (0..<count).map { _ in generator.next(for: profile, within: .seconds(seconds)).story }
     }
 
     @Test(arguments: [2, 3, 5]) func everyDrawnStoryIsReadBackFromItsText(nodes: Int) throws {
@@ -45,7 +47,9 @@ import Testing
             $0.commands = ["compact": nil]
             ($0.compares, $0.startTime, $0.traffic) = (nodes == 3, nodes == 2 ? .seconds(1) : .zero, .datagrams)
         }
-        for story in drawn { #expect(try Story(parsing: story.text(comments: ["one\ntwo"])) == story) }
+        for story in drawn.suffix(amount(quick: 50, full: drawn.count)) {
+            #expect(try Story(parsing: story.text(comments: ["one\ntwo"])) == story)
+        }
         #expect(Set(drawn.flatMap(\.faults).map(\.kind)) == Set(kinds))
         #expect(drawn.flatMap(\.faults).allSatisfy { $0.kind != .rebind || $0.titles == [.node(2)] })
     }
@@ -59,16 +63,15 @@ import Testing
 
     @Test func aSlowProgramGetsManyFaultsInALife() {
         func faults(fixed: Bool) -> Int {
-            stories { if fixed { $0.life = .seconds(1) } else { $0.startTime = .seconds(1) } }.prefix(40).flatMap(
-                \.faults
-            ).count
+            stories(count: 40) { if fixed { $0.life = .seconds(1) } else { $0.startTime = .seconds(1) } }
+                .flatMap(\.faults).count
         }
         #expect(faults(fixed: false) > 5 * faults(fixed: true))
     }
 
     @Test func noSeriesBeginsNearTheEndOfTheSearch() {
         func mostFaults(within seconds: Int) -> Int? {
-            stories(within: seconds) { $0.startTime = .seconds(1) }.prefix(12).map(\.faults.count).max()
+            stories(within: seconds, count: 12) { $0.startTime = .seconds(1) }.map(\.faults.count).max()
         }
         #expect(mostFaults(within: 19) == 1)
         #expect(mostFaults(within: 20) ?? 0 > 4)
@@ -143,14 +146,20 @@ import Testing
 
     @Test func aSlowClientGetsFewerRequests() {
         func rate(_ time: Duration) -> Double {
-            let drawn = stories { ($0.startTime, $0.requestTime) = (.seconds(1), time) }
+            let drawn = stories(count: amount(quick: 40, full: 250)) {
+                ($0.startTime, $0.requestTime) = (.seconds(1), time)
+            }
             return Double(drawn.flatMap(\.requests).count) / Double(drawn.map(\.end).reduce(0, +))
         }
         #expect(rate(.milliseconds(300)) < rate(.milliseconds(1)) / 3)
     }
 
     @Test func eachWriteHasAValueOfItsOwn() {
-        for story in stories(nodes: 3, { ($0.startTime, $0.reads, $0.compares) = (.milliseconds(400), true, true) }) {
+        for story in stories(
+            nodes: 3,
+            count: amount(quick: 60, full: 250),
+            { ($0.startTime, $0.reads, $0.compares) = (.milliseconds(400), true, true) }
+        ) {
             #expect(Set(story.requests.compactMap(\.value)).count == story.writeCount)
         }
     }

@@ -95,7 +95,7 @@ struct WorkloadClientTests {
         ("{line: list, yes: ok}", ["ok v1"]),
         ("{line: list, yes: ok, no: not ok}", ["not ok\n"]),
         ("{command: [sleep, 60], timeout: 10ms}", []),
-        ("{command: [seq, 1000000]}", []),
+        ("{command: [seq, -f, '%0999g', 7000]}", []),
         ("{command: [sh, -c, 'echo v1; exit 1']}", []),
     ])
     func doubtfulAnswerIsUnknown(read: String, replies: [String]) throws {

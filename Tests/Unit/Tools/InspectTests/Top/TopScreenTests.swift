@@ -1,6 +1,7 @@
 import Basics
 import ControlAPI
 import Posix
+import TestSupport
 import Testing
 
 @testable import CommandKit
@@ -20,11 +21,12 @@ import Testing
         return state
     }
 
-    @Test(arguments: [1, 10, 200], [1, 2, 3, 9, 10, 24, 60])
+    @Test(arguments: [1, 10, amount(quick: 60, full: 200)], [1, 2, 3, 9, 10, 24, 60])
     func everyWindowIsFilledAndNeverExceeded(nodes: Int, rows: Int) {
         for key in [Key.end, .character("l"), .character("b"), .character("m"), .character("?"), .character("/")] {
+            let state = state(nodes: nodes, key)
             for columns in [20, 40, 80, 200] {
-                let lines = lines(state(nodes: nodes, key), columns, rows)
+                let lines = lines(state, columns, rows)
                 #expect(lines.count == rows)
                 if columns >= 80 { #expect(lines.allSatisfy { $0.count <= columns }, "\(lines)") }
             }
@@ -86,13 +88,15 @@ import Testing
     }
 
     @Test func theChosenNodeIsAlwaysSeen() {
-        var state = state(nodes: 200)
-        for _ in 0..<200 {
+        let count = amount(quick: 40, full: 200)
+        var state = state(nodes: count)
+        for _ in 0..<count {
             let name = state.chosen?.name ?? ""
             #expect(lines(state, 80, 24).contains { $0.hasPrefix("▸ \(name) ") })
             _ = state.press(.down)
         }
-        #expect(lines(state, 80, 24).contains { $0.contains("── messages ") && $0.contains(" 189–200 of 200 nodes ") })
+        let shown = " \(count - 11)–\(count) of \(count) nodes "
+        #expect(lines(state, 80, 24).contains { $0.contains("── messages ") && $0.contains(shown) })
     }
 
     @Test func whatIsWrongIsSeenFirst() {

@@ -90,7 +90,7 @@ def test_a_valid_schema_is_printed_beside_broken_files(tmp_path, verb):
 
 @pytest.mark.parametrize("verb", FILES)
 def test_every_example_is_valid(verb):
-    files = [file for place in (".", "Examples/*", "Tests/**") for file in REPOSITORY.glob(f"{place}/{FILES[verb]}")]
+    files = [file for place in (".", "Examples/**", "Tests/**") for file in REPOSITORY.glob(f"{place}/{FILES[verb]}")]
     assert len(files) > 10
     assert {file: found for file in files if (found := errors(verb, file.read_text()))} == {}
 

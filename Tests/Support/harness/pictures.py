@@ -18,7 +18,7 @@ import urllib.request
 from contextlib import closing
 from pathlib import Path
 
-from cluster import REPOSITORY, SUPERVISOR, SUPPORT, Cluster
+from cluster import REPOSITORY, SUPERVISOR, Cluster
 from eventually import eventually
 from lesson import lesson_in, sentence, start
 from tab import PROJECTOR, Tab, tab
@@ -194,7 +194,7 @@ def take_finding(page: Tab, cluster: Cluster) -> None:
 
 def take_upgrade(page: Tab, cluster: Cluster) -> None:
     """The finding of the guide on upgrades."""
-    shutil.copytree(SUPPORT / "programs/gossip", cluster.directory, dirs_exist_ok=True)
+    shutil.copytree(REPOSITORY / "Examples/Churn", cluster.directory, dirs_exist_ok=True)
     file = cluster.directory / "cluster.yaml"
     file.write_text(file.read_text().replace("${BUG:-none}", "renames-field"))
     steps = "version old: perl ../node.pl --old\n0ms upgrade node-1\n5ms write v7 at node-1"

@@ -19,6 +19,14 @@ from typing import Any
 
 from cluster import REPOSITORY, SUPERVISOR, SUPPORT
 
+REAL_BUGS = REPOSITORY / "Examples/RealBugs"
+#: The programs that have a bug of membership and one of mixed versions.
+CHANGING = {
+    "standby": SUPPORT / "programs/standby",
+    "counter": SUPPORT / "programs/counter",
+    "gossip": REPOSITORY / "Examples/Churn",
+}
+
 #: What Debian lacks, or has only with the cure. Tests/Soak/real-bugs --help says how to install it.
 INSTALLED = {
     name: str(REPOSITORY / ".build" / path)
@@ -90,7 +98,7 @@ class Server:
     needs: tuple[str, ...] = ()
     #: The text in its YAML files that causes the anomaly, and the one that cures it; None if nothing does.
     cure: tuple[str, str] | None = None
-    #: Its folder, unless that is in Tests/Support/servers.
+    #: Its folder, unless that is in Examples/RealBugs.
     source: Path | None = None
     #: The value of BUG that plants the bug.
     bug: str = ""
@@ -112,7 +120,7 @@ class Server:
     @contextmanager
     def started(self, options: list[str], is_cured: bool = False, without: str = "") -> Iterator[subprocess.Popen[str]]:
         with tempfile.TemporaryDirectory() as root:
-            folder = Path(shutil.copytree(self.source or SUPPORT / "servers" / self.name, Path(root, self.name)))
+            folder = Path(shutil.copytree(self.source or REAL_BUGS / self.name, Path(root, self.name)))
             if is_cured and self.cure:
                 for file in folder.glob("*.yaml"):
                     file.write_text(file.read_text().replace(*self.cure))
@@ -168,7 +176,7 @@ SERVERS = [
         Server(
             f"pysyncobj-{faults}",
             (INSTALLED["PYSYNCOBJ"],),
-            source=SUPPORT / "servers/pysyncobj",
+            source=REAL_BUGS / "pysyncobj",
             search_seconds=300,
             options=("--faults", faults),
             burst_seconds=300,
@@ -190,7 +198,7 @@ PLANTED = [
         for bug in ("forgets-vote", "counts-retries", "votes-twice")
     ),
     *(
-        Server(bug, (language,), source=SUPPORT / "programs" / folder, bug=bug, search_seconds=90, options=options)
+        Server(bug, (language,), source=CHANGING[folder], bug=bug, search_seconds=90, options=options)
         for folder, language, bug, options in (
             ("standby", "python3", "snapshot-gap", CHURN),
             ("counter", "perl", "fences-all", CHURN),
@@ -208,7 +216,7 @@ PLANTED = [
 #: These have no known anomaly, and have to pass.
 CONTROLS = [
     *(
-        Server(engine, needs, source=SUPPORT / "servers/embedded", variables=(("ENGINE", engine),))
+        Server(engine, needs, source=SUPPORT / "programs/embedded", variables=(("ENGINE", engine),))
         for engine, needs in (("sqlite", ()), ("sqlite-wal", ()), ("lmdb", ("/usr/lib/python3/dist-packages/lmdb/__init__.py",)))
     ),
     Server("etcd-churn", ("etcd", "etcdctl"), source=REPOSITORY / "Examples/etcd", options=("--faults", "usual,join,leave")),

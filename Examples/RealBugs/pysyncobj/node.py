@@ -1,14 +1,14 @@
 """A replicated list with a journal and a dump file. `ADD x` answers after the commit; `LIST` shows this node's copy."""
 import os, socketserver, sys
-from pysyncobj import SyncObj, SyncObjConf, SyncObjException
-from pysyncobj.batteries import ReplList
+from pysyncobj import SyncObj, SyncObjConf, SyncObjException  # type: ignore[import-not-found]
+from pysyncobj.batteries import ReplList  # type: ignore[import-not-found]
 
 values = ReplList()
 raft = SyncObj(sys.argv[1], sys.argv[2:], consumers=[values], conf=SyncObjConf(
     journalFile="journal", fullDumpFile="dump", connectionRetryTime=0.3))
 
 class Client(socketserver.StreamRequestHandler):
-    def handle(self):
+    def handle(self) -> None:
         words = self.rfile.readline().decode().split()
         try:
             if words[:1] == ["ADD"]:

@@ -2,11 +2,15 @@
 # Named steps, which may run side by side. The caller sets `logs` to an empty folder, and the options errexit and pipefail.
 : "${logs:?}"
 
-# step NAME COMMAND…: shows and keeps the command's output and its time. Does not begin once any step has failed.
+# step NAME COMMAND…: runs the command, unless a step has failed already.
 step() {
+    [[ ! -e $logs/failed ]] && run_and_record "$@"
+}
+
+# run_and_record NAME COMMAND…: shows and keeps the command's output and its time.
+run_and_record() {
     local name=$1 began=$SECONDS result=passed
     shift
-    [[ ! -e $logs/failed ]] || return 1
     echo "==> $name: $*"
     if ! "$@" 2>&1 | tee "$logs/$name.log" | sed --unbuffered "s/^/$name | /"; then
         result=FAILED

@@ -3,6 +3,7 @@
 import json
 import re
 import subprocess
+from collections import Counter
 from pathlib import Path
 
 import pytest
@@ -47,6 +48,13 @@ def test_the_tree_shows_the_seven_folders(folder):
     assert len(folders) == 7
 
 
+def test_the_readme_of_the_tests_has_every_folder():
+    readme = (ROOT / "Tests/README.md").read_text()
+    tracked = subprocess.check_output(["git", "ls-files", "Tests/EndToEnd", "Tests/Support"], cwd=ROOT, text=True).splitlines()
+    folders = {Path(path).parts[2] for path in tracked if len(Path(path).parts) > 3}
+    assert folders - set(re.findall(r"^\| \[?`(\w+)`", readme, re.MULTILINE)) == set()
+
+
 def test_the_table_has_every_target(targets):
     assert set(kinds()) == set(targets)
 
@@ -78,6 +86,14 @@ def test_the_table_of_processes_has_every_hidden_verb():
 def test_each_station_of_a_way_is_a_file():
     ways = ARCHITECTURE.split("## Ways through the code")[1].split("```")[1]
     assert set(re.findall(r"\b[A-Z][\w+]+", ways)) - {file.stem for file in files_with("")} == set()
+
+
+def test_a_name_belongs_to_one_type():
+    """Nested types are exempt, because the name of the outer type tells them apart."""
+    declaration = r"^(?:[a-z]+ )*(?:struct|class|enum|protocol|typealias) (\w+)"
+    names = Counter(name for file in files_with("") for name in re.findall(declaration, file.read_text(), re.MULTILINE))
+    assert names["Node"] == 1
+    assert [name for name, count in names.items() if count > 1] == []
 
 
 def test_no_caller_spells_a_route():

@@ -1,6 +1,7 @@
 """Every recorded call gets the answer that its release gave."""
 
 import os
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -9,6 +10,7 @@ import pytest
 
 import transcript
 from cluster import SUPERVISOR
+from data_checks import note_data_check
 
 HERE = Path(__file__).parent
 
@@ -28,5 +30,7 @@ def test_calls(cluster, path):
             cwd=cluster.directory, env=environment, input="", capture_output=True, text=True, check=False,
         )
         if missing := call.missing_from(result, variables):
+            if re.search(r"--converged|transactions", call.command) or "promise is broken" in result.stderr:
+                note_data_check()
             report = [f"{path}:{call.line}: {call.command}", "expected:", *missing, f"got exit code {result.returncode}:"]
             pytest.fail("\n".join([*report, result.stdout, result.stderr]), pytrace=False)

@@ -9,6 +9,8 @@ import state_folder
 from cluster import SUPERVISOR
 from transcript import matches
 
+pytestmark = pytest.mark.guards_data
+
 NO_CLUSTER = 3
 FOLDERS = sorted(path.with_suffix("") for path in state_folder.STATES.glob("*/*.json"))
 

@@ -6,6 +6,8 @@ import shutil
 import pytest
 from edited import Project, program
 
+pytestmark = pytest.mark.guards_data
+
 MEMBERS = ["version", "word", "arguments", "LEVEL", "COLOUR", "conf"]
 
 
@@ -50,7 +52,7 @@ def view(project, base_port):
     return list(zip(ports, peers, *map(project.seen, MEMBERS)))
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.long) for seed in (1, 2, 3))])
 def test_an_update_equals_a_fresh_start_and_restarts_no_other_node(project, new_cluster, seed):
     chance = random.Random(seed)
     project.configure(lists={"peers": {"each": "{{number}}", "join": ","}})

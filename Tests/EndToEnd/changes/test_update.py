@@ -40,6 +40,7 @@ def test_each_verb_that_starts_nodes_names_an_edit_once(running, command):
     assert running.cluster.status()["unapplied_configuration"] == "cluster.yaml"
 
 
+@pytest.mark.guards_data
 def test_only_the_nodes_that_differ_restart_and_data_and_faults_stay(running):
     running.say("partition", 1, "2,3")
     running.write("node-2/data", "mine")
@@ -128,6 +129,7 @@ def test_a_larger_count_adds_and_a_smaller_one_names_remove(running):
 
 
 @pytest.mark.parametrize(("name", "member", "text"), [("server.conf", "conf", "{}"), (".env", "COLOUR", "COLOUR={}\n")])
+@pytest.mark.guards_data
 def test_a_copy_that_was_changed_stays_and_is_named(running, name, member, text):
     running.write(f"node-2/{name}", text.format("mine"))
     running.write(f"templates/node/{name}", text.format("blue"))
@@ -145,6 +147,7 @@ def test_an_edit_of_a_nodes_own_env_restarts_that_node(running):
     assert running.seen("COLOUR") == ["red", "red", "green"]
 
 
+@pytest.mark.guards_data
 def test_files_leave_and_modes_change_with_the_template(running):
     running.write("templates/node/tool", "#!/bin/sh\n")
     running.say("up", "--update")
@@ -160,6 +163,7 @@ def test_files_leave_and_modes_change_with_the_template(running):
     assert running.path("node-1/tool").stat().st_mode & 0o777 == 0o700
 
 
+@pytest.mark.guards_data
 def test_a_file_becomes_a_folder_and_back(running):
     running.write("templates/node/thing", "file")
     running.say("up", "--update")
@@ -173,6 +177,7 @@ def test_a_file_becomes_a_folder_and_back(running):
     assert running.path("node-1/thing").read_text() == "file"
 
 
+@pytest.mark.guards_data
 def test_data_that_came_from_the_template_outlives_it(project):
     for name in ("0001.sst", "MANIFEST"):
         project.write(f"templates/node/data/{name}", "seed")
@@ -363,6 +368,7 @@ def test_the_next_daemon_knows_what_the_nodes_were_started_with(running):
     assert running.cluster.pids() == pids
 
 
+@pytest.mark.guards_data
 def test_an_update_that_is_killed_is_finished_by_the_next(project):
     project.write("server.py", "import signal\nsignal.signal(signal.SIGTERM, signal.SIG_IGN)\n" + program(1))
     project.configure(stop={"timeout": "1m"})
@@ -375,6 +381,7 @@ def test_an_update_that_is_killed_is_finished_by_the_next(project):
     assert project.seen("conf") == ["two"] * 3
 
 
+@pytest.mark.guards_data
 def test_a_move_that_is_killed_half_way_is_finished_by_the_next_update(project):
     deaf = "import os, signal\nif os.environ['NODE_ID'] == 'node-2': signal.signal(signal.SIGTERM, signal.SIG_IGN)\n"
     project.write("server.py", deaf + program(1))

@@ -133,6 +133,7 @@ def test_a_build_runs_for_sources_but_not_for_what_is_ignored_or_written(project
         assert project.path("builds.txt").read_text() == builds + "\n\n"
 
 
+@pytest.mark.guards_data
 def test_a_save_during_the_build_is_not_lost(project):
     script = "cp server.py words.py dist; while test -e .hold; do touch .held; sleep 0.01; done"
     project.configure(hooks={"build": ["sh", "-c", script]})

@@ -203,6 +203,7 @@ def test_a_directory_that_cannot_be_written_is_refused(tmp_path: Path) -> None:
     assert "/sys" in result.stderr
 
 
+@pytest.mark.guards_data
 def test_a_file_in_place_of_the_state_directory_is_named_and_left(cluster: Cluster) -> None:
     (cluster.directory / ".supervisor").write_text("mine")
     assert_refused(cluster, ["up", 1], {FAILED}, [".supervisor"])
@@ -230,6 +231,7 @@ def test_fewer_nodes_than_run_are_refused_with_the_command_to_type(mesh: Cluster
     assert len(mesh.status()["nodes"]) == 3
 
 
+@pytest.mark.guards_data
 def test_a_broken_pool_file_is_reported_and_kept(mesh: Cluster) -> None:
     mesh.do("stop", "node-2")
     file = mesh.folder(2) / "transactions.json"
@@ -287,6 +289,7 @@ class TestClosedStreams:
         assert self.run(cluster, "up 2 --no-wait <&- >/dev/null 2>&-").returncode == 0
         cluster.do("wait", "--formed")
 
+    @pytest.mark.guards_data
     def test_a_worker_without_any_keeps_its_pool(self, cluster: Cluster) -> None:
         folder = cluster.directory / "alone"
         folder.mkdir()

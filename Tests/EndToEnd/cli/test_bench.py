@@ -16,6 +16,7 @@ from naive import NAIVE_NODE, wait_until_all_dialled
 DONE, FAILED, USAGE = 0, 1, 2
 
 
+@pytest.mark.guards_data
 def test_every_transaction_is_seen_on_every_node_once(mesh: Cluster) -> None:
     report = json.loads(mesh.do("bench", "broadcast", "--rate", 200, "--seconds", 2, "--json"))
     assert report["watched"] == report["nodes"] == report["from"] == ["node-1", "node-2", "node-3"]

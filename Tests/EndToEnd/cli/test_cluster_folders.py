@@ -51,6 +51,7 @@ def test_a_directory_that_is_named_is_not_searched_downwards(own):
     assert run_in("/", "-C", own.directory.parent, "down").returncode == 3
 
 
+@pytest.mark.guards_data
 def test_each_clone_gets_its_own_copy_of_linked_data(own):
     (own.directory / "store").write_text("mine")
     (own.folder(1) / "state.db").symlink_to("../store")
@@ -58,6 +59,7 @@ def test_each_clone_gets_its_own_copy_of_linked_data(own):
     assert not (own.folder(2) / "state.db").is_symlink() and (own.folder(2) / "state.db").read_text() == "mine"
 
 
+@pytest.mark.guards_data
 def test_up_makes_the_deleted_node_and_leaves_a_moved_one_alone(mesh):
     mesh.do("up", 5)
     mesh.do("remove", 2)
@@ -82,6 +84,7 @@ def test_what_lies_about_unused_is_named(cluster):
     assert "mv cluster.yml cluster.yaml" in cluster.run("config").stderr
 
 
+@pytest.mark.guards_data
 def test_clones_keep_links_empty_folders_and_modes(own):
     original, copy = own.folder(1), own.folder(2)
     (original / "data").mkdir(0o700)
@@ -98,6 +101,7 @@ def test_clones_keep_links_empty_folders_and_modes(own):
     assert [(copy / name).stat().st_mode & 0o777 for name in ("data", "key", "shared")] == [0o700, 0o400, 0o666]
 
 
+@pytest.mark.guards_data
 def test_clones_made_by_hand_run_follow_node_1_and_stay(own):
     for number in (2, 3, 4):
         clone(own, number)

@@ -9,6 +9,8 @@ import pytest
 from cluster import Cluster
 from control import Control
 
+pytestmark = pytest.mark.guards_data
+
 USAGE = 2
 
 

@@ -81,6 +81,7 @@ def needs_attributes(cluster: Cluster) -> None:
         pytest.skip("the file system has no extended attributes")
 
 
+@pytest.mark.guards_data
 def test_events_resume_after_down_although_the_new_cluster_has_more(mesh: Cluster) -> None:
     needs_attributes(mesh)
     mesh.do("down")
@@ -93,6 +94,7 @@ def test_events_resume_after_down_although_the_new_cluster_has_more(mesh: Cluste
     assert events[0] == stream(mesh, "events", 0)[0]
 
 
+@pytest.mark.guards_data
 def test_messages_resume_after_down(mesh: Cluster) -> None:
     def send() -> list[dict]:
         stream(mesh, "messages", 0)

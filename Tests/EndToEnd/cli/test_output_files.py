@@ -10,6 +10,8 @@ import pytest
 
 from cluster import SUPERVISOR, Cluster
 
+pytestmark = pytest.mark.guards_data
+
 WRITERS = {
     "junit": lambda path: ["hunt", "again", "--times", "1", "--junit", path],
     "record": lambda path: ["record", "--force", path],

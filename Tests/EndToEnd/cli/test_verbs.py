@@ -61,6 +61,7 @@ class TestInit:
         assert (tmp_path / "cluster.yaml").read_text().lstrip().startswith("#")
         assert "PORT={{port}}" in (tmp_path / "templates/node/.env.template").read_text()
 
+    @pytest.mark.guards_data
     def test_it_refuses_to_overwrite(self, cluster: Cluster) -> None:
         before = (cluster.directory / "cluster.yaml").read_text()
         result = cluster.run("init")
@@ -272,6 +273,7 @@ def test_two_ups_at_once_give_one_daemon(cluster: Cluster) -> None:
     eventually(lambda: set(cluster.processes()) == nodes | {daemon}, "one daemon and its nodes are left")
 
 
+@pytest.mark.guards_data
 def test_a_transaction_that_is_sent_again_is_already_stored(cluster: Cluster) -> None:
     cluster.do("up", 1)
     first, again = (cluster.run("send", '{"a":1}') for _ in range(2))

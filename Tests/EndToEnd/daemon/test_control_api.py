@@ -134,6 +134,7 @@ def test_what_is_wrong_is_answered_as_described(
     check(description, "Error", document)
 
 
+@pytest.mark.guards_data
 def test_events_go_on_behind_a_cursor_over_a_restart_of_the_daemon(mesh: Cluster) -> None:
     before = [json.loads(line) for line in mesh.do("events", "--json").splitlines()]
     assert [event["cursor"] for event in before] == list(range(1, len(before) + 1))

@@ -131,6 +131,7 @@ TREATMENTS = {
 
 
 @pytest.mark.parametrize("command", TREATMENTS)
+@pytest.mark.guards_data
 def test_later_lines_reach_the_log_once(own_program, command):
     cluster = counter(own_program)
     pid = cluster.node(1)["pid"]
@@ -142,6 +143,7 @@ def test_later_lines_reach_the_log_once(own_program, command):
     assert cluster.node(1)["pid"] == pid
 
 
+@pytest.mark.guards_data
 def test_an_edited_log_does_not_repeat_a_line_that_the_daemon_had_not_seen(own_program):
     cluster = counter(own_program)
     log, daemon = cluster.folder(1) / "node.log", cluster.status()["supervisor"]["pid"]
@@ -156,6 +158,7 @@ def test_an_edited_log_does_not_repeat_a_line_that_the_daemon_had_not_seen(own_p
 
 
 @pytest.mark.parametrize("command", ["rm node.log", "mv node.log node.log.1 && touch node.log"])
+@pytest.mark.guards_data
 def test_a_follower_gets_every_line(own_program, command):
     cluster = counter(own_program)
     with subprocess.Popen(cluster.command("logs", "-f", "--timeout", "30s"), stdout=subprocess.PIPE, text=True) as logs:
@@ -169,6 +172,7 @@ def test_a_follower_gets_every_line(own_program, command):
             logs.kill()
 
 
+@pytest.mark.guards_data
 def test_a_log_is_rescued_again_and_by_the_next_daemon(own_program):
     cluster = counter(own_program)
     for last in (3, 4):
@@ -179,6 +183,7 @@ def test_a_log_is_rescued_again_and_by_the_next_daemon(own_program):
     assert count_to(cluster, 6) == [4, 5, 6]
 
 
+@pytest.mark.guards_data
 def test_the_log_of_a_program_with_a_terminal_is_rescued(own_program):
     cluster = counter(own_program, ", tty: true")
     (cluster.folder(1) / "node.log").unlink()

@@ -66,6 +66,7 @@ def door(mesh: Cluster) -> Iterator[Doorkeeper]:
         yield door
 
 
+@pytest.mark.guards_data
 def test_a_reader_that_is_cut_off_goes_on_behind_its_last_event(mesh: Cluster, door: Doorkeeper) -> None:
     with Control(mesh.directory) as control:
         control.path = door.inner
@@ -127,6 +128,7 @@ def terminate(cluster: Cluster) -> None:
 
 class TestTheEndOfTheCluster:
     @pytest.mark.parametrize("end", [down_keeping, terminate])
+    @pytest.mark.guards_data
     def test_the_last_events_are_told_and_kept(self, mesh: Cluster, end: Callable[[Cluster], None]) -> None:
         code, lines, errors = ends_after(mesh, end, "events", "-f", "--since", "0", "--json")
         assert (code, errors) == (0, "the cluster was taken down\n")
@@ -135,6 +137,7 @@ class TestTheEndOfTheCluster:
         assert told[-1]["message"] == "the cluster is down"
         assert events(mesh) == told, "the file has them, too"
 
+    @pytest.mark.guards_data
     def test_a_reader_that_is_far_behind_gets_the_end_from_the_file(self, cluster: Cluster) -> None:
         """More than pipes and sockets hold waits for the reader, longer than the daemon does."""
         long = {"time": "2026-01-01T00:00:00.000Z", "event": "supervisor", "message": "x" * 2000}

@@ -13,6 +13,8 @@ import pytest
 from cluster import SUPERVISOR, Cluster
 from processes import kill_and_wait
 
+pytestmark = pytest.mark.guards_data
+
 #: Finds a cluster that was moved or copied, by the name of its folder and the original.
 MovedTo = Callable[[str, Cluster], Cluster]
 

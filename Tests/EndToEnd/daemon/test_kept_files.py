@@ -13,6 +13,8 @@ import pytest
 from cluster import SUPERVISOR, Cluster
 from eventually import eventually
 
+pytestmark = pytest.mark.guards_data
+
 
 def keep_node_3(mesh: Cluster) -> None:
     """Leaves a folder with a transaction that no other node has."""

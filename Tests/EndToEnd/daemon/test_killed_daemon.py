@@ -16,6 +16,8 @@ from eventually import eventually
 from processes import kill_and_wait
 from transactions import transaction
 
+pytestmark = pytest.mark.guards_data
+
 ANOTHER_BOOT = "01234567-89ab-cdef-0123-456789abcdef"
 
 

@@ -15,6 +15,8 @@ from cluster import Cluster
 from eventually import eventually
 from processes import command_line, kill_and_wait
 
+pytestmark = pytest.mark.guards_data
+
 #: Prints as many numbered lines as a client asks for, and crashes on any other request.
 SERVER = """
 import os, socket

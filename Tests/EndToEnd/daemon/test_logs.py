@@ -83,6 +83,7 @@ def curl(cluster: Cluster, path: str) -> str:
     ).stdout
 
 
+@pytest.mark.guards_data
 def test_rotation_loses_no_line_of_a_program_or_its_children(writing: Callable[..., Cluster]) -> None:
     cluster = writing(WRITER, SMALL, LINES=40_000)
     lines = eventually(
@@ -98,6 +99,7 @@ def test_rotation_loses_no_line_of_a_program_or_its_children(writing: Callable[.
     assert log_lines(cluster, "-n", "30000")[0] == lines[-30_000]
 
 
+@pytest.mark.guards_data
 def test_following_sees_every_line_through_rotation(writing: Callable[..., Cluster]) -> None:
     cluster = writing(WRITER, SMALL, LINES=60_000)
     with subprocess.Popen(cluster.command("logs", "-f", "-n", "all"), stdout=subprocess.PIPE, text=True) as follower:
@@ -113,6 +115,7 @@ def test_following_sees_every_line_through_rotation(writing: Callable[..., Clust
         assert numbers(lines, name) == list(range(60_000))
 
 
+@pytest.mark.guards_data
 def test_a_dead_daemon_does_not_break_logs_and_its_successor_rotates_them(writing: Callable[..., Cluster]) -> None:
     cluster = writing(WRITER, SMALL, LINES=40_000)
     os.kill(cluster.status()["supervisor"]["pid"], signal.SIGKILL)
@@ -190,6 +193,7 @@ def test_logs_over_the_control_socket(mesh: Cluster) -> None:
     assert json.loads(curl(mesh, "/v1/logs?lines=some"))["error"]["code"] == "bad_request"
 
 
+@pytest.mark.guards_data
 def test_a_slow_reader_of_logs_gets_all_and_disturbs_nobody(writing: Callable[..., Cluster]) -> None:
     cluster = writing(WRITER, "health: {check: none}\n", LINES=200_000)
     socket = os.path.realpath(cluster.directory / ".supervisor/control.sock")

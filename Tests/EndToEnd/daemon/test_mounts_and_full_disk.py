@@ -10,10 +10,13 @@ import pytest
 from cluster import SUPERVISOR
 from processes import free_base_port
 
-pytestmark = pytest.mark.skipif(
-    subprocess.run(["unshare", "-m", "true"], capture_output=True, check=False).returncode != 0,
-    reason="no mount namespace can be made",
-)
+pytestmark = [
+    pytest.mark.guards_data,
+    pytest.mark.skipif(
+        subprocess.run(["unshare", "-m", "true"], capture_output=True, check=False).returncode != 0,
+        reason="no mount namespace can be made",
+    ),
+]
 
 #: Nothing may be left running, whatever fails.
 PROLOGUE = """

@@ -140,6 +140,7 @@ def test_a_role_waits_for_the_hook_of_an_earlier_one(cluster):
     assert notes(cluster).count("hook") == 1
 
 
+@pytest.mark.guards_data
 def test_an_edit_restarts_only_its_role_and_deletes_nothing(running):
     before = running.pids()
     configure(running, roles=swarm(env={"A": "b"}) | {"relay": server("relay")})
@@ -182,6 +183,7 @@ def test_the_hook_init_of_a_role_concerns_only_its_nodes(running):
     assert [node["id"] for node in running.status()["nodes"]] == ["node-1", "key", "key", "key"]
 
 
+@pytest.mark.guards_data
 def test_setup_does_not_allow_a_later_init_to_overwrite_keys(cluster):
     configure(cluster, nodes=1, worker=server(), hooks={"setup": ["true"]})
     cluster.do("up")
@@ -200,6 +202,7 @@ class TestSetup:
         configure(cluster, nodes=2, worker=server(), hooks=hooks, lists={"ids": {"each": "{{id}}", "join": ","}})
         return cluster
 
+    @pytest.mark.guards_data
     def test_it_runs_once_with_the_ids_and_its_files_stay(self, project):
         project.do("up")
         project.do("add")
@@ -219,6 +222,7 @@ class TestSetup:
         project.do("up")
         assert len(notes(project)) == 3
 
+    @pytest.mark.guards_data
     def test_a_copy_runs_it_too_and_a_reset_keeps_its_files(self, project):
         reset = "curl -sf --unix-socket .supervisor/control.sock -X POST http://localhost/v1/reset"
         script = f'cd "$SUPERVISOR_CLUSTER" && {reset} && ls node-1/key genesis && grep -c setup notes'
@@ -271,7 +275,9 @@ class TestHunt:
         with (example.directory / "hunt.yaml").open("a") as file:
             file.write("never: old tracker\n" + ("" if is_typed else f"from: {json.dumps(words)}\nfrom_role: tracker\n"))
         typed = ["--from", f"tracker: {' '.join(words)}"] if is_typed else []
-        said = example.run("hunt", "--seconds", 5, *typed, timeout=120).stdout
+        story = example.directory / "a.story"
+        story.write_text("nodes 4\n0ms write v1 at peer and wait\n10ms upgrade node-1\n")
+        said = example.run("hunt", "again", story, "--times", 1, *typed, timeout=120).stdout
         assert "node-1 (tracker)" in said and "old tracker localhost" in said
 
     def test_a_leave_that_no_life_could_have_is_refused(self, example):

@@ -91,6 +91,7 @@ def while_saving(cluster: Cluster, *verb: str) -> Iterator[subprocess.Popen[byte
 
 
 @pytest.mark.parametrize("script", WRAPPERS.values(), ids=WRAPPERS.keys())
+@pytest.mark.guards_data
 def test_a_successor_starts_only_when_the_server_has_saved(wrapped: Start, script: str) -> None:
     cluster = wrapped(script)
     cluster.do("up")
@@ -135,6 +136,7 @@ def test_an_adopted_server_is_stopped_as_it_was_started(wrapped: Start) -> None:
 
 
 @pytest.mark.parametrize("verb", ["stop 1", "remove 1", "down", "down --keep"])
+@pytest.mark.guards_data
 def test_a_verb_returns_when_the_server_has_saved(wrapped: Start, verb: str) -> None:
     cluster = wrapped()
     cluster.do("up")
@@ -143,6 +145,7 @@ def test_a_verb_returns_when_the_server_has_saved(wrapped: Start, verb: str) -> 
     assert diary(cluster) == ["started", "asked", "saved"]
 
 
+@pytest.mark.guards_data
 def test_run_lets_the_server_save(wrapped: Start) -> None:
     cluster = wrapped()
     let_save(cluster)
@@ -150,6 +153,7 @@ def test_run_lets_the_server_save(wrapped: Start) -> None:
     assert diary(cluster) == ["started", "asked", "saved"]
 
 
+@pytest.mark.guards_data
 def test_the_hunt_s_restart_lets_the_server_save(wrapped: Start) -> None:
     cluster = wrapped(f"PORT=0 $SERVER & until grep -qs . $DIARY/diary; do sleep 0.05; done; {SUPERVISOR} node-worker; :")
     let_save(cluster)
@@ -216,6 +220,7 @@ def test_pause_reaches_a_detached_server(wrapped: Start) -> None:
     ("script", "verb", "next_verb"),
     [("child", "stop", "up"), ("child", "restart", "up"), ("child", "stop", "down"), ("no marker", "stop", "down")],
 )
+@pytest.mark.guards_data
 def test_the_next_daemon_waits_too(wrapped: Start, script: str, verb: str, next_verb: str) -> None:
     cluster = wrapped(WRAPPERS[script])
     cluster.do("up")
@@ -233,6 +238,7 @@ def test_the_next_daemon_waits_too(wrapped: Start, script: str, verb: str, next_
     assert diary(cluster) == entries
 
 
+@pytest.mark.guards_data
 def test_down_with_few_open_files_waits_too(wrapped: Start) -> None:
     cluster = wrapped()
     cluster.do("up")
@@ -245,6 +251,7 @@ def test_down_with_few_open_files_waits_too(wrapped: Start) -> None:
 
 
 @pytest.mark.parametrize("script", [WRAPPERS["child"], WRAPPERS["own group"]])
+@pytest.mark.guards_data
 def test_a_daemon_that_loses_its_folder_waits_too(wrapped: Start, script: str) -> None:
     cluster = wrapped(script)
     cluster.do("up")

@@ -9,6 +9,8 @@ import pytest
 
 from cluster import Cluster
 
+pytestmark = pytest.mark.guards_data
+
 
 @pytest.mark.parametrize(
     "name", ["lock", "state.json", "events.jsonl", "daemon.log", "control.sock", "node-1.new", "node-1.old"]

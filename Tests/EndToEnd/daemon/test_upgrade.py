@@ -98,6 +98,7 @@ def test_a_deep_cluster_outlives_its_short_socket_and_is_not_its_copy(new_cluste
     deep.do("restart", 1)
 
 
+@pytest.mark.guards_data
 def test_a_changed_template_is_named_and_copied_only_on_request(own_program):
     cluster = own_program("nodes: 1", {"conf": "one"})
     cluster.do("up")
@@ -113,6 +114,7 @@ def test_a_changed_template_is_named_and_copied_only_on_request(own_program):
         assert copy.read_text() == words
 
 
+@pytest.mark.guards_data
 def test_bad_lines_of_any_size_cost_only_themselves(mesh):
     lines = [json.dumps({"i": number}) for number in range(3000)]
     bad = {2: "{,}", 700: "[]", 1500: json.dumps({"a": '"' * 400_000}), 1501: "x" * 3_000_000}

@@ -51,6 +51,7 @@ def prints(learner: Learner, command: str, shown: list[str]) -> bool:
 
 
 @pytest.mark.timeout(300)
+@pytest.mark.long
 def test_a_learners_hour(new_cluster: Callable[..., Cluster]) -> None:
     learner = Learner(new_cluster)
     cluster = learner.cluster

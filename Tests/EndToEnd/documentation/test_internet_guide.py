@@ -10,6 +10,7 @@ GUIDE = REPOSITORY / "docs/guide/internet.md"
 
 
 @pytest.mark.timeout(300)
+@pytest.mark.long
 def test_the_commands_print_what_the_guide_shows(cluster, type_command):
     (cluster.directory / "cluster.yaml").write_text(blocks(GUIDE, "yaml")[0])
     try:

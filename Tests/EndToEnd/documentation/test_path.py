@@ -47,6 +47,7 @@ def test_a_page_that_begins_in_an_empty_folder(follow, page):
 
 
 @pytest.mark.timeout(300)
+@pytest.mark.long
 def test_the_example_is_run_seen_broken_mended_and_tested(cluster, follow, monkeypatch):
     def replace(name, old, new):
         file = cluster.directory / name
@@ -83,6 +84,7 @@ def test_each_fault_of_the_table_can_be_made(type_command):
 
 
 @pytest.mark.parametrize(("hosts", "form"), [("shared", "http"), ("shared", "line"), ("separate", "http"), ("separate", "command")])
+@pytest.mark.long
 def test_the_files_of_the_guide_show_a_bug_in_the_readers_program(cluster, type_command, hosts, form):
     shared, _, separate, health = blocks(PROGRAM, "yaml")
     (requests,) = (text for text in blocks(FIND, "yaml") if text.startswith(f"write: {{{form}:"))

@@ -222,6 +222,7 @@ class TestMistakes:
         assert result.returncode == WRONG_CONFIGURATION
         assert "begin with a letter" in result.stderr
 
+    @pytest.mark.guards_data
     def test_files_are_never_overwritten(self, cluster: Cluster) -> None:
         cluster.do("export", "systemd", "--output", cluster.directory / "units")
         result = cluster.run("export", "systemd", "--output", cluster.directory / "units")

@@ -81,6 +81,7 @@ except KeyboardInterrupt:
 
     @pytest.mark.skipif(os.geteuid() != 0, reason="needs root, for a namespace of processes")
     @pytest.mark.parametrize("name", ["TERM", "INT"])
+    @pytest.mark.guards_data
     def test_a_server_saves_after_its_start_script_has_exited(self, make, name):
         cluster = make(["../start"], stop={"signal": name})
         folder = cluster.directory / "data"

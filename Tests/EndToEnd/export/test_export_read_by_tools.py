@@ -22,7 +22,7 @@ def example(name: str) -> str:
     return (REPOSITORY / "Examples" / name / "cluster.yaml").read_text()
 
 
-class Kubectl(yaml.SafeLoader):
+class Kubectl(yaml.CSafeLoader):
     """Reads YAML 1.1 as kubectl does, which knows more booleans and numbers than PyYAML."""
 
 

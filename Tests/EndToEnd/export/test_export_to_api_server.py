@@ -13,7 +13,7 @@ from eventually import eventually
 from processes import free_base_port
 
 PROGRAMS = REPOSITORY / ".build/kubernetes/bin"
-pytestmark = pytest.mark.skipif(not (PROGRAMS / "kube-apiserver").exists(), reason="no kube-apiserver: Tests/Support/install")
+pytestmark = [pytest.mark.long, pytest.mark.skipif(not (PROGRAMS / "kube-apiserver").exists(), reason="no kube-apiserver: Tests/Support/install")]
 
 CLUSTERS = {
     "plain": "nodes: 3",

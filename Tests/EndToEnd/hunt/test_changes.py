@@ -6,8 +6,8 @@ import shutil
 
 import pytest
 
-from cluster import SUPPORT
 from hunted import AGAIN, BROKEN, UNKNOWN, WRONG_FILE, WRONG_USAGE
+from servers import CHANGING
 
 OLD = "version old: perl ../node.pl --old"
 #: Two lives in one cluster show that a reset undoes the changes.
@@ -20,7 +20,7 @@ def write(number, node, at=None):
 
 def use(store, program, bug="", hooks=None):
     """A right program gets a long `settle`, for a busy machine."""
-    shutil.copytree(SUPPORT / "programs" / program, store.folder, dirs_exist_ok=True)
+    shutil.copytree(CHANGING[program], store.folder, dirs_exist_ok=True)
     store.environment["BUG"] = bug
     if not bug:
         store.write("hunt.yaml", re.sub("settle: .*", "settle: 20s", (store.folder / "hunt.yaml").read_text()))
@@ -160,6 +160,7 @@ def test_a_node_gets_its_stop_signal_before_an_upgrade(store, tmp_path):
 
 
 @pytest.mark.timeout(240)
+@pytest.mark.long
 def test_a_bug_of_the_old_version_is_not_blamed_on_the_mix(store):
     use(store, "gossip", "none")
     forgetful = "sh -c 'rm -f journal; BUG=keeps-cursor exec perl ../node.pl'"

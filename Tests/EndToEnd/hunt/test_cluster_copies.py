@@ -93,6 +93,7 @@ def protected(project, request):
 
 @both_verbs
 @pytest.mark.parametrize("barrier", BARRIERS)
+@pytest.mark.guards_data
 def test_data_beside_the_nodes_works_in_a_copy(project, barrier, verb):
     project.prefix = BARRIERS[barrier]
     project.write("data/state", "old\n")
@@ -102,6 +103,7 @@ def test_data_beside_the_nodes_works_in_a_copy(project, barrier, verb):
     assert ("your files are not protected" in output) == (barrier == "none")
 
 
+@pytest.mark.guards_data
 def test_each_life_starts_from_the_same_state(project):
     for name in "changed", "deleted", "folder/deep/file", "sealed/file", "swapped":
         project.write(f"data/{name}", name)
@@ -121,6 +123,7 @@ def test_each_life_starts_from_the_same_state(project):
 
 
 @both_verbs
+@pytest.mark.guards_data
 def test_an_absolute_path_in_the_configuration_leads_to_the_copy(project, verb):
     project.write("data/state", "old\n")
     project.runs('grep -q old "$STATE"; echo new >> "$STATE"')
@@ -129,6 +132,7 @@ def test_an_absolute_path_in_the_configuration_leads_to_the_copy(project, verb):
 
 
 @both_verbs
+@pytest.mark.guards_data
 def test_data_that_lies_elsewhere_is_copied_too(project, verb):
     for name in "linked", "named":
         (project.folder.parent / name).mkdir()
@@ -156,6 +160,7 @@ def test_a_refusal_without_a_path_accuses_nobody(protected):
     assert code == 4 and f"--copy {protected.folder}/data/large.db" in output, output
 
 
+@pytest.mark.guards_data
 def test_a_path_through_a_symbolic_link_leads_to_the_copy(protected):
     link = protected.folder.with_name("link")
     link.symlink_to("project")
@@ -184,6 +189,7 @@ def test_libraries_are_linked_and_can_be_copied_on_request(protected):
     protected.succeeds(*HUNT, "--copy", "node_modules/store")
 
 
+@pytest.mark.guards_data
 def test_hooks_and_judges_are_kept_out_too(protected):
     path = protected.write("data/state", "old\n")
     protected.write("spoil.sh", f"echo new > {path}")
@@ -247,6 +253,7 @@ def test_a_temporary_folder_within_the_project_works(protected):
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="needs root to become another user")
 @pytest.mark.parametrize("barrier", ["mounts", "landlock"])
+@pytest.mark.guards_data
 def test_an_ordinary_user_is_protected(barrier):
     top = Path(subprocess.check_output(["mktemp", "-d", "-p", "/tmp"], text=True).strip())
     try:

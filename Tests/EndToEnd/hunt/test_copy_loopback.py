@@ -105,6 +105,7 @@ def project(cluster, outside):
 
 @pytest.mark.parametrize("transport", ["tcp", "udp"])
 @pytest.mark.parametrize("hosts", ["shared", "separate"])
+@pytest.mark.guards_data
 def test_copies_run_beside_each_other_and_the_cluster(project, hosts, transport):
     project.configure(transport, hosts)
     project.cluster.do("up")
@@ -118,6 +119,7 @@ def test_copies_run_beside_each_other_and_the_cluster(project, hosts, transport)
 
 @pytest.mark.parametrize("transport", ["tcp", "udp"])
 @pytest.mark.parametrize("hosts", ["shared", "separate"])
+@pytest.mark.guards_data
 def test_the_cluster_starts_and_restarts_during_a_hunt(project, hosts, transport):
     project.configure(transport, hosts)
     command = project.cluster.command("hunt", "--faults", "kill", "--clusters", 2)
@@ -134,6 +136,7 @@ def test_the_cluster_starts_and_restarts_during_a_hunt(project, hosts, transport
     project.assert_untouched()
 
 
+@pytest.mark.guards_data
 def test_fixed_addresses_of_commands_lead_to_the_copy(project):
     """Clients, hooks and the judge all dial node-2, also while it is dead."""
     port = project.cluster.port(2)

@@ -13,6 +13,7 @@ import pytest
 
 from cluster import REPOSITORY, SUPERVISOR, SUPPORT
 from eventually import eventually
+from hunted import UNKNOWN
 from learner import Learner
 
 PROGRAMS = SUPPORT / "programs"
@@ -58,6 +59,7 @@ def test_a_bug_is_found_shrunk_saved_and_gone_once_mended(folder):
     assert not hunt(folder, "again")["broken"]
 
 
+@pytest.mark.guards_data
 def test_the_mend_of_the_guide_mends_the_example(folder):
     run(folder, "init", "--example", "backup")
     save(folder, "0ms tear for 1000ms on 1 COPY from leader", "50ms write v1 at follower-1")
@@ -100,13 +102,20 @@ def test_a_message_that_is_overtaken_shows_a_bug(folder):
     assert not hunt(folder, "again", "--times", 2)["broken"]
 
 
+@pytest.mark.guards_data
 def test_the_built_in_node_needs_no_file_and_is_not_accused(folder):
-    # On a busy machine there are few lives, and a fault such as a slow disk may meet nothing in them.
-    report = hunt(folder, "--seconds", 2, "--seed", 2, "--faults", "kill,cut")
-    assert not report["broken"] and report["lives"] and report["writes"]
+    # A verdict needs four faults, for which a busy machine takes longer.
+    for seconds in 2, 10, 40:
+        result = run(folder, "hunt", "--json", "--clusters", 2, "--seconds", seconds, "--seed", 2, "--faults", "kill,cut")
+        if result.returncode != UNKNOWN:
+            break
+    assert result.returncode == 0, result.stdout + result.stderr
+    report = json.loads(result.stdout)
+    assert report["verdict"] == "not_broken" and report["lives"] and report["writes"]
     assert list(folder.iterdir()) == []
 
 
+@pytest.mark.guards_data
 def test_a_node_without_websocket_takes_writes(folder):
     (folder / "cluster.yaml").write_text("overrides: {node-2: {websocket: false}}\n")
     # Only a breach saves the history.

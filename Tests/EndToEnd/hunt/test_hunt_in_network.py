@@ -3,6 +3,8 @@
 import shutil
 import sys
 
+import pytest
+
 from cluster import SUPPORT
 from hunted import AGAIN, BROKEN, WRONG_FILE
 
@@ -19,6 +21,7 @@ def use_hub(store, bug="", settle="20s", network="{}"):
     store.write("cluster.yaml", "\n".join(lines))
 
 
+@pytest.mark.long
 def test_a_node_that_never_registers_again_is_found(store):
     use_hub(store, bug="once", settle="500ms")
     output = store.run("hunt", "--faults", "rebind", "--seed", 1, code=BROKEN).stdout

@@ -15,6 +15,8 @@ from eventually import eventually
 from hunted import AGAIN, BROKEN, LOG
 from processes import kill_and_wait
 
+pytestmark = pytest.mark.guards_data
+
 #: Runs the Python that a client sends, and answers when that is done.
 NODE = """
 import ctypes, mmap, os, socket, subprocess, time
@@ -274,6 +276,7 @@ def test_a_cluster_has_to_be_started_for_it(new_cluster):
     assert cluster.restarts() == 0
 
 
+@pytest.mark.long
 def test_a_forgotten_sync_is_found_only_with_power_cuts(store):
     store.promises(settle="1s")
     assert "--faults usual,power" in store.run("hunt", "--nodes", 1, "--seconds", 1, "--seed", 1, code=None).stdout

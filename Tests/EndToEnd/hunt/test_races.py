@@ -7,7 +7,7 @@ import sys
 import pytest
 
 from cluster import SUPPORT
-from hunted import AGAIN, BROKEN, Store
+from hunted import AGAIN, BROKEN, LOG, Store
 
 ELECTION = "0ms race without leader for 30s on"
 RACES = {
@@ -30,7 +30,7 @@ def raft(folder):
     return raft
 
 
-@pytest.mark.parametrize("bug", RACES)
+@pytest.mark.parametrize("bug", [bug if bug == "forgets-vote" else pytest.param(bug, marks=pytest.mark.long) for bug in RACES])
 def test_a_race_brings_two_leaders(raft, bug):
     raft.environment["BUG"] = bug
     raft.story("rounds 2", RACES[bug], nodes=5)
@@ -76,8 +76,14 @@ def test_a_step_waits_for_the_message_of_a_fault(raft):
 
 def test_a_story_is_played_to_its_end_when_a_race_restarts_a_dead_node(store):
     steps = "0ms kill node-1 for 300ms", "5ms race for 100ms on 1 VOTE then restart other-1", "5ms hold for 10ms on 1 NEVER and wait 50ms"
-    store.story(*steps)
-    assert not store.report(*AGAIN)["broken"]
+    # Only a breach saves the history, so the judge objects to the story's last write.
+    store.promises("""[sh, -c, '! grep -q v77 "$HUNT_HISTORY"']""", requests=LOG, settle="100ms")
+    store.story(*steps, "400ms write v77 at node-2 and wait")
+    store.run(*AGAIN, code=BROKEN)
+    history = store.history()
+    [last] = [call for call in history["calls"] if call.get("value") == "v77"]
+    assert last["outcome"] == "acknowledged"
+    assert {"kill", "race"} <= {fault["kind"] for fault in history["faults"] if fault["ended"] < last["began"]}
 
 
 def test_a_value_that_the_old_leader_has_acknowledged_is_not_sent_again(store):

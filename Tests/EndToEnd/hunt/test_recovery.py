@@ -101,6 +101,7 @@ class TestBursts:
         assert steps[1:-1] == ["the other rounds have the same steps"]
 
     @pytest.mark.parametrize("never", ["", "never: {crash: true}\n"])
+    @pytest.mark.long
     def test_rounds_end_with_the_one_from_which_the_node_does_not_recover(self, journal, never):
         store = journal(10_000, more=never)
         store.write("journal.py", (store.folder / "journal.py").read_text().replace("def compact", "assert len(values) < 50\ndef compact"))
@@ -109,6 +110,7 @@ class TestBursts:
         assert steps[0].startswith("in round 2 of 20, clients write 30 values") and len(steps) <= 5
         assert len(store.history()["faults"]) == 2
 
+    @pytest.mark.long
     def test_a_search_reaches_the_first_snapshot_and_shrinks_the_burst(self, journal):
         store = journal(120, "drops-one")
         [story] = store.report("hunt", "--faults", "pause", "--clusters", 2, code=BROKEN)["stories"]
@@ -156,6 +158,7 @@ class TestCallsOnFiles:
         store.story("0ms kill node-1 for 1ms before 1 unlink snapshot", self.BURST, nodes=1)
         assert store.report(*AGAIN)["reasons"] == ["hunt/1.story: a fault never happened; does the program still make the call `1 unlink snapshot`?"]
 
+    @pytest.mark.long
     def test_a_search_learns_the_call_and_aims_at_it(self, journal):
         store = journal(4, "clears-first", more="volume: 0\n")
         [story] = store.report("hunt", "--faults", "kill", "--clusters", 2, code=BROKEN)["stories"]
@@ -206,6 +209,7 @@ class TestFindings:
         assert steps == ["a client writes v7 to node-1, which does not acknowledge it", "node-1 has crashed: exit code 3"]
         assert "v8" not in [call.get("value") for call in store.history()["calls"]]
 
+    @pytest.mark.guards_data
     def test_the_folders_are_kept_but_never_in_place_of_the_users(self, journal):
         store = journal(10_000, "drops-one", more=COMPACT)
         steps = "0ms write v1 at node-1 and wait", "1ms command compact node-1"
@@ -215,6 +219,7 @@ class TestFindings:
         assert store.finding(*steps, nodes=1)["folders"] is None and (folders / "mine.txt").exists()
 
     @pytest.mark.skipif(os.geteuid() != 0, reason="only root can mount a small disk")
+    @pytest.mark.guards_data
     def test_folders_that_would_fill_the_disk_leave_room_for_the_story(self, journal):
         store = journal(10_000, "drops-one", more=COMPACT)
         store.write("journal.py", "open('bulk', 'w').write('x' * 2**21)\n" + (store.folder / "journal.py").read_text())
@@ -228,6 +233,7 @@ class TestFindings:
         assert (story["faults"], story["folders"]) == (1, None) and "folders were not kept" in result.stderr
         assert result.stderr.endswith("1.story\n2.html\n2.json\n2.story\n")
 
+    @pytest.mark.long
     def test_shrinking_a_saved_story_does_not_mistake_a_late_value_for_a_lost_one(self, journal):
         store = journal(10_000, "drops-one")
         store.promises(requests=REQUESTS, settle="6s", more=COMPACT)

@@ -74,6 +74,7 @@ def test_a_reset_makes_a_new_cluster(new_cluster: Callable[..., Cluster], wire: 
     assert (cluster.directory / "hook").read_text() == "ran\n" * 2
 
 
+@pytest.mark.guards_data
 def test_a_reset_spares_a_folder_that_the_supervisor_did_not_make(mesh: Cluster) -> None:
     pids = mesh.pids()
     (mesh.folder(2) / ".supervisor-id").unlink()

@@ -176,6 +176,7 @@ def test_it_needs_no_interception(tmp_path):
     assert run(tmp_path, [*refusing, *command("broadcast", NODE, "--nemesis", "partition", "broadcast")]).returncode == 0
 
 
+@pytest.mark.guards_data
 def test_the_users_own_store_stays(tmp_path):
     (tmp_path / "store/latest").mkdir(parents=True)
     document = json.loads(run(tmp_path, command("echo", NODE, "--json", "echo")).stdout)

@@ -24,6 +24,7 @@ if body["type"] == "list_committed_offsets": reply(offsets={})
 
 
 @pytest.mark.parametrize("workload", WORKLOADS)
+@pytest.mark.guards_data
 def test_a_right_node_is_valid(tmp_path, workload):
     document = report(tmp_path, workload, *PARTITIONS, "--concurrency", "2n", "--latency", 2, "--latency-dist", "exponential")
     assert (document["valid"], document["page"], bool(document["faults"])) == (True, None, True), document
@@ -183,6 +184,7 @@ if expected == 300: message, body = asked, asked["body"]; reply(echo=body["echo"
 
 
 @pytest.mark.parametrize(("pause", "valid"), [("", None), ("time.sleep(0.2); ", False)], ids=["at work", "mostly asleep"])
+@pytest.mark.guards_data
 def test_nodes_that_are_still_at_work_are_not_accused(tmp_path, pause, valid):
     """The node forgets each value, and keeps three messages to itself under way. It has one processor."""
     binary = program(tmp_path, f"""\
@@ -196,6 +198,7 @@ else: reply()""")
     assert ("lower --rate" in (document["advice"] or "")) == (valid is None)
 
 
+@pytest.mark.guards_data
 def test_a_node_that_computes_in_silence_is_not_accused(tmp_path):
     """From outside, this loop looks like a node that works through old messages before it gets to the final read."""
     binary = program(tmp_path, GREETED + 'while body["msg_id"] > 1: pass\nreply(**{"value": 0} if body["type"] == "read" else {})')
@@ -230,6 +233,7 @@ os.kill(wire, SIGSTOP); os.kill(daemon, SIGCONT); time.sleep(6); os.kill(wire, S
     assert "has not answered yet" in result.stderr
 
 
+@pytest.mark.guards_data
 def test_a_slow_daemon_does_not_use_up_the_time_of_a_final_read(tmp_path):
     """The node stops the daemon for longer than a client waits. It answers each read late, but in time."""
     binary = program(tmp_path, GREETED + """\
@@ -243,6 +247,7 @@ else: time.sleep(0.3); reply(value=globals().get("total", 0))""")
     assert result.returncode == 0 and '"in_reply_to": 2' in json.dumps(read), read
 
 
+@pytest.mark.guards_data
 def test_a_log_that_is_being_rotated_is_saved_without_a_gap(tmp_path):
     binary = program(tmp_path, """\
 def chatter():

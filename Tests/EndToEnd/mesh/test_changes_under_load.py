@@ -16,6 +16,8 @@ from eventually import eventually
 from peers import dial
 from transactions import message, transaction
 
+pytestmark = pytest.mark.guards_data
+
 ANSWER_SECONDS = 5
 
 

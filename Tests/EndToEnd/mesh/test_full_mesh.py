@@ -17,6 +17,8 @@ from eventually import eventually, every
 from peers import NaiveNode, dial
 from transactions import handshake, message, transaction
 
+pytestmark = pytest.mark.guards_data
+
 #: Seconds of steady load; MESH_LONG=1 makes it the full minute.
 STEADY_SECONDS = 60 if os.environ.get("MESH_LONG") == "1" else 10
 

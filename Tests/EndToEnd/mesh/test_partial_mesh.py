@@ -20,6 +20,8 @@ from processes import command_line, free_base_port, kill_and_wait
 from transactions import message, transaction
 from wire import Link, open_socket
 
+pytestmark = pytest.mark.guards_data
+
 NODES = 12
 DEGREE = 4
 CONFIG = f"mesh: {{topology: partial, degree: {DEGREE}}}\n"

@@ -24,6 +24,8 @@ from peers import dial
 from processes import free_base_port
 from transactions import message, transaction
 
+pytestmark = pytest.mark.guards_data
+
 WORKER = SUPERVISOR.with_name("node-worker")
 
 

@@ -15,6 +15,8 @@ from http_node import HTTPNode
 from test_node_clients import request
 from transactions import transaction
 
+pytestmark = pytest.mark.guards_data
+
 PUBLIC, PRIVATE, HTTP_ONLY = (1, 2, 3), (4, 5), 6
 ALL = (*PUBLIC, *PRIVATE, HTTP_ONLY)
 SIX = "overrides: {node-4: {public: false}, node-5: {public: false}, node-6: {websocket: false}}\n"

@@ -14,10 +14,13 @@ from cluster import SUPERVISOR, SUPPORT
 
 TOOLS = ["unshare", "ip"]
 
-pytestmark = pytest.mark.skipif(
-    os.geteuid() != 0 or not all(map(shutil.which, TOOLS)) or not os.path.exists("/dev/net/tun"),
-    reason="needs root, unshare, ip and /dev/net/tun, for a network of its own",
-)
+pytestmark = [
+    pytest.mark.guards_data,
+    pytest.mark.skipif(
+        os.geteuid() != 0 or not all(map(shutil.which, TOOLS)) or not os.path.exists("/dev/net/tun"),
+        reason="needs root, unshare, ip and /dev/net/tun, for a network of its own",
+    ),
+]
 
 
 def seen(scenario: str, folder: Path) -> list[str]:

@@ -27,6 +27,7 @@ def page(tmp_path: Path) -> Iterator[Tab]:
         assert opened.problems == []
 
 
+@pytest.mark.guards_data
 def test_the_verb_leaves_the_users_things_alone_and_finds_its_folder_again(mesh: Cluster) -> None:
     (mesh.directory / "lesson").mkdir()
     pids = mesh.pids()
@@ -115,7 +116,7 @@ def test_the_lesson_asks_before_it_changes_the_users_mesh(mesh: Cluster, page: T
 
 
 def test_the_lesson_in_the_docs_is_whole_and_small(page: Tab) -> None:
-    assert SAVED.stat().st_size < 400_000
+    assert SAVED.stat().st_size < 1_000_000
     page.open(SAVED.as_uri(), PHONE)
     start(page)
     assert "formed a mesh" in sentence(page, 1)

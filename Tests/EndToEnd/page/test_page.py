@@ -256,6 +256,7 @@ def test_the_page_goes_on_with_the_next_cluster_and_tells_a_stranger_nothing(pag
     page.wait("document.querySelector('.items small')?.textContent === '3/3'")
 
 
+@pytest.mark.guards_data
 def test_an_empty_transaction_has_a_label_and_is_stored_once(page: Tab) -> None:
     page.value("act('send', { data: '{}' })")
     assert page.text("#notice") == ""

@@ -68,6 +68,7 @@ class TestRecord:
         assert (result.returncode, "nobody watched" in result.stderr) == (0, True)
         assert any("nobody watched" in note for note in recorded(tmp_path / "run.html")["notes"])
 
+    @pytest.mark.guards_data
     def test_it_replaces_a_file_only_if_told(self, mesh: Cluster, tmp_path: Path) -> None:
         file = tmp_path / "run.html"
         file.write_text("mine")

@@ -33,6 +33,7 @@ def flow(cluster, sender=1, receiver=2):
     return nodes[sender].get(f"node-{receiver}", {}).get("bytes_sent", 0), nodes[receiver].get(f"node-{sender}", {}).get("bytes_received", 0)
 
 
+@pytest.mark.guards_data
 def test_every_byte_of_a_stream_counts_and_outlives_the_daemon(hosts):
     one, two = hosts
     two("server = socket.create_server((HOST, 7100))")
@@ -54,6 +55,7 @@ def test_every_byte_of_a_stream_counts_and_outlives_the_daemon(hosts):
     assert flow(hosts.cluster) == (20_000_001, 0)
 
 
+@pytest.mark.guards_data
 def test_a_datagram_is_received_as_often_as_it_arrives(hosts):
     one, two = hosts
     one.send(two, "1")

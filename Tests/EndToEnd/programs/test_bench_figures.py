@@ -82,6 +82,7 @@ def test_a_slow_program_gets_the_same_load(store, flaw, key):
     assert run["values"] > 12 and run["never_share"] == 0
 
 
+@pytest.mark.guards_data
 def test_a_slow_register_loses_nothing(store):
     run = bench(store("slow", "replaces", key="one"), "--seconds", 2, "--rate", 10)["spread"]
     assert run["never_share"] == 0 and "which they might replace" in str(run["warnings"])
@@ -100,6 +101,7 @@ def test_the_upkeep_of_a_vain_wait_is_not_charged(store, key, keep):
     assert "waited in vain" in str(run["notes"])
 
 
+@pytest.mark.guards_data
 def test_churn_hides_no_loss(store):
     run = bench(store("deaf", more="settle: 5s\n"), "--seconds", 4, "--rate", 5, "--churn", "12%/s")["spread"]
     assert run["churn_per_minute"] > 0 and "the node was removed before the wait had ended" in str(run["notes"])

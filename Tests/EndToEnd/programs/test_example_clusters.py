@@ -451,6 +451,7 @@ def test_swim(take: Callable[[str], Shelf]) -> None:
     assert cluster.leftovers() == []
 
 
+@pytest.mark.long
 def test_the_hunt_finds_the_bug_of_swim(take: Callable[[str], Shelf]) -> None:
     cluster = take("swim").cluster
     (cluster.directory / "hunt").mkdir()

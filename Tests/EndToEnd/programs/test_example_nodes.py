@@ -34,6 +34,7 @@ def submit(cluster: Cluster, number: int) -> dict:
     return data
 
 
+@pytest.mark.guards_data
 def test_every_node_gets_every_transaction_also_after_a_crash(example: Cluster) -> None:
     assert example.status()["mesh"]["links"] == 10
     sent = [submit(example, number) for number in (1, 2, 5)]
@@ -60,6 +61,7 @@ def test_nonsense_harms_no_node(example: Cluster) -> None:
     assert example.restarts() == 0, example.logs()
 
 
+@pytest.mark.guards_data
 def test_down_leaves_the_example_as_it_was(example: Cluster) -> None:
     before = {"cluster.yaml", "hunt.yaml", "node.js", "node.py", "node.go", "websocket.go", "go.mod", "gossip", "package.json"}
     example.do("down")

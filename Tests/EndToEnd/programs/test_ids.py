@@ -87,6 +87,7 @@ def peers_in_file(cluster: Cluster, number: int) -> list[str]:
     return json.loads((cluster.folder(number) / "peers.json").read_text())
 
 
+@pytest.mark.guards_data
 def test_ids_reach_every_text_and_last_as_long_as_the_folders(make: MakeCluster) -> None:
     cluster = make('  adding: [sh, -c, "echo {{id}} >../adding"]\n  removed: [sh, -c, "echo {{id}} >../removed"]\npower_cuts: true')
     (cluster.directory / "templates/node/plain").write_text("old")
@@ -143,6 +144,7 @@ def test_an_interrupted_hook_runs_again_and_a_finished_one_does_not(make: MakeCl
     ("script", "reason"),
     [("echo no entropy >&2; exit 3", "exit code 3; last output: no entropy"), ("echo id >&2", "it printed no id")],
 )
+@pytest.mark.guards_data
 def test_a_failed_hook_starts_no_node_and_deletes_nothing(make: MakeCluster, script: str, reason: str) -> None:
     cluster = make(init=f"if [ $NODE_ID = node-2 ] && mkdir mine; then {script}; exit; fi" + INIT)
     result = cluster.run("up")
@@ -168,6 +170,7 @@ def test_a_node_without_an_id_does_not_disturb_the_others(make: MakeCluster) -> 
     cluster.do("remove", 3)
 
 
+@pytest.mark.guards_data
 def test_the_hook_runs_in_older_nodes_only_with_permission(cluster: Cluster) -> None:
     cluster.do("up", 1)
     cluster.do("down", "--keep")

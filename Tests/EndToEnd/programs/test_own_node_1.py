@@ -57,6 +57,7 @@ def test_node_1_runs_in_its_place_and_the_others_are_clones(course: Cluster) -> 
     assert files(course.folder(1)) == before
 
 
+@pytest.mark.guards_data
 def test_what_node_1_has_stored_stays(course: Cluster) -> None:
     course.do("up", 2)
     course.do("send", '{"new":1}')
@@ -65,6 +66,7 @@ def test_what_node_1_has_stored_stays(course: Cluster) -> None:
     assert json.loads((course.folder(1) / "transactions.json").read_text()) == [{"old": 1}, {"new": 1}]
 
 
+@pytest.mark.guards_data
 def test_removing_node_1_leaves_its_folder_and_add_takes_it_back(course: Cluster) -> None:
     before = files(course.folder(1))
     course.do("up", 2)
@@ -74,6 +76,7 @@ def test_removing_node_1_leaves_its_folder_and_add_takes_it_back(course: Cluster
     assert [node["name"] for node in course.status()["nodes"]] == ["node-1", "node-2"]
 
 
+@pytest.mark.guards_data
 def test_a_killed_daemon_leaves_node_1_to_the_next(course: Cluster) -> None:
     course.do("up", 2)
     pids = course.pids()

@@ -26,6 +26,7 @@ def use(project, *command):
 
 
 @pytest.mark.parametrize(("options", "end", "code"), [([], "", 0), ([], "exit 9", 9), (["--fail-on-crash", "-q"], "", 1)])
+@pytest.mark.guards_data
 def test_a_crash_is_named_and_its_log_kept(project, options, end, code):
     use(project)
     errors = project.run(f"{CRASH}; {end}", *options, code=code)[1]
@@ -86,6 +87,7 @@ int main(int count, char **words) {
 
 
 @pytest.mark.parametrize("is_outside", [False, True], ids=["in the node's command", "around run"])
+@pytest.mark.guards_data
 def test_pythons_coverage_arrives(project, is_outside):
     if is_outside:
         use(project)
@@ -99,6 +101,7 @@ def test_pythons_coverage_arrives(project, is_outside):
     assert [line.split()[0] for line in report.splitlines() if ".py" in line] == ["node.py"]
 
 
+@pytest.mark.guards_data
 def test_files_named_as_those_of_go_arrive_again_and_again(project):
     use(project)
     (project.directory / "cover").mkdir()
@@ -117,6 +120,7 @@ def test_nodes_coverage_names_the_users_sources(project):
     assert f"file://{project.directory}/node.js" in [script["url"] for script in json.loads(data.read_text())["result"]]
 
 
+@pytest.mark.guards_data
 def test_a_file_that_a_variable_names_is_not_lost_in_silence(project):
     use(project)
     project.environment |= {"PROFILE": str(project.directory / "cpu.out"), "AT_STOP": "open(os.environ['PROFILE'], 'w')"}

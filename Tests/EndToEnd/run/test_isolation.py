@@ -163,12 +163,14 @@ def test_afterwards():
     assert not is_written(redirecting)
 
 
+@pytest.mark.guards_data
 def test_a_script_of_a_test_acts_on_the_copy(project, mesh):
     tests = "import os\ndef test(cluster):\n    assert os.system('supervisor remove 3') == 0 and len(cluster.nodes) == 2\n"
     run_pytest(project, tests)
     assert len(mesh.status()["nodes"]) == 3
 
 
+@pytest.mark.guards_data
 def test_a_verb_without_the_variables_of_its_test_spares_the_users_cluster(project, mesh):
     down = 'env -i "$(command -v supervisor)" down'
     assert "would act on your own cluster" in project.run(down, code=1)[1]
@@ -176,6 +178,7 @@ def test_a_verb_without_the_variables_of_its_test_spares_the_users_cluster(proje
     assert mesh.status()["mesh"]["formed"]
 
 
+@pytest.mark.guards_data
 def test_what_a_test_leaves_running_does_not_reach_the_users_cluster(redirecting, cluster):
     cluster.do("up")
     tests = """
@@ -239,6 +242,7 @@ def beside_own_cluster(project, cluster, ask_own, tests):
 
 
 @needs_redis
+@pytest.mark.guards_data
 def test_redis_cluster_beside_the_users(project, cluster):
     # A port in cluster.yaml keeps `run` from moving the nodes.
     port = cluster.base_port + 1
@@ -256,6 +260,7 @@ def test(cluster):
 
 
 @needs_redis
+@pytest.mark.guards_data
 def test_sentinel_beside_the_users(project, cluster):
     master = cluster.base_port + 1
     project.write(
@@ -282,6 +287,7 @@ def test(cluster):
 
 
 @pytest.mark.skipif(not shutil.which("etcdctl"), reason="etcd is not installed")
+@pytest.mark.guards_data
 def test_etcd_beside_the_users(project, cluster):
     shutil.copy(REPOSITORY / "Examples/etcd/cluster.yaml", project.directory)
     tests = """

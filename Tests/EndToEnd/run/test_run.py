@@ -11,7 +11,7 @@ from urllib.request import urlopen
 
 import pytest
 
-from cluster import REPOSITORY, SUPPORT
+from cluster import REPOSITORY
 from eventually import eventually
 
 #: Answers with its folder and with the port that it believes it has.
@@ -53,6 +53,7 @@ def test_verbs_and_socket_reach_the_copy_from_anywhere(project, mesh):
     assert mesh.status()["mesh"]["links"] == 3
 
 
+@pytest.mark.guards_data
 def test_a_verb_after_the_run_spares_the_users_cluster(project, mesh):
     project.environment["SUPERVISOR_CLUSTER"] = project.run("echo $SUPERVISOR_CLUSTER")[0].strip()
     assert "is gone" in project.finish(project.start("supervisor", "down"), code=3)[1]
@@ -67,6 +68,7 @@ def test_nested_run_and_hunt_start_from_the_project(project):
 
 
 @pytest.mark.parametrize("setting", ["hosts: shared", "hosts: separate", "wire: off"])
+@pytest.mark.guards_data
 def test_eight_run_and_fail_at_once_beside_the_users_cluster(project, cluster, setting):
     use_server(project, setting, ", port: 8080" if "separate" in setting else "")
     cluster.do("up")
@@ -113,7 +115,7 @@ def test_restart_policy_and_stop_signal_are_the_users(project):
 
 
 @pytest.mark.skipif(not shutil.which("etcdctl"), reason="etcd is not installed")
-@pytest.mark.parametrize("source", [REPOSITORY / "Examples/etcd", SUPPORT / "servers/etcd-serializable"], ids=["separate", "shared"])
+@pytest.mark.parametrize("source", [REPOSITORY / "Examples/etcd", REPOSITORY / "Examples/RealBugs/etcd-serializable"], ids=["separate", "shared"])
 def test_the_minority_of_etcd_catches_up(project, source):
     shutil.copy(source / "cluster.yaml", project.directory)
     script = """IFS=, read -r one _ three <<<$SUPERVISOR_NODES_CLIENT; export ETCDCTL_API=3
@@ -159,6 +161,7 @@ def test_exit_codes(project, words, code, text):
     assert text in project.finish(project.start("supervisor", "run", *words), code)[1]
 
 
+@pytest.mark.guards_data
 def test_a_plain_script_gets_its_arguments_and_variables_byte_for_byte(project):
     project.write("plain", 'printf %s "$1$LATIN" | od -An -tx1')
     (project.directory / "plain").chmod(0o755)

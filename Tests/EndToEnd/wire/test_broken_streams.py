@@ -5,6 +5,8 @@ import pytest
 from hosts import Hosts
 from processes import kill_and_wait
 
+pytestmark = pytest.mark.guards_data
+
 
 def connect(hosts):
     """Lets node-1 dial node-2 from a port at which it listens, as libp2p does."""

@@ -126,6 +126,7 @@ def test_datagrams_on_other_addresses_and_undeclared_ports(hosts, listening, dia
 
 @pytest.mark.parametrize("size", [4, 1_400])
 @pytest.mark.parametrize("way", ["option", "control message"])
+@pytest.mark.guards_data
 def test_each_segment_is_a_datagram_of_its_own(hosts, way, size):
     one, two, _ = hosts
     udp_segment, segments = 103, ["a" * size, "b" * size, "c"]
@@ -144,6 +145,7 @@ def test_each_segment_is_a_datagram_of_its_own(hosts, way, size):
 
 
 @pytest.mark.parametrize("fault", ["heal", "link 1 2 --delay 10ms"])
+@pytest.mark.guards_data
 def test_empty_largest_and_too_large_datagrams(hosts, fault):
     one, two, _ = hosts
     hosts.do(fault)
@@ -199,6 +201,7 @@ def test_a_connected_socket_learns_that_nobody_listens(hosts):
     assert one(f"s = udp(); s.connect(('127.0.0.1', {port})); s.send(b'x'); error_of(lambda: s.recv(9))") == "ECONNREFUSED"
 
 
+@pytest.mark.guards_data
 def test_a_delay_holds_datagrams_back_and_keeps_their_order(hosts):
     one, two, three = hosts
     hosts.do("link 1 2 --delay 1m")
@@ -246,6 +249,7 @@ def test_duplicates_arrive_twice_from_the_true_source(hosts):
     assert (two.rest_from(one), one.rest_from(two)) == ([], ["back"])
 
 
+@pytest.mark.guards_data
 def test_a_reordered_datagram_follows_the_next_and_the_last_is_not_lost(hosts):
     one, two, _ = hosts
     hosts.do("link 1 2 --reorder 100%")
@@ -253,6 +257,7 @@ def test_a_reordered_datagram_follows_the_next_and_the_last_is_not_lost(hosts):
     assert two.texts(5) == [*"badce"]
 
 
+@pytest.mark.guards_data
 def test_a_trapped_datagram_is_overtaken_and_arrives_at_its_release(hosts):
     one, two, _ = hosts
     with Control(hosts.cluster.directory) as trap, Control(hosts.cluster.directory) as control:
@@ -266,6 +271,7 @@ def test_a_trapped_datagram_is_overtaken_and_arrives_at_its_release(hosts):
     assert two.take() == [[typed("VOTE", 2), *one.address]]
 
 
+@pytest.mark.guards_data
 def test_a_delayed_datagram_outlives_its_sender_and_does_not_keep_its_port(hosts):
     one, two, _ = hosts
     hosts.do("link 1 2 --delay 1m")

@@ -84,6 +84,7 @@ def transactions(cluster: Cluster) -> list[int]:
 
 
 class TestPartition:
+    @pytest.mark.guards_data
     def test_both_sides_go_on_and_agree_once_healed(self, five: Cluster) -> None:
         sent = send(five, 1)
         five.wait_until_converged()
@@ -216,6 +217,7 @@ class TestLinks:
         mesh.do("heal", 1, 3)
         mesh.wait_until_converged()
 
+    @pytest.mark.guards_data
     def test_a_slow_and_lossy_link_loses_nothing_for_good(self, mesh: Cluster) -> None:
         mesh.do("link", 1, "2,3", "--delay", "20ms", "--loss", "40%", "--seed", 7)
         assert mesh.do("link", 1, 2).strip() == "1 – 2: delayed by 20 ms, 40 % lost"
@@ -236,6 +238,7 @@ class TestLinks:
             assert lost(cluster, 1) == count
         assert cluster.do("link", 1, 2).strip() == "1 → 2: first 2 TRANSACTION messages dropped"
 
+    @pytest.mark.guards_data
     def test_what_is_never_let_through_arrives_once_healed(self, cluster: Cluster) -> None:
         cluster.do("up", 2)
         cluster.do("link", 1, 2, "--drop", "TRANSACTION")
@@ -245,6 +248,7 @@ class TestLinks:
         cluster.do("heal", 1, 2)
         cluster.eventually_all_store(sent)
 
+    @pytest.mark.guards_data
     def test_what_waits_for_a_slow_link_arrives_once_healed(self, cluster: Cluster) -> None:
         cluster.do("up", 2)
         cluster.do("link", 1, 2, "--rate", "100B/s")
@@ -264,6 +268,7 @@ class TestLinks:
         mesh.eventually_all_store(sent)
         assert mesh.run("heal").stderr == "healed: all – all: delayed by 300 ms, 375 kB/s at most, 1 % lost\n"
 
+    @pytest.mark.guards_data
     def test_converged_means_that_all_have_what_was_acknowledged_before(self, mesh: Cluster) -> None:
         mesh.do("link", 3, "all", "--delay", "200ms")
         acknowledged = [transaction() for _ in range(10)]

@@ -81,6 +81,7 @@ def test_without_a_daemon_faults_hold_and_new_ports_are_learnt(hosts):
     assert hosts.cluster.pids() == pids
 
 
+@pytest.mark.guards_data
 def test_delayed_datagrams_outlast_the_daemon(separate):
     one, two, _ = separate
     separate.do("link 1 2 --delay 1m")

@@ -67,6 +67,7 @@ def start_loop(lab: Cluster) -> str:
     return notes_with(lab, "endless loop: node-")
 
 
+@pytest.mark.guards_data
 def test_a_loop_is_named_and_slowed_and_the_pools_come_back(lab: Cluster) -> None:
     notes = start_loop(lab)
     assert "supervisor check --only 20" in notes and "supervisor restore" in notes
@@ -83,6 +84,7 @@ def test_a_loop_is_named_and_slowed_and_the_pools_come_back(lab: Cluster) -> Non
     assert lab.leftovers() == ["node-1"]
 
 
+@pytest.mark.guards_data
 def test_an_emptied_pool_of_node_1_comes_back_after_down(lab: Cluster) -> None:
     start_loop(lab)
     lab.do("down")

@@ -34,6 +34,7 @@ def arm(cluster: Cluster, trap: str) -> Control:
 
 
 @pytest.mark.parametrize("release", ["/v1/traps/t", "/v1/faults"])
+@pytest.mark.guards_data
 def test_a_message_is_held_until_its_release(wired: Cluster, release: str) -> None:
     with arm(wired, "t?type=TRANSACTION&nth=2&from=1&half=true") as trap:
         for number in range(3):

@@ -92,6 +92,7 @@ def test_a_length_that_is_written_before_its_text_is_understood(watched):
 @pytest.mark.parametrize(
     "rest", [b"\0\0\0\5hello", b"\xff\xff\xff\xff{", b"\0\0\0\0\0\0\0\0"], ids=["no JSON", "huge length", "empty"]
 )
+@pytest.mark.guards_data
 def test_a_stream_that_stops_being_json_behind_a_length_arrives_unchanged(watched, rest):
     watched.connect()
     watched.transfer(LENGTHS["4 bytes"](typed("VOTE")))
@@ -99,6 +100,7 @@ def test_a_stream_that_stops_being_json_behind_a_length_arrives_unchanged(watche
 
 
 @pytest.mark.parametrize("start", [b"\0\0\1\0{", b"\0\0", b"*2\r\n$3\r\nGE", b"12"])
+@pytest.mark.guards_data
 def test_bytes_that_only_begin_like_a_message_arrive(watched, start):
     watched.connect()
     watched.transfer(start)

@@ -12,6 +12,8 @@ import pytest
 from cluster import SUPPORT, Cluster
 from hosts import only_loopback
 
+pytestmark = pytest.mark.guards_data
+
 CONFIG = """
 nodes: 2
 template: none

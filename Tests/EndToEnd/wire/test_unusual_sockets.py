@@ -175,6 +175,7 @@ for number in (2, 3):
     echoing.run(1, "while kept: kept.pop().close()")
 
 
+@pytest.mark.guards_data
 def test_a_reset_arrives_behind_what_was_said(pair: Puppets) -> None:
     """As over a slow line: the last words of a program that closes without reading are not lost."""
     pair.cluster.do("link", 1, 2, "--delay", "100ms", "--one-way")
@@ -219,6 +220,7 @@ def test_a_writer_learns_that_a_program_has_gone_that_only_listened(pair: Puppet
     assert writer.result() in ("ConnectionResetError", "BrokenPipeError")
 
 
+@pytest.mark.guards_data
 def test_half_of_a_connection_carries_megabytes_to_a_slow_reader(pair: Puppets) -> None:
     pair.cluster.do("link", 1, 2, "--delay", "20ms")
     size = 20_000_000

@@ -10,6 +10,7 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
+from data_checks import note_data_check
 from eventually import eventually
 from processes import command_line, describe, free_base_port, kill, processes_of
 
@@ -48,6 +49,8 @@ class Cluster:
             self.command(*arguments), input=stdin, capture_output=True, text=True, timeout=timeout, check=False
         )
         result.stderr = without_patience(result.stderr)
+        if result.returncode != 0 and "--converged" in arguments:
+            note_data_check()
         return result
 
     def do(self, *arguments: object, stdin: str = "", timeout: float = 60) -> str:
@@ -89,6 +92,7 @@ class Cluster:
         came after it: it is taken again. A file that nobody wrote to meanwhile must be whole; three chances are for
         the write whose bytes are there and whose length is not yet.
         """
+        note_data_check()
         path = self.folder(number) / "transactions.json"
         broken_while_still = 0
         while True:

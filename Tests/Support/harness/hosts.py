@@ -18,7 +18,7 @@ import pytest
 from cluster import SUPPORT, Cluster
 from control import Control
 from eventually import eventually
-from network import NEW_NETWORK, check, libc
+from network import NEW_NETWORK, check, enter_own_network, libc
 from processes import kill_and_wait
 
 PROGRAM = [sys.executable, "-S", str(SUPPORT / "programs/host.py")]
@@ -134,17 +134,12 @@ def running(directory: Path, count: int, config: str = LINKLESS, worker: dict | 
 
 @contextmanager
 def only_loopback() -> Iterator[None]:
-    """Moves this thread, and so the processes that it starts, into a network that has only a loopback.
-
-    Questions for names, broadcasts and multicasts cannot leave it, and every port is free. Skips the test without the right.
-    """
+    """Stays in a new network with only a loopback until the block ends. Skips the test without the right to make one."""
     home = os.open("/proc/thread-self/ns/net", os.O_RDONLY)
     try:
-        if libc.unshare(NEW_NETWORK) != 0:
+        if not enter_own_network():
             pytest.skip("no network namespace can be made")
         try:
-            for words in ["link set lo up", "route add 224.0.0.0/4 dev lo"]:
-                subprocess.run(["ip", *words.split()], check=True)
             yield
         finally:
             check(libc.setns(home, NEW_NETWORK))

@@ -14,6 +14,7 @@ from typing import Any
 from xml.etree import ElementTree
 
 from cluster import SUPERVISOR, SUPPORT
+from data_checks import note_data_check
 
 Document = dict[str, Any]
 
@@ -83,6 +84,8 @@ class Store:
         """Runs a command, which has to exit with `code` unless that is None."""
         command = [str(SUPERVISOR), *map(str, arguments)]
         result = subprocess.run(command, cwd=self.folder, env=self.environment, capture_output=True, text=True, check=False)
+        if result.returncode == BROKEN and code != BROKEN:
+            note_data_check()
         assert code in (None, result.returncode), f"exit code {result.returncode}\n{result.stdout}{result.stderr}"
         return result
 

@@ -10,6 +10,7 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from cluster import SUPPORT, Cluster
+from data_checks import note_data_check
 from eventually import eventually
 
 NAIVE_NODE = SUPPORT / "programs/naive-node.js"
@@ -57,6 +58,7 @@ class NaiveNode:
 
     def pool(self) -> list[dict]:
         """What its file holds. It rewrites the whole file each time, so that a read may meet half of it: then again."""
+        note_data_check()
         (pool,) = eventually(self._read_pool, f"{self.folder.name}/transactions.json is whole")
         return pool
 

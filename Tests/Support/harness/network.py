@@ -30,6 +30,18 @@ def check(result: int) -> None:
         raise OSError(code, os.strerror(code))
 
 
+def enter_own_network() -> bool:
+    """Moves this thread, and so the processes that it starts, into a new network that has only a loopback.
+
+    Questions for names, broadcasts and multicasts cannot leave it, and every port is free. Returns false without the right.
+    """
+    if libc.unshare(NEW_NETWORK) != 0:
+        return False
+    for words in ["link set lo up", "route add 224.0.0.0/4 dev lo"]:
+        subprocess.run(["ip", *words.split()], check=True)
+    return True
+
+
 class Host:
     """A machine with one address."""
 

@@ -11,6 +11,9 @@ import signal
 import socket
 from pathlib import Path
 
+#: How many processes can run clusters in one network without taking each other's ports.
+LANES = 5
+
 #: Taken in turn, so that two clusters of one test get different ports even before either listens.
 _thousands = itertools.count(random.randrange(10))
 
@@ -94,11 +97,11 @@ def _is_free(port: int, reuses_address: bool = True) -> bool:
 def free_base_port(count: int = 120, named: int = 0) -> int:
     """A port P such that P + 1 … P + `count` are free, below 20000, where the ports of `supervisor check` begin.
 
-    The same holds for P + 1000, P + 2000 and so on, of which a cluster with `named` named ports has one each. Each of up
-    to five processes has a lane of 200 ports in every thousand to itself: that of its pytest worker, or PORT_LANE.
+    The same holds for P + 1000, P + 2000 and so on, of which a cluster with `named` named ports has one each. PORT_LANE
+    gives each process in a network 200 ports of every thousand to itself.
     """
-    lane = int(os.environ.get("PYTEST_XDIST_WORKER", os.environ.get("PORT_LANE", "0")).removeprefix("gw"))
-    assert lane < 5, "run at most five processes: pytest -n 5"
+    lane = int(os.environ.get("PORT_LANE", "0"))
+    assert lane < LANES, f"at most {LANES} processes can share a network; use pytest -n auto"
     for _ in range(200):
         base = 10_000 + 1000 * (next(_thousands) % (10 - named)) + 200 * lane
         firsts = range(base, base + 1000 * named + 1, 1000)

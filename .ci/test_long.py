@@ -1,0 +1,80 @@
+"""`.ci/long` chooses the steps that a change concerns."""
+
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+
+ROOT = Path(__file__).resolve().parents[1]
+EXPORT = "Sources/Supervisor/Export/Export.swift"
+
+
+def listed(root, *arguments):
+    """Returns the steps that would run, each with the paths that it guards."""
+    lines = subprocess.check_output([root / ".ci/long", "--list", *arguments], text=True).splitlines()
+    return {line.split()[0]: line.split()[1:] for line in lines}
+
+
+def git(root, *arguments):
+    subprocess.run(["git", "-c", "user.name=test", "-c", "user.email=test@example.org", *arguments], cwd=root, check=True)
+
+
+def write(root, path, text="changed"):
+    (root / path).parent.mkdir(parents=True, exist_ok=True)
+    (root / path).write_text(text)
+
+
+def write_script(root, path, script):
+    write(root, path, f"#!/bin/sh\n{script}\n")
+    (root / path).chmod(0o755)
+
+
+@pytest.fixture
+def repository(tmp_path):
+    shutil.copytree(ROOT / ".ci", tmp_path / ".ci")
+    write(tmp_path, EXPORT, "old")
+    git(tmp_path, "init", "--quiet")
+    git(tmp_path, "add", ".")
+    git(tmp_path, "commit", "--quiet", "--message", "Begin")
+    return tmp_path
+
+
+def test_each_step_guards_paths_that_exist():
+    steps = listed(ROOT)
+    assert {"engines", "fuzz", "real-bugs"} <= set(steps) and all(steps.values())
+    assert [path for paths in steps.values() for path in paths if not (ROOT / path).exists()] == []
+
+
+def test_a_change_that_no_step_guards_runs_none(repository):
+    write(repository, "README.md")
+    assert listed(repository, "HEAD") == {}
+
+
+def test_edited_committed_new_and_moved_files_count(repository):
+    write(repository, EXPORT)
+    assert list(listed(repository, "HEAD")) == ["engines", "guides"]
+    git(repository, "commit", "--quiet", "--all", "--message", "Change")
+    write(repository, "Fuzz/new")
+    assert list(listed(repository, "HEAD")) == ["fuzz"]
+    assert list(listed(repository, "HEAD~")) == ["fuzz", "engines", "guides"]
+    git(repository, "mv", EXPORT, "elsewhere")
+    assert list(listed(repository, "HEAD")) == ["fuzz", "engines", "guides"]
+
+
+def test_an_unknown_word_runs_nothing(repository):
+    result = subprocess.run([repository / ".ci/long", "fuzz", "fuz"], capture_output=True, text=True, check=False)
+    assert (result.returncode, result.stdout) == (2, "")
+    assert "'fuz' is neither a step nor a commit" in result.stderr
+
+
+@pytest.mark.parametrize(("script", "word"), [("true", "passed"), ("exit 3", "FAILED"), ("echo 'skipped: no root'", "FAILED")])
+def test_a_step_that_fails_or_skips_fails_the_run_after_the_others(repository, monkeypatch, script, word):
+    for path in "bin/swift", "Tests/Support/install", "Tests/Conformance/run":
+        write_script(repository, path, "true")
+    write_script(repository, "Fuzz/run", script)
+    monkeypatch.setenv("PATH", str(repository / "bin"), prepend=":")
+    result = subprocess.run([repository / ".ci/long", "fuzz", "conformance"], check=False)
+    times = [line.split()[1:3] for line in (repository / ".build/ci-long/times").read_text().splitlines()]
+    assert times[2:] == [["fuzz", word], ["conformance", "passed"]]
+    assert result.returncode == (word == "FAILED")

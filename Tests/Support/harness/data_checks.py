@@ -1,0 +1,33 @@
+"""A pytest plugin that tells .ci/retry which tests check for lost, doubled or damaged data. These get no second attempt.
+
+A test says so with the marker `guards_data`. The harness also counts each test that reads a pool, that waits in vain for
+the nodes to converge, or in which a hunt accuses a right program.
+"""
+
+from __future__ import annotations
+
+#: The name of the marker, and of the property in the JUnit report.
+NAME = "guards_data"
+
+_has_checked_data = False
+
+
+def note_data_check() -> None:
+    """Counts the running test as one that guards data."""
+    global _has_checked_data
+    _has_checked_data = True
+
+
+def pytest_configure(config) -> None:
+    config.addinivalue_line("markers", f"{NAME}: a failure may mean lost, doubled or damaged data, and is never retried")
+
+
+def pytest_runtest_logstart() -> None:
+    global _has_checked_data
+    _has_checked_data = False
+
+
+def pytest_runtest_makereport(item, call) -> None:
+    # The JUnit file takes its properties from the report of the teardown, and a fixture may check data there too.
+    if call.when == "teardown" and (_has_checked_data or item.get_closest_marker(NAME)):
+        item.user_properties.append((NAME, True))

@@ -106,6 +106,16 @@ def test_each_button_for_a_node_does_what_it_says(page: Tab, five: Cluster) -> N
     shows(page, {"ready": 4}, {"open": 6})
 
 
+def test_the_buttons_keep_their_places_when_a_node_stops(page: Tab) -> None:
+    page.click('[data-node="node-3"]')
+    page.wait("/\\d/.test(document.querySelector('[data-fact=sent] dd')?.textContent)")
+    place = page.place("[data-action=remove]")
+    page.click("[data-action=stop]")
+    page.wait("document.querySelector('[data-fact=memory] dd').textContent === '–'")
+    page.wait("!/\\d/.test(document.querySelector('[data-fact=sent] dd')?.textContent)")
+    assert page.place("[data-action=remove]") == place
+
+
 def test_a_killed_node_leaves_the_picture_and_returns(page: Tab, five: Cluster) -> None:
     page.click('[data-node="node-2"]')
     page.click("[data-action=kill]")

@@ -114,6 +114,9 @@ class Panel {
     const actions = BUTTONS.map((verbs) => verbs.find((verb) => possible.includes(verb)) ?? verbs[0])
       .map((verb) => [verb, possible.includes(verb) ? run(verb) : null]);
     if (nat) actions.splice(-1, 0, ['rebind', run('rebind')]);
+    // A fact keeps its row while the node has no process, because the buttons below it would otherwise move.
+    const hasRow = (fact) => this.mesh.nodes.get(name).facts.some((facts) => (facts[fact] ?? null) !== null);
+    const bytes = (count) => (typeof count === 'number' ? byteCount(count) : '–');
     return {
       title: name, about: [name], text: reason ?? '',
       facts: [role && ['role', role], ['state', state], ['pid', pid ?? '–'], ['port', port],
@@ -121,8 +124,8 @@ class Panel {
         !this.mesh.hasNoPools && ['transactions', transactions], ['restarts', restarts], host && host !== 'localhost' && ['host', host],
         region !== 'none' && ['region', regionName(region)], uplink && ['uplink', byteRate(uplink)], downlink && ['downlink', byteRate(downlink)],
         ...nat ? [['gateway', gateway], ['NAT', nat]] : [], wall === 'firewall' && ['firewall', 'private'],
-        ...typeof sent === 'number' ? [['sent', byteCount(sent)], ['received', byteCount(received)]] : [],
-        typeof listens === 'string' && ['listens on', listens || 'nothing'],
+        ...hasRow('sent') ? [['sent', bytes(sent)], ['received', bytes(received)]] : [],
+        hasRow('listens') && ['listens on', listens === '' ? 'nothing' : listens ?? '–'],
         id && ['id', id]].filter(Boolean),
       actions: this.source.isLive ? actions : [],
       heading: links.length ? 'Links' : '',

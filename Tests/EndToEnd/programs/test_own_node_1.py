@@ -100,6 +100,7 @@ def test_cluster_yaml_says_the_same_in_words(course: Cluster) -> None:
     assert course.leftovers() == ["node-1"]
 
 
+@pytest.mark.guards_data
 def test_a_restart_takes_over_what_was_edited_and_names_it(course: Cluster) -> None:
     course.do("up", 3)
     (course.folder(1) / "lib" / "own.txt").write_text("new")
@@ -159,6 +160,7 @@ def watching(cluster: Cluster, log: Path) -> Iterator[Callable[[str, int], None]
 def test_a_saved_program_runs_in_every_node_at_once(course: Cluster, tmp_path: Path) -> None:
     program = course.folder(1) / "index.js"
     right = program.read_text()
+    mended = right + "\nconsole.log('third version');\n"
     with watching(course, tmp_path / "output") as expect:
         expect("formed a mesh of 3 nodes")
         program.write_text(right + "\nconsole.log('second version');\n")
@@ -167,9 +169,12 @@ def test_a_saved_program_runs_in_every_node_at_once(course: Cluster, tmp_path: P
         expect("formed a mesh of 3 nodes", 2)
         program.write_text("this is no JavaScript")
         expect("SyntaxError")
-        program.write_text(right)
+        expect("restarted node-1 to node-3: index.js has changed", 2)
+        # A node that restarts after a crash may load the mended file before the watch sees it, and then needs no update.
+        program.write_text(mended)
+        expect("third version", 3)
         expect("formed a mesh of 3 nodes", 3)
         course.do("send", '{"new":1}')
         course.do("wait", "--converged", "--timeout", "20s")
-        assert (tmp_path / "output").read_text().count("restarted node-1 to node-3") == 3
-    assert (course.folder(2) / "index.js").read_text() == right
+        assert (tmp_path / "output").read_text().count("second version") == 3
+    assert (course.folder(2) / "index.js").read_text() == mended

@@ -26,6 +26,20 @@ join_steps() {
     [[ ! -e $logs/failed ]]
 }
 
+# Fails when a process of this build outlived the tests.
+no_process_is_left() {
+    local found
+    if found=$(pgrep --list-full --full "^$PWD/\.build/"); then
+        echo "still running: $found" >&2
+        return 1
+    fi
+}
+
+# without_skipping COMMAND…: also fails if the command says that this machine cannot run a suite or one of its tests.
+without_skipping() {
+    "$@" 2>&1 | awk '{ print; fflush() } /^([a-z]+: )?skipped[:,]|^SKIPPED / { found = 1 } END { exit found }'
+}
+
 # Prints the time of each step, the unsteady tests, and the end of the output of each step that has failed.
 summarise() {
     local name

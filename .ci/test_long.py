@@ -47,7 +47,7 @@ def test_each_step_guards_paths_that_exist():
 
 
 def test_a_change_that_no_step_guards_runs_none(repository):
-    write(repository, "README.md")
+    write(repository, "CONTRIBUTING.md")
     assert listed(repository, "HEAD") == {}
 
 
@@ -68,7 +68,10 @@ def test_an_unknown_word_runs_nothing(repository):
     assert "'fuz' is neither a step nor a commit" in result.stderr
 
 
-@pytest.mark.parametrize(("script", "word"), [("true", "passed"), ("exit 3", "FAILED"), ("echo 'skipped: no root'", "FAILED")])
+@pytest.mark.parametrize(
+    ("script", "word"),
+    [("true", "passed"), ("exit 3", "FAILED"), ("echo 'skipped: no root'", "FAILED"), ("echo 'SKIPPED [1] a'", "FAILED")],
+)
 def test_a_step_that_fails_or_skips_fails_the_run_after_the_others(repository, monkeypatch, script, word):
     for path in "bin/swift", "Tests/Support/install", "Tests/Conformance/run":
         write_script(repository, path, "true")
@@ -76,5 +79,5 @@ def test_a_step_that_fails_or_skips_fails_the_run_after_the_others(repository, m
     monkeypatch.setenv("PATH", str(repository / "bin"), prepend=":")
     result = subprocess.run([repository / ".ci/long", "fuzz", "conformance"], check=False)
     times = [line.split()[1:3] for line in (repository / ".build/ci-long/times").read_text().splitlines()]
-    assert times[2:] == [["fuzz", word], ["conformance", "passed"]]
+    assert times[2:] == [["fuzz", word], ["conformance", "passed"], ["processes", "passed"]]
     assert result.returncode == (word == "FAILED")

@@ -10,6 +10,7 @@ HARNESS = Path(__file__).resolve().parents[1] / "Tests/Support/harness"
 PYTEST_FILE = """
 import os, pathlib, pytest
 from cluster import Cluster
+from data_checks import checking_data
 
 def is_first(name="shaky"):
     mark = pathlib.Path(name)
@@ -49,7 +50,7 @@ def test_passes(retry):
 
 
 def test_fails_once(retry):
-    code, _, unsteady = retry("def test_shaky(): print('answer', 6 * 7); assert not is_first()")
+    code, _, unsteady = retry("def test_shaky():\n    with checking_data(): print('answer', 6 * 7)\n    assert not is_first()")
     assert code == 0
     assert unsteady.startswith("==> unsteady: test_it.test_shaky\n")
     assert "assert not True" in unsteady and "answer 42" in unsteady
@@ -76,8 +77,9 @@ def test_fails(retry, code):
         "@pytest.mark.guards_data\ndef test_shaky(): assert not is_first()",
         "def test_shaky(): assert read_pool() or not is_first()",
         "@pytest.fixture\ndef pool(): yield; assert read_pool() or not is_first()\ndef test_shaky(pool): pass",
+        "def test_shaky():\n    with checking_data(): assert not is_first()",
     ],
-    ids=["marker", "pool", "pool at the teardown"],
+    ids=["marker", "pool", "pool at the teardown", "block"],
 )
 def test_a_test_that_guards_data_gets_no_second_attempt(retry, code):
     exit_code, complaint, unsteady = retry(code)

@@ -40,6 +40,7 @@ def test_the_time_given_bounds_the_whole_command(mesh: Cluster, stopped: int, ve
 
 
 @pytest.mark.parametrize("verb", ["remove 3", "send {}", "down", "kill 1", "heal"])
+@pytest.mark.guards_data
 def test_a_command_that_timed_out_does_nothing_later(mesh: Cluster, stopped: int, verb: str) -> None:
     assert mesh.run(*verb.split(), "--timeout", "300ms").returncode == 5
     os.kill(stopped, signal.SIGCONT)

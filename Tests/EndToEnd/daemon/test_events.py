@@ -159,6 +159,7 @@ class TestTheEndOfTheCluster:
 
 
 class TestWithoutADaemon:
+    @pytest.mark.guards_data
     def test_events_are_those_that_it_left(self, mesh: Cluster) -> None:
         known = events(mesh)
         pid = daemon_of(mesh)

@@ -54,6 +54,7 @@ def said(cluster: Cluster, *options: object) -> list[str]:
     return [line.split()[-1] for line in cluster.do("logs", *options).splitlines()]
 
 
+@pytest.mark.guards_data
 def test_lines_of_all_kinds_are_in_the_order_in_which_they_were_written(speakers: Cluster) -> None:
     turns = [PRINTING, LOGGING, ALSO_PRINTING, NODE_JS, PRINTING, NODE_JS, LOGGING, ALSO_PRINTING, PRINTING, LOGGING]
     words = [f"word-{index}" for index in range(len(turns))]
@@ -83,6 +84,7 @@ def test_since_selects_lines_of_all_kinds(speakers: Cluster) -> None:
     eventually(only_new_ones, "new lines are selected, old ones are not")
 
 
+@pytest.mark.guards_data
 def test_a_stack_trace_stays_together(speakers: Cluster) -> None:
     say(speakers, LOGGING, "Traceback:\n  in-a\n  in-b\nerror")
     say(speakers, PRINTING, "later")

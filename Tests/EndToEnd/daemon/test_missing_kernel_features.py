@@ -58,6 +58,7 @@ def test_logs_pools_and_saved_programs_are_noticed_without_inotify(own_program, 
             up.terminate()
 
 
+@pytest.mark.guards_data
 def test_a_log_is_truncated_where_no_hole_can_be_made(cluster):
     log = cluster.folder(1) / "node.log"
     log.parent.mkdir()

@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 
 from cluster import SUPERVISOR, SUPPORT
+from data_checks import checking_data
 from eventually import eventually
 from processes import processes_of
 
@@ -59,7 +60,8 @@ class Project:
         before = self.files()
         with self.start(*arguments, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
             output = process.communicate()[0]
-        assert self.files() == before, output
+        with checking_data():
+            assert self.files() == before, output
         return process.returncode, output
 
     def succeeds(self, *arguments: str) -> str:

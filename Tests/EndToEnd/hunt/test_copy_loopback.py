@@ -11,7 +11,9 @@ from pathlib import Path
 import pytest
 
 from cluster import SUPERVISOR, SUPPORT, Cluster
+from data_checks import checking_data
 from eventually import eventually
+from hunted import BROKEN
 from processes import processes_of
 
 LINE_CLIENTS = "write: {line: 'ADD {value}', yes: OK}\nread: {line: GET, yes: OK}\nkeep: acknowledged\nsettle: 20s\n"
@@ -67,6 +69,8 @@ class Project:
 
     def hunt(self, *arguments: object) -> dict:
         result = self.cluster.run(*arguments)
+        with checking_data():
+            assert result.returncode != BROKEN, result.stdout + result.stderr
         assert result.returncode == 0, result.stdout + result.stderr
         return json.loads(result.stdout)
 
@@ -83,8 +87,9 @@ class Project:
 
     def assert_untouched(self) -> None:
         """The user's nodes have had no client, and no node anywhere has heard from a stranger."""
-        assert self.reported("strangers") == {}
-        assert str(self.cluster.directory) not in self.reported("clients")
+        with checking_data():
+            assert self.reported("strangers") == {}
+            assert str(self.cluster.directory) not in self.reported("clients")
 
 
 @pytest.fixture(autouse=True)
@@ -105,7 +110,6 @@ def project(cluster, outside):
 
 @pytest.mark.parametrize("transport", ["tcp", "udp"])
 @pytest.mark.parametrize("hosts", ["shared", "separate"])
-@pytest.mark.guards_data
 def test_copies_run_beside_each_other_and_the_cluster(project, hosts, transport):
     project.configure(transport, hosts)
     project.cluster.do("up")
@@ -119,7 +123,6 @@ def test_copies_run_beside_each_other_and_the_cluster(project, hosts, transport)
 
 @pytest.mark.parametrize("transport", ["tcp", "udp"])
 @pytest.mark.parametrize("hosts", ["shared", "separate"])
-@pytest.mark.guards_data
 def test_the_cluster_starts_and_restarts_during_a_hunt(project, hosts, transport):
     project.configure(transport, hosts)
     command = project.cluster.command("hunt", "--faults", "kill", "--clusters", 2)
@@ -136,7 +139,6 @@ def test_the_cluster_starts_and_restarts_during_a_hunt(project, hosts, transport
     project.assert_untouched()
 
 
-@pytest.mark.guards_data
 def test_fixed_addresses_of_commands_lead_to_the_copy(project):
     """Clients, hooks and the judge all dial node-2, also while it is dead."""
     port = project.cluster.port(2)

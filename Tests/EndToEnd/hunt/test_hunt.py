@@ -46,6 +46,7 @@ def be_patient(folder):
 
 
 @pytest.mark.timeout(300)
+@pytest.mark.guards_data
 def test_a_bug_is_found_shrunk_saved_and_gone_once_mended(folder):
     shutil.copytree(PROGRAMS / "register", folder, dirs_exist_ok=True)
     subprocess.run(["cc", "-pthread", "-o", "node", "node.c"], cwd=folder, check=True)

@@ -33,6 +33,7 @@ def messages(cluster):
 
 
 @pytest.mark.parametrize("wire", ["on", "off", "all"])
+@pytest.mark.guards_data
 def test_faults_meet_the_messages(piped, wire):
     cluster = piped("broadcast", "sends-once", f"wire: {wire}\n")
     cluster.do("up", 3)

@@ -79,6 +79,7 @@ def test_a_script_behind_a_link_finds_its_files_and_an_interpreter_keeps_its_nam
     assert run(tmp_path, command("echo", "./mine", program(tmp_path, 'assert sys.executable.endswith("mine")\n' + ECHO))).returncode == 0
 
 
+@pytest.mark.guards_data
 def test_a_link_beside_its_script_keeps_its_name_and_the_users_link_in_the_store_stays(tmp_path):
     (tmp_path / "echo").symlink_to(program(tmp_path, 'assert sys.argv[0].endswith("/echo")\n' + ECHO))
     (tmp_path / "store").mkdir()
@@ -88,6 +89,7 @@ def test_a_link_beside_its_script_keeps_its_name_and_the_users_link_in_the_store
 
 
 @pytest.mark.parametrize("ending", ["os._exit(3)", "None"], ids=["exits", "stays"])
+@pytest.mark.guards_data
 def test_what_a_node_logs_on_sigterm_is_saved(tmp_path, ending):
     lines = f'import signal; signal.signal(signal.SIGTERM, lambda *_: [os.write(2, b"profile\\n"), {ending}])\n'
     result = run(tmp_path, command("echo", program(tmp_path, lines + ECHO)))

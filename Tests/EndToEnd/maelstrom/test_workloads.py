@@ -84,6 +84,7 @@ def test_read_uncommitted_allows_what_read_committed_forbids(tmp_path):
     assert report(tmp_path, "txn-rw-register", "--node-count", 1, "--consistency-models", "read-uncommitted", bug="aborts")["valid"]
 
 
+@pytest.mark.guards_data
 def test_kills_and_pauses_reach_the_processes(tmp_path):
     document = report(tmp_path, "kafka", "--nemesis", "kill,pause", "--nemesis-interval", 0.3, "--time-limit", 3, "--seed", 1)
     assert document["valid"] and {"is killed", "stands still"} == {*re.findall("is killed|stands still", str(document["faults"]))}
@@ -169,6 +170,7 @@ def test_latency_delays_messages_between_nodes_and_shows_in_the_stable_latencies
     assert document["valid"] and document["stable_latency_seconds"]["max"] > 0.3
 
 
+@pytest.mark.guards_data
 def test_a_constant_latency_keeps_the_order_of_messages(tmp_path):
     """n0 sends itself a burst for each request, and answers when the last message has arrived."""
     binary = program(tmp_path, GREETED + """\

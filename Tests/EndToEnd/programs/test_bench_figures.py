@@ -77,6 +77,7 @@ def has_written(cluster):
 
 
 @pytest.mark.parametrize("flaw, key", [("slow", "{key}"), ("slow", "set"), ("slow-answer", "{key}")])
+@pytest.mark.guards_data
 def test_a_slow_program_gets_the_same_load(store, flaw, key):
     run = bench(store(flaw, key=key), "--seconds", 3, "--rate", 10)["spread"]
     assert run["values"] > 12 and run["never_share"] == 0

@@ -104,6 +104,7 @@ def network() -> Iterator[None]:
         yield
 
 
+@pytest.mark.guards_data
 def test_etcd(network: None, take: Callable[[str], Shelf]) -> None:
     shelf = take("etcd")
     cluster = shelf.cluster
@@ -148,6 +149,7 @@ def test_etcd(network: None, take: Callable[[str], Shelf]) -> None:
     assert cluster.leftovers() == []
 
 
+@pytest.mark.guards_data
 def test_redis_cluster(take: Callable[[str], Shelf]) -> None:
     shelf = take("redis-cluster")
     cluster = shelf.cluster
@@ -310,6 +312,7 @@ def test_serf(take: Callable[[str], Shelf]) -> None:
     assert cluster.leftovers() == []
 
 
+@pytest.mark.guards_data
 def test_ipfs(network: None, take: Callable[[str], Shelf]) -> None:
     shelf = take("ipfs")
     cluster = shelf.cluster
@@ -343,6 +346,7 @@ def test_ipfs(network: None, take: Callable[[str], Shelf]) -> None:
     assert cluster.restarts() == 0
 
 
+@pytest.mark.guards_data
 def test_bittorrent(network: None, take: Callable[[str], Shelf]) -> None:
     cluster = take("bittorrent").cluster
     if attempt("/usr/bin/python3", "-c", "import libtorrent").returncode != 0:
@@ -403,6 +407,7 @@ def test_programs_of_your_own(name: str, take: Callable[[str], Shelf]) -> None:
     shelf.cluster.do("down")
 
 
+@pytest.mark.guards_data
 def test_backup(take: Callable[[str], Shelf]) -> None:
     shelf = take("backup")
     shelf.cluster.do("up")
@@ -489,6 +494,7 @@ def test_an_unknown_example_gets_a_suggestion(cluster: Cluster) -> None:
     assert "redis-cluster" in result.stderr
 
 
+@pytest.mark.guards_data
 def test_an_example_overwrites_nothing(cluster: Cluster) -> None:
     result = cluster.run("init", "--example", "python")
     assert result.returncode == 1

@@ -80,6 +80,7 @@ class TestNode:
         naive_cluster.do("stop", 2)
         assert naive_cluster.node(2)["transactions"] is None
 
+    @pytest.mark.guards_data
     def test_it_is_restarted_with_its_folder(self, naive_cluster: Cluster) -> None:
         victim = naive_cluster.node(1)["pid"]
         (naive_cluster.folder(1) / "transactions.json").write_text('[{"kept":true}]')

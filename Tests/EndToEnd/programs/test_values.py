@@ -62,6 +62,7 @@ def bench(cluster, *options):
     return json.loads(cluster.do("bench", "broadcast", "--seconds", 1, "--rate", 5, "--json", *options))["spread"]
 
 
+@pytest.mark.guards_data
 def test_sets_registers_counters_and_commands(cluster):
     for read in [
         "{http: GET /}", "{http: GET /last}\nkeep: register", "{http: GET /count}\nkeep: counter",

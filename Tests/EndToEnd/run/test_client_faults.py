@@ -71,6 +71,7 @@ def test_connections_and_datagrams_meet_the_faults(project, settings, options):
     assert project.run("timeout 60 python3 client.py", "--client-faults", *options) == ("", "")
 
 
+@pytest.mark.guards_data
 def test_verbs_reach_the_nodes_that_the_client_cannot(project):
     script = """
         supervisor partition client

@@ -67,6 +67,7 @@ def run_pytest(project, tests, *wrapper, code=0):
 
 
 @pytest.mark.parametrize("is_up", [True, False])
+@pytest.mark.guards_data
 def test_a_redirect_leads_to_the_copy(redirecting, cluster, is_up):
     if is_up:
         cluster.do("up")
@@ -133,6 +134,7 @@ def test_a_signal_ends_a_verb_below_the_filter(redirecting, name):
 
 
 @pytest.mark.parametrize("wrapper", [[], ["supervisor", "run", "--"]], ids=["plain", "below run"])
+@pytest.mark.guards_data
 def test_the_fixture_leads_python_and_its_children_to_their_copy(redirecting, cluster, wrapper):
     cluster.do("up")
     tests = """
@@ -219,6 +221,7 @@ def test_without_the_wire_a_hard_coded_port_of_the_running_cluster_is_refused(re
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can become another user")
+@pytest.mark.guards_data
 def test_a_program_that_cannot_be_read_does_not_reach_the_users_cluster(redirecting):
     redirecting.write("hidden.py", "import ctypes, runpy\nctypes.CDLL(None).prctl(4, 0)\nrunpy.run_path('client.py', run_name='__main__')\n")
     script = f"""{SUPERVISOR} up >&2; trap '{SUPERVISOR} down >&2' EXIT

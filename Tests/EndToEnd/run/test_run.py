@@ -116,6 +116,7 @@ def test_restart_policy_and_stop_signal_are_the_users(project):
 
 @pytest.mark.skipif(not shutil.which("etcdctl"), reason="etcd is not installed")
 @pytest.mark.parametrize("source", [REPOSITORY / "Examples/etcd", REPOSITORY / "Examples/RealBugs/etcd-serializable"], ids=["separate", "shared"])
+@pytest.mark.guards_data
 def test_the_minority_of_etcd_catches_up(project, source):
     shutil.copy(source / "cluster.yaml", project.directory)
     script = """IFS=, read -r one _ three <<<$SUPERVISOR_NODES_CLIENT; export ETCDCTL_API=3

@@ -211,6 +211,7 @@ def test_a_delay_holds_datagrams_back_and_keeps_their_order(hosts):
     assert two.rest_from(one) == [*"abc"]
 
 
+@pytest.mark.guards_data
 def test_a_rate_holds_back_what_exceeds_it(hosts):
     one, two, three = hosts
     hosts.do("link 1 2 --rate 1KB/s")
@@ -239,6 +240,7 @@ def test_the_first_datagrams_of_a_type_are_dropped(hosts):
     assert two.rest_from(one) == [typed("HELLO"), typed("ACK"), "PING", typed("PING", 3)]
 
 
+@pytest.mark.guards_data
 def test_duplicates_arrive_twice_from_the_true_source(hosts):
     one, two, _ = hosts
     hosts.do("link 1 2 --duplicate 100% --one-way")
@@ -284,6 +286,7 @@ def test_a_delayed_datagram_outlives_its_sender_and_does_not_keep_its_port(hosts
     assert two.take() == [["last words", *one.address]]
 
 
+@pytest.mark.guards_data
 def test_a_flood_fills_a_bounded_queue_and_the_rest_is_counted(hosts):
     one, two, three = hosts
     if two("inbox.getsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF)") < 1 << 24:
@@ -329,6 +332,7 @@ def capabilities(pid):
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can give the daemon more rights than the wire process")
 @pytest.mark.parametrize("config", ["hosts: shared", "hosts: separate"])
+@pytest.mark.guards_data
 def test_the_daemon_reads_datagrams_for_a_wire_process_that_may_not(cluster, config):
     """Yama does this to the children of a node. Here the nodes have a capability that the wire process lacks."""
     worker = {"command": ["sh", "-c", f"{shlex.join(PROGRAM)}; exit"]}

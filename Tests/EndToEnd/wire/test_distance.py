@@ -66,6 +66,7 @@ def test_the_end_of_a_connection_travels_too(hosts, resets, end):
     assert time.monotonic() - began >= ONE_WAY
 
 
+@pytest.mark.guards_data
 def test_streams_and_datagrams_share_the_uplink(hosts):
     one, two, three = hosts
     connect(three, one)
@@ -163,6 +164,7 @@ def test_a_delay_that_has_met_only_a_handshake_has_had_an_effect(hosts):
         assert control.ask("DELETE", "/v1/faults")[1]["met"] == [{"from": "node-2", "to": "node-1", "effect": "delay"}]
 
 
+@pytest.mark.guards_data
 def test_a_megabyte_takes_seven_flights(hosts):
     one, two, _ = hosts
     connect(one, two)
@@ -183,6 +185,7 @@ def test_both_ends_of_a_slow_line_block_early(tmp_path, network, words):
         assert bool(node("c.getsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT)")) == ("uplink" in network)
 
 
+@pytest.mark.guards_data
 def test_senders_share_a_downlink(tmp_path):
     with running(tmp_path, 3, LINKLESS + "overrides: {node-1: {downlink: 0.8Mbit/s}}\n") as hosts:
         one, two, three = hosts

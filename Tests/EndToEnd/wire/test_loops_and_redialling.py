@@ -156,6 +156,7 @@ def test_connections_do_not_keep_the_port_of_a_node_that_has_exited(untouched_po
     eventually(is_free, "a server without SO_REUSEADDR can listen")
 
 
+@pytest.mark.guards_data
 def test_a_node_that_has_only_stopped_sending_still_reads(cluster: Cluster) -> None:
     pair = Puppets(cluster)
     pair.run(1, DIAL)

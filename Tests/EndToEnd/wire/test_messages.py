@@ -144,6 +144,7 @@ class TestSlowReaders:
     FLOOD = 400
     PADDING = "x" * 16_000
 
+    @pytest.mark.guards_data
     def test_they_are_told_what_they_missed_and_hold_nobody_up(self, mesh: Cluster) -> None:
         with Control(mesh.directory) as slow:
             slow.connect()

@@ -77,6 +77,7 @@ class TestEveryProgram:
         for entry in mesh.messages("--type", "HELLO"):
             assert entry["time"].endswith("Z") and entry["bytes"] == len(entry["text"])
 
+    @pytest.mark.guards_data
     def test_nothing_crosses_a_partition_until_it_is_healed(self, mesh: Observed) -> None:
         cluster, marks = mesh.cluster, mesh.marks()
         cluster.do("partition", "1,2", "3,4")
@@ -121,6 +122,7 @@ class TestEveryProgram:
         mesh.cluster.do("link", 1, 2, "--delay", "400ms", "--one-way")
         assert mesh.round_trip(2, 1) >= 399
 
+    @pytest.mark.guards_data
     def test_the_first_two_transactions_are_dropped(self, mesh: Observed) -> None:
         drop = ["link", 1, 2, "--drop", "TRANSACTION", "--first", 2]
         marks = mesh.marks()

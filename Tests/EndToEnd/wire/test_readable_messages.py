@@ -69,6 +69,7 @@ def typed(kind, data=0):
 
 
 @pytest.mark.parametrize("length", LENGTHS)
+@pytest.mark.guards_data
 def test_json_behind_a_length_is_shown_and_dropped_by_type(watched, length):
     frame = LENGTHS[length]
     texts = [typed("VOTE"), typed("APPEND", "é\n}" * 100), typed("VOTE", 2)]

@@ -9,6 +9,7 @@ import ctypes
 import fcntl
 import os
 import select
+import shutil
 import socket
 import struct
 import subprocess
@@ -33,9 +34,10 @@ def check(result: int) -> None:
 def enter_own_network() -> bool:
     """Moves this thread, and so the processes that it starts, into a new network that has only a loopback.
 
-    Questions for names, broadcasts and multicasts cannot leave it, and every port is free. Returns false without the right.
+    Questions for names, broadcasts and multicasts cannot leave it, and every port is free. Returns false if this user or
+    this machine cannot make such a network.
     """
-    if libc.unshare(NEW_NETWORK) != 0:
+    if shutil.which("ip") is None or libc.unshare(NEW_NETWORK) != 0:
         return False
     for words in ["link set lo up", "route add 224.0.0.0/4 dev lo"]:
         subprocess.run(["ip", *words.split()], check=True)

@@ -32,7 +32,8 @@ def pytest_configure(config) -> None:
     if not hasattr(config, "workerinput"):
         return
     # Linux shares the processors between sessions (sched(7), "autogroup"), and each node leads one. In a common session,
-    # all workers and their commands together would get the share of a single node.
+    # all workers and their commands together would get the share of a single node. Ctrl-C then reaches a worker
+    # only through pytest, five seconds later.
     os.setsid()
     if not _has_own_network:
         os.environ["PORT_LANE"] = config.workerinput["workerid"].removeprefix("gw")

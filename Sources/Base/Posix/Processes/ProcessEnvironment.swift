@@ -14,6 +14,7 @@ package enum ProcessEnvironment {
     ///
     /// While a process is in `execve`, /proc shows its environment as empty, or ends it after the piece that was read
     /// last. A search for a variable would miss such a process, so this function waits for the new program.
+    /// It cannot tell an `execve` in a thread other than the first from an exit, and may then return nothing.
     package static func bytes(of pid: Int32) throws(SystemCallError) -> [UInt8] {
         var retries = 0
         while true {

@@ -23,7 +23,7 @@ package struct ProcessStat: Equatable, Sendable {
     /// Clock ticks for which its reaped children have computed.
     let childTicks: Int
 
-    /// The size of its environment; nil while `execve` sets up a new program, or if we may not inspect the process.
+    /// The size of its environment; nil while `execve` sets up a new program, and 0 if we may not inspect it.
     let environmentBytes: Int?
 
     /// Whether the process has exited and its parent has not reaped it yet.

@@ -17,6 +17,7 @@
 // What parent and child share while the child runs in the parent's memory.
 struct start {
     const struct linux_spawn *wanted;
+    pid_t parent;
     int intercepted;
     int code;
     const char *step;
@@ -70,7 +71,11 @@ static int run_child(void *argument) {
     // Reset every signal. The call fails harmlessly for SIGKILL, SIGSTOP and the signals that the C library reserves.
     for (int number = 1; number < _NSIG; number++) sigaction(number, &by_default, NULL);
     if (linux_enter_barrier(&wanted->barrier) != 0) return fail(start, "enter the write barrier for");
-    if (wanted->ends_with_parent && prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) != 0) return fail(start, "prctl");
+    if (wanted->ends_with_parent) {
+        if (prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) != 0) return fail(start, "prctl");
+        // The kernel sends no signal for a parent that was killed before that call.
+        if (getppid() != start->parent) _exit(127);
+    }
     if (wanted->intercepts) intercept(start);
     if (set_up_descriptors(wanted) != 0) return fail(start, "dup2");
     if (chdir(wanted->directory) != 0) return fail(start, "chdir");
@@ -85,7 +90,7 @@ static int run_child(void *argument) {
 
 int linux_spawn(const struct linux_spawn *wanted, struct linux_spawned *spawned, const char **step) {
     static const size_t stack_bytes = 64 << 10;
-    struct start start = {.wanted = wanted, .intercepted = -1};
+    struct start start = {.wanted = wanted, .intercepted = -1, .parent = wanted->ends_with_parent ? getpid() : 0};
     *spawned = (struct linux_spawned){.pid = -1, .process = -1, .intercepted = -1};
     *step = "clone";
     void *stack = mmap(NULL, stack_bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_STACK, -1, 0);

@@ -274,11 +274,12 @@ def test_nats(take: Callable[[str], Shelf]) -> None:
     assert cluster.leftovers() == []
 
 
+@pytest.mark.timeout(180)
 def test_serf(take: Callable[[str], Shelf]) -> None:
     shelf = take("serf")
     cluster = shelf.cluster
 
-    def eventually_sees(number: int, *alive: int) -> None:
+    def eventually_sees(number: int, *alive: int, within: float = 20) -> None:
         def members() -> list[str]:
             return cluster.do("exec", number, "serf", "members", "-status=alive").splitlines()
 
@@ -286,7 +287,7 @@ def test_serf(take: Callable[[str], Shelf]) -> None:
             assert sorted(line.split()[0] for line in members()) == [f"node-{other}" for other in alive]
             return True
 
-        eventually(sees, f"node-{number} sees exactly {alive}")
+        eventually(sees, f"node-{number} sees exactly {alive}", within)
 
     cluster.do("up")
     assert "node-1" in shelf.try_it()
@@ -307,7 +308,8 @@ def test_serf(take: Callable[[str], Shelf]) -> None:
     eventually_sees(3, 1, 2, 3)
     cluster.do("restart", "all", "--rolling")
     cluster.do("add", 1)
-    eventually_sees(2, 1, 2, 3, 4)
+    # A member that has just restarted may miss the gossip, and then learns of node-4 at Serf's full sync, every 30 s.
+    eventually_sees(2, 1, 2, 3, 4, within=70)
     cluster.do("down")
     assert cluster.leftovers() == []
 

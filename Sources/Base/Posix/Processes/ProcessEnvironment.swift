@@ -3,7 +3,7 @@ import Glibc
 /// Reads the environment of another process, even one that is replacing its program.
 package enum ProcessEnvironment {
     /// The most bytes to read, which is more than the kernel passes to a program (execve(2)).
-    private static let limitInBytes = 8 << 20
+    static let limitInBytes = 8 << 20
     /// ``File/read(_:limitInBytes:until:)`` reads a file of /proc in pieces of this size.
     private static let pieceBytes = 4_096
     /// How often a read is repeated. If `execve` takes longer, as on a hanging disk, the last read counts.

@@ -2,9 +2,6 @@ import Glibc
 
 /// The command line and the environment with which a process was started.
 package struct ProcessStart: Equatable, Sendable {
-    /// The most bytes to read, which is more than the kernel passes to a program (execve(2)).
-    private static let limitInBytes = 8 << 20
-
     package let arguments: [String]
     package private(set) var environment: [String: String] = [:]
 
@@ -20,7 +17,7 @@ package struct ProcessStart: Equatable, Sendable {
 
     private static func words(_ path: String) throws(SystemCallError) -> [String] {
         do {
-            let bytes = try File.read(path, limitInBytes: limitInBytes)
+            let bytes = try File.read(path, limitInBytes: ProcessEnvironment.limitInBytes)
             return bytes.split(separator: 0).map { String(decoding: $0, as: UTF8.self) }
         } catch let error where error.isNoSuchPath || error.code == ESRCH {
             return []

@@ -73,7 +73,8 @@ static int run_child(void *argument) {
     if (linux_enter_barrier(&wanted->barrier) != 0) return fail(start, "enter the write barrier for");
     if (wanted->ends_with_parent) {
         if (prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) != 0) return fail(start, "prctl");
-        // The kernel sends no signal for a parent that was killed before that call.
+        // PR_SET_PDEATHSIG races with the parent's death: if the parent died before the prctl call above, the kernel
+        // never sends the signal. The child then has a new parent, and has to exit by itself.
         if (getppid() != start->parent) _exit(127);
     }
     if (wanted->intercepts) intercept(start);

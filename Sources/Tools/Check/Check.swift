@@ -11,9 +11,10 @@ import WebSocket
 //
 //     MeshCheck       runs the user's program in a TemporaryMesh; a node at a given address needs none
 //     Rule            a demand, with the function that tests it; Rule+All lists them
-//     NodeCheck       runs these functions, and plays each Client and Peer of the node; a RuleVerdict is the result
+//     NodeCheck       runs each rule's test, acting as the node's clients (Client) and peers (Peer)
+//     RuleVerdict     the result for one rule: kept, broken or skipped
 //     GossipMistake   recognises the usual causes of a broken rule
-//     CheckReport     prints the verdicts
+//     CheckReport     prints the RuleVerdict of each rule, as text or as JSON
 
 extension Verb {
     package static let checkNode = Verb(

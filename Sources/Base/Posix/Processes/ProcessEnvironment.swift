@@ -4,17 +4,21 @@ import Glibc
 package enum ProcessEnvironment {
     /// The most bytes to read, which is more than the kernel passes to a program (execve(2)).
     static let limitInBytes = 8 << 20
-    /// ``File/read(_:limitInBytes:until:)`` reads a file of /proc in pieces of this size.
+    /// The buffer size with which `File.read` reads a file in /proc. When `execve` truncates a read, the
+    /// result's length is a multiple of this size.
     private static let pieceBytes = 4_096
-    /// How often a read is repeated. If `execve` takes longer, as on a hanging disk, the last read counts.
+    /// The maximum number of retries. If `execve` takes longer, as on a hanging disk, the caller gets the last result.
     private static let maxRetries = 200
     private static let pauseInMicroseconds: UInt32 = 500
 
     /// Returns the zero-terminated entries, such as `NAME=value`.
     ///
-    /// While a process is in `execve`, /proc shows its environment as empty, or ends it after the piece that was read
-    /// last. A search for a variable would miss such a process, so this function waits for the new program.
-    /// It cannot tell an `execve` in a thread other than the first from an exit, and may then return nothing.
+    /// Reading `/proc/PID/environ` races with `execve`: the result may be empty or truncated. A caller that looks for
+    /// processes with a certain variable would then overlook this one. So this function retries until the kernel has
+    /// loaded the new program.
+    ///
+    /// One race remains. If a thread other than the main thread calls `execve`, the process briefly looks as if it had
+    /// exited, and the result may be empty.
     package static func bytes(of pid: Int32) throws(SystemCallError) -> [UInt8] {
         var retries = 0
         while true {

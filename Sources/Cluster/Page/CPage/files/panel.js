@@ -114,7 +114,8 @@ class Panel {
     const actions = BUTTONS.map((verbs) => verbs.find((verb) => possible.includes(verb)) ?? verbs[0])
       .map((verb) => [verb, possible.includes(verb) ? run(verb) : null]);
     if (nat) actions.splice(-1, 0, ['rebind', run('rebind')]);
-    // A fact keeps its row while the node has no process, because the buttons below it would otherwise move.
+    // A stopped node reports no byte counts or sockets. Keep their rows in the panel anyway: removing a row would shift
+    // the buttons below it, and the user's next click could miss.
     const hasRow = (fact) => this.mesh.nodes.get(name).facts.some((facts) => (facts[fact] ?? null) !== null);
     const bytes = (count) => (typeof count === 'number' ? byteCount(count) : '–');
     return {

@@ -105,6 +105,15 @@ def test_one_place_chooses_a_driver():
     assert {file.name for file in code if file.parent.name not in {"ObservedNodes", "ReportingNodes"}} == {"Drivers.swift"}
 
 
+def test_one_place_in_the_daemon_asks_what_a_node_runs():
+    assert {file.name for file in files_with(r"\bisBuiltIn\b", "Sources/Cluster/Daemon")} == {"ProgramTraits.swift"}
+
+
+def test_only_a_node_writes_its_properties():
+    node = (ROOT / "Sources/Cluster/Daemon/Nodes/Node.swift").read_text()
+    assert re.findall(r"^    (?:lazy )?var [^{]*?$", node, re.MULTILINE) == []
+
+
 def test_only_the_server_stores_the_cluster():
     assert {file.name for file in files_with(r"^(?!\s*//).*:\s*Cluster\b")} == {"ControlServer.swift"}
 

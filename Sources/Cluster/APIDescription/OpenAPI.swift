@@ -17,7 +17,7 @@ package enum OpenAPI {
                 "name": parameter(
                     "name",
                     in: "path",
-                    "A node by its name or number: node-2 or 2. A role stands for its nodes, and the answer then lists them under `nodes`. For a trap, any name.",
+                    "A node by its name or number: node-2 or 2. A role stands for its nodes, and the answer then lists them under `nodes`. So does a list such as 1,3, whose answer may have an error in the place of a node. For a trap, any name.",
                     ["type": "string"]
                 )
             ],

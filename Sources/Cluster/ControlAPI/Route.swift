@@ -134,7 +134,9 @@ package struct Route: Equatable, Sendable {
             segments.contains("{name}") == (name != nil),
             "only the operations on a node or a trap take a name"
         )
-        return segments.map { $0 == "{name}" ? name?.percentEncoded ?? "" : String($0) }.joined(separator: "/")
+        // The commas of a list stay as they are, so that a thousand numbers fit into a request's target.
+        let items = name?.split(separator: ",", omittingEmptySubsequences: false).map { String($0).percentEncoded }
+        return segments.map { $0 == "{name}" ? items?.joined(separator: ",") ?? "" : String($0) }.joined(separator: "/")
     }
 
     /// Returns the segment that matches `{name}`, empty if the pattern has none, or nil if the path does not match.

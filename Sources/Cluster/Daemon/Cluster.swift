@@ -8,6 +8,12 @@ import Supervision
 
 /// Builds the parts that decide and the operations, and routes the events between all parts. It decides nothing itself.
 final class Cluster {
+    private enum Event {
+        case registry(NodeRegistry.Event, Node)
+        case node(Node.Event, Node)
+        case network(NetworkEvent)
+    }
+
     /// How long a client that wants to read messages waits for nodes that do not answer.
     private static let reporterTimeout: Duration = .seconds(1)
 
@@ -22,7 +28,11 @@ final class Cluster {
     var ended: (_ keepsState: Bool) -> Void = { _ in }
 
     private let bootID: String
-    private let gate: StartGate
+    private lazy var queue = EventQueue<Event>(
+        handle: { [unowned self] in route($0) },
+        settle: { [unowned self] in settle() }
+    )
+    private(set) lazy var gate: StartGate = StartGate(nodes, parts.loop) { [unowned self] in queue.requestSettling() }
     private var recordedProgress: MeshProgress?
     private(set) lazy var saver = StateSaver(
         loop: parts.loop,
@@ -33,30 +43,31 @@ final class Cluster {
     private(set) lazy var hooks = Hooks(parts, gate, store, saver)
     private(set) lazy var faults = ClusterFaults(nodes, parts.events, saver) { [unowned self] in handle($0) }
     private(set) lazy var comparer = Comparer(parts, store, platform)
-    private(set) lazy var adding = Adding(parts, update, hooks)
-    private(set) lazy var shutdown = Shutdown(disposal, parts.waiters) { [unowned self] in handle($0) }
+    private(set) lazy var adding = Adding(parts, update, hooks, executor)
+    private(set) lazy var shutdown = Shutdown(disposal, executor, parts.waiters) { [unowned self] in handle($0) }
     private var nodes: NodeRegistry { parts.nodes }
-    private var disposal: Disposal { Disposal(nodes: nodes, store: store, platform: platform, events: parts.events) }
+    private lazy var disposal = Disposal(parts, store, platform)
+    private var executor: Executor { Executor(nodes: nodes, gate: gate) }
 
     init(_ parts: SharedParts, _ platform: any Platform, _ store: any NodeStore & IDStore, bootID: String) {
         self.parts = parts
         self.platform = platform
         self.store = store
         self.bootID = bootID
-        gate = StartGate(parts.nodes, parts.loop)
         gate.isOpen = parts.mode.current == .running
         nodes.services = Node.Services(
             loop: parts.loop,
             layout: parts.layout,
             loopback: parts.network.book.loopback,
             events: parts.events,
+            changes: parts.changes,
             platform: platform,
             mayStart: gate.isOpen,
-            report: { [unowned self] in handle($1, of: $0) }
+            report: { [unowned self] in queue.post(.node($1, $0)) }
         )
-        nodes.report = { [unowned self] in handle($1, of: $0) }
+        nodes.report = { [unowned self] in queue.post(.registry($1, $0)) }
         parts.applied.changed = { [unowned self] in planChanged(from: $0) }
-        parts.network.report = { [unowned self] in handle($0) }
+        parts.network.report = { [unowned self] in queue.post(.network($0)) }
         parts.messages.rateChanged = { [unowned self] in reportRateChanged() }
         parts.messages.catchUp = { [syncs = parts.syncs] start in
             syncs.request(within: Self.reporterTimeout) { _ in start() }
@@ -74,7 +85,8 @@ final class Cluster {
             platform: platform,
             gate: gate,
             saver: saver,
-            events: parts.events
+            events: parts.events,
+            ledger: parts.changes
         )
     }
 
@@ -85,7 +97,9 @@ final class Cluster {
             waiters: parts.waiters,
             hooks: hooks,
             saver: saver,
-            update: update
+            update: update,
+            executor: executor,
+            disposal: disposal
         )
     }
 
@@ -111,6 +125,7 @@ final class Cluster {
             hasMoved: hasMoved,
             mayStart: gate.isOpen,
             disposal: disposal,
+            executor: executor,
             faults: faults
         )
         .perform(at: parts.loop.now)
@@ -168,25 +183,47 @@ final class Cluster {
         for node in nodes.all { node.driver.reportRateChanged() }
     }
 
+    private func route(_ event: Event) {
+        switch event {
+        case .registry(let event, let node): handle(event, of: node)
+        case .node(let event, let node): handle(event, of: node)
+        case .network(let event): handle(event)
+        }
+    }
+
+    /// Stops and starts the nodes that have waited for the latest changes.
+    private func settle() {
+        executor.carryOutDueSteps()
+        gate.releaseWaiting()
+    }
+
     private func handle(_ event: NodeRegistry.Event, of node: Node) {
         switch event {
         case .added:
-            if node.planned.awaitsID, let id = store.id(of: node.planned) { node.planned.id = .known(id) }
+            if node.planned.awaitsID, let id = store.id(of: node.planned) { node.identify(as: id) }
             handle(.settingsChanged(from: node.settings), of: node)
         case .removed:
             parts.mesh.change { $0.remove(node.name) }
             parts.network.remove(node.settings)
             platform.forget(node)
             faults.forget(node.name)
-            gate.releaseWaiting()
+            parts.changes.forget(node.number)
+            queue.requestSettling()
             saver.changed()
         }
     }
 
     private func handle(_ event: Node.Event, of node: Node) {
         switch event {
-        case .wantsProcess(let id): gate.admit(node, id)
-        case .launched: nodes.hasRunNodes = true
+        case .wantsProcess(let id):
+            guard let failure = parts.changes[node.number].failure else { return gate.admit(node, id) }
+            parts.changes[node.number].failure = nil
+            node.spawnFailed(id, .permanent(failure))
+        case .launched:
+            nodes.hasRunNodes = true
+            nodes.agenda.launched(node.number)
+            parts.changes[node.number].outOfDate = []
+        case .vacated: update.deliverFiles(to: node)
         case .settingsChanged(let old):
             DaemonLog.noting { try store.movePort(of: node.stored, from: old.port, to: node.settings.port) }
             nodes.name(node)
@@ -198,7 +235,7 @@ final class Cluster {
         case .changed:
             parts.mesh.change { $0.update(node.name, state: node.state) }
             parts.network.update(node.name, state: node.state, pid: node.process?.pid)
-            gate.releaseWaiting()
+            queue.requestSettling()
             saver.changed()
         case .answered: parts.waiters.hasChanged = true
         case .exited:

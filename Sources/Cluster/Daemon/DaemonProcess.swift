@@ -7,6 +7,7 @@ import Posix
 //
 //     API, Page        ControlServer answers commands at the control socket, and browsers at the PageListener
 //     Operations       the Reconciler decides what `up` and `add` do; Reset and Shutdown are state machines
+//     Order            plans the stops and starts of each request, and carries them out
 //     Changes          compares the nodes with the files, and brings them up to date; Programs finds a program's files
 //     Admission        decides who starts next, and which hook runs
 //     Mesh             decides whether the nodes are formed and converged

@@ -34,6 +34,7 @@ struct RunningDaemon {
         // Even a copy reserves its gateway addresses, because servers outside the cluster see them as source addresses.
         gateways = setup.canStart && plan.hasNAT ? try HostClaim(layout, recorded: nil) : nil
         if setup.canStart {
+            try record?.requireFile(for: plan, in: layout)
             try record?.assignRoles(by: plan, in: layout)
             record?.holdBackNodes(movedBy: plan, in: layout)
             try Preflight(plan: plan, layout: layout, loopback: Loopback(hosts: plan.separateHosts)).checkRestart(

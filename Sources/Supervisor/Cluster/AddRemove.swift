@@ -94,10 +94,15 @@ enum Remove {
         let layout = try invocation.announcedLayout()
         let client = try ControlClient(layout, DaemonWaiter(invocation, layout))
         var report = NodeReport([], "removed")
-        for node in try selection.names(in: client) {
+        var names = try selection.names(in: client)
+        let (keeps, isForced) = (invocation.arguments.has(keep), invocation.arguments.has(force))
+        if names.count > 1, let ordered = try client.status().nodesNeedingOrder(among: names) {
+            try report.note(ordered, client) { APICall(.removeNode, on: $0, ["keep": keeps, "force": isForced]) }
+            names.removeAll(where: ordered.contains)
+        }
+        for node in names {
             try report.note(node) { () throws(Failure) in
-                let arguments = invocation.arguments
-                try client.remove(node, keepsFolder: arguments.has(keep), isForced: arguments.has(force))
+                try client.remove(node, keepsFolder: keeps, isForced: isForced)
             }
         }
         try report.show(invocation)

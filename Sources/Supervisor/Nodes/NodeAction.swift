@@ -50,16 +50,14 @@ struct NodeAction: Sendable {
 
     private var startsNodes: Bool { operation == .start || operation == .restart }
 
-    /// Runs the build before a restart, and returns the action with what `--update` needs.
+    /// Runs the build before a restart or an update, and returns the action with what `--update` needs.
     func prepared(_ client: ControlClient, _ invocation: Invocation) throws(Failure) -> NodeAction {
         let updates = startsNodes && invocation.arguments.has(ChangeNews.option)
         guard updates || operation == .restart else { return self }
         let comparison = try client.compare(isExact: updates, withNodes: false)
         if updates, comparison == nil { try client.requireLaterRelease() }
-        if operation == .restart {
-            let build = comparison.map(Build.init) ?? (try? client.layout.loadPlan()).flatMap(Build.init)
-            try build?.run(in: client.layout, invocation.console, until: invocation.deadline)
-        }
+        let build = comparison.map(Build.init) ?? (try? client.layout.loadPlan()).flatMap(Build.init)
+        try build?.run(in: client.layout, invocation.console, until: invocation.deadline)
         var action = self
         action.parameters = ["update": updates]
         if updates, comparison != nil {
@@ -75,9 +73,9 @@ struct NodeAction: Sendable {
         until deadline: Instant
     ) throws(Failure) -> NodeReport {
         let watch = try ClusterWatch(client, console: console)
-        let before = Self.byName(try client.status())
-        var report = try begin(on: names, client, until: deadline)
-        if !report.done.isEmpty { try wait(for: &report, before, watch, until: deadline) }
+        let before = try client.status()
+        var report = try begin(on: names, in: before, client, until: deadline)
+        if !report.done.isEmpty { try wait(for: &report, Self.byName(before), watch, until: deadline) }
         return report
     }
 
@@ -85,10 +83,19 @@ struct NodeAction: Sendable {
     /// not be ready.
     func begin(
         on names: [String],
+        in status: ClusterStatus,
         _ client: ControlClient,
         until deadline: Instant
     ) throws(Failure) -> NodeReport {
         var report = NodeReport([], participle)
+        var names = names
+        if startsNodes || operation == .stop, let ordered = status.nodesNeedingOrder(among: names) {
+            let patient = try ControlClient(client.layout, client.waiter.until(deadline))
+            try report.note(ordered, patient, ignoringTimeout: true) {
+                APICall(operation, on: $0, parameters, body: body)
+            }
+            names.removeAll(where: ordered.contains)
+        }
         for start in stride(from: 0, to: names.count, by: Self.batchSize) {
             let batch = names[start...].prefix(Self.batchSize)
             try request(for: batch, client.layout, client.waiter.until(deadline), &report)
@@ -173,79 +180,12 @@ extension NodeAction.Outcome {
     static func when(_ isDone: Bool) -> NodeAction.Outcome { isDone ? .done : .waiting }
 }
 
-/// The result of a command for each of several nodes.
-struct NodeReport {
-    /// The past participle for the report, such as `stopped`.
-    private let participle: String
-    private(set) var done: [String]
-    private(set) var failures: [(node: String, failure: Failure)] = []
-    /// The cluster after a start or a restart.
-    var status: ClusterStatus?
-    private var news: ChangeNews?
-
-    init(_ done: [String], _ participle: String) {
-        self.done = done
-        self.participle = participle
-    }
-
-    /// Runs `body` and records its result for the node; rethrows only if there is no daemon any more.
-    mutating func note(_ node: String, _ body: () throws(Failure) -> Void) throws(Failure) {
-        do {
-            try body()
-            done.append(node)
-        } catch {
-            if error.exitCode == .noCluster { throw error }
-            failures.append((node, error))
-        }
-    }
-
-    /// Replaces a node's success by a failure.
-    mutating func fail(_ node: String, _ failure: Failure) {
-        done.removeAll { $0 == node }
-        failures.append((node, failure))
-    }
-
-    /// Finds out what the started nodes have got, and what is out of date.
-    mutating func compare(_ client: ControlClient) throws(Failure) {
-        news = try client.compare(isExact: false).map(ChangeNews.init)
-    }
-
-    /// Prints the successes, and throws the failures as one.
-    func show(_ invocation: Invocation) throws(Failure) {
-        if invocation.wantsJSON {
-            try invocation.console.print(json)
-        } else if !done.isEmpty {
-            invocation.console.note("\(participle) \(ReadableText.list(done))\(news?.suffix(for: done) ?? "")")
-        }
-        for note in notes { invocation.console.note(note) }
-        guard let first = failures.first?.failure else { return }
-        if done.isEmpty, failures.allSatisfy({ $0.failure == first }) { throw first }
-        let lines = failures.map { node, failure in
-            failure.message.contains(node) ? failure.message : "\(node): \(failure.message)"
-        }
-        let code = done.isEmpty ? first.exitCode : .someOnly
-        throw Failure(code, lines.joined(separator: "\n"), advice: first.advice)
-    }
-
-    private var notes: [String] {
-        guard let status else { return [] }
-        guard let news else {
-            let isBehind = status.unappliedConfiguration != nil || status.nodes.contains { !$0.outdated.isEmpty }
-            return isBehind ? ["the nodes lack changes of their files. To apply them: supervisor up --update"] : []
-        }
-        return news.keptFiles(of: done + failures.map(\.node)) + news.unapplied(paused: status.pausedNodes)
-    }
-
-    private var json: JSONValue {
-        let failed = failures.map { failure -> JSONValue in
-            ["node": .string(failure.node), "message": .string(failure.failure.message)]
-        }
-        let named = Set(done + failures.map(\.node))
-        let updated = status?.nodes.filter { named.contains($0.name) }.flatMap(\.updated)
-        return [
-            "nodes": .array(done.map(JSONValue.string)), "failed": .array(failed),
-            "updated": .strings(Set(updated ?? []).sorted()),
-            "unapplied_configuration": .optional(status?.unappliedConfiguration, JSONValue.string),
-        ]
+extension ClusterStatus {
+    /// Returns those of these nodes that exist, if they have several roles. They belong into one request, so that the daemon
+    /// can follow `after`. Returns nil otherwise, and for the daemon of another release, which may take no such request.
+    func nodesNeedingOrder(among names: [String]) -> [String]? {
+        let roles = Dictionary(uniqueKeysWithValues: nodes.compactMap { node in node.role.map { (node.name, $0) } })
+        guard Set(names.compactMap { roles[$0] }).count > 1, supervisor?.version == Version.current else { return nil }
+        return names.filter { roles[$0] != nil }.distinct
     }
 }

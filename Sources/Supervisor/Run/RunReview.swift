@@ -85,6 +85,7 @@ final class RunReview {
         // The daemon refuses only to stop a node that has been removed, and has left its folder.
         _ = try NodeAction.stop.begin(
             on: try reporting(FailedRun.nodes(of: mesh.layout)),
+            in: try client.status(),
             client,
             until: .distantFuture
         )

@@ -33,7 +33,7 @@ def test_up_and_restart_build_first_and_a_replaced_program_counts(built):
     assert (built.seen("version"), builds(built)) == ([3] * 3, 4)
 
 
-@pytest.mark.parametrize("verb", ["up", "up --update", "restart all", "run -- true", "check", "hunt"])
+@pytest.mark.parametrize("verb", ["up", "up --update", "restart all", "start all --update", "run -- true", "check", "hunt"])
 def test_a_failed_build_shows_its_words_and_leaves_the_nodes(built, verb):
     built.say("up")
     pids = built.cluster.pids()

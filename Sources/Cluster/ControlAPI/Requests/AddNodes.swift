@@ -103,6 +103,18 @@ package struct NodeNames: Equatable, Sendable {
     }
 }
 
+/// The response to a request that names a list of nodes.
+package struct ListAnswer: Sendable {
+    /// For each node of the list, why the request has failed; nil if it has succeeded.
+    package let errors: [APIError?]
+
+    package init(parsing bytes: [UInt8]) throws(DocumentError) {
+        errors = try FieldReader(parsing: bytes).objects("nodes").map { answer throws(DocumentError) in
+            answer.has("error") ? try APIError(answer) : nil
+        }
+    }
+}
+
 /// The body of `POST /v1/down` and of `DELETE /v1/nodes/{name}`.
 package struct DownRequest: Equatable, Sendable {
     /// Whether to keep folders and data for the next `up`.

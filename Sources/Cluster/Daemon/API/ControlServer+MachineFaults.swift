@@ -73,6 +73,7 @@ extension ControlServer {
             layout: parts.layout,
             events: parts.events,
             waiters: parts.waiters,
+            gate: cluster.gate,
             cache: try pageCache(),
             nodes: nodes,
             downtime: downtime,
@@ -81,7 +82,6 @@ extension ControlServer {
         cut.begin { [self] in
             for node in nodes {
                 network.book.record(.unplugged(node: node.number))
-                node.report(.changed)
             }
             cluster.saver.saveChanges()
             reply($0.map(\.json))

@@ -1,3 +1,4 @@
+import ClusterConfig
 import ControlAPI
 import JSON
 
@@ -24,28 +25,30 @@ extension ControlServer {
         reply(.success(comparison.json))
     }
 
-    func change(_ node: Node, _ operation: Route.Operation, _ request: ControlRequest, _ reply: Reply) throws(APIError)
+    func change(_ name: String, _ operation: Route.Operation, _ request: ControlRequest, _ reply: Reply)
+        throws(APIError)
     {
+        let (nodes, answer) = try select(name, reply)
         let (downtime, timeToReady) = (try request.seconds("for"), try request.seconds("ready"))
-        let spawns = operation == .restart || operation == .start && !node.hasProcess
-        let updates = spawns ? try request.flag("update") : false
-        if spawns { for port in node.planned.listeningPorts { BorrowedPort.claim(port) } }
-        let shell = updates ? try request.shell() : nil
+        let spawning = nodes.filter { operation == .restart || operation == .start && !$0.hasProcess }
+        let updates = spawning.isEmpty ? false : try request.flag("update")
+        for port in spawning.flatMap(\.planned.listeningPorts) { BorrowedPort.claim(port) }
         try cluster.requests.change(
-            node,
+            nodes,
             operation,
             updates: updates,
-            shell: shell,
+            shell: updates ? try request.shell() : nil,
             downtime: downtime,
-            timeToReady: timeToReady
-        ) {
-            reply($0)
-        }
+            timeToReady: timeToReady,
+            done: answer
+        )
     }
 
-    func remove(_ node: Node, _ request: ControlRequest, _ reply: Reply) throws(APIError) {
+    func remove(_ name: String, _ request: ControlRequest, _ reply: Reply) throws(APIError) {
+        let (nodes, answer) = try select(name, reply)
+        if RoleName.isValid(name) { throw needOfNode(inPlaceOf: name, nodes) }
         let isForced = try request.flag("force")
-        cluster.requests.remove(node, keepingFolder: try request.keeps(), isForced: isForced) { reply($0) }
+        cluster.requests.remove(nodes, keepingFolders: try request.keeps(), isForced: isForced, done: answer)
     }
 
     func reset(_ request: ControlRequest, _ reply: Reply) throws(APIError) {

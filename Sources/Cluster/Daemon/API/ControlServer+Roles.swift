@@ -25,27 +25,52 @@ extension ControlServer {
         )
     }
 
-    /// Carries out a request for a node, or for each node of a role. The response for a role comes when all are done, and
-    /// lists their answers, or else is the first error.
-    func forEach(named name: String, _ reply: Reply, perform: (Node, Reply) throws(APIError) -> Void) throws(APIError) {
-        if let node = parts.nodes[name] { return try perform(node, reply) }
-        let nodes = try findNodes(name)
-        var results = [Result<JSONValue, APIError>?](repeating: nil, count: nodes.count)
-        for (index, node) in nodes.enumerated() {
-            var part = reply
-            part.collect = { result in
-                results[index] = result
-                guard !results.contains(where: { $0 == nil }) else { return }
-                reply(
-                    Result { () throws(APIError) in
-                        [
-                            "nodes": .array(
-                                try results.compactMap(\.self).map { result throws(APIError) in try result.get() }
-                            )
-                        ]
-                    }
-                )
+    /// Returns the nodes that a request names, and the function that takes the result of each and responds after the last.
+    ///
+    /// The response for a role lists the answers, or else is the first error. That for a list such as `1,3` has each
+    /// node's answer or error.
+    func select(_ name: String, _ reply: Reply) throws(APIError) -> (nodes: [Node], answer: NodeRequests.Answers) {
+        if let node = parts.nodes[name] { return ([node], { reply($1) }) }
+        let isList = name.contains(",")
+        let nodes = isList ? try findNodes(inList: name) : try findNodes(name)
+        var results: [Int: Result<JSONValue, APIError>] = [:]
+        let answer: NodeRequests.Answers = { node, result in
+            results[node.number] = result
+            guard results.count == nodes.count else { return }
+            var answers: [JSONValue] = []
+            for result in nodes.compactMap({ results[$0.number] }) {
+                switch result {
+                case .success(let document): answers.append(document)
+                case .failure(let error) where isList: answers.append(error.json)
+                case .failure: return reply(result)
+                }
             }
+            reply(.success(["nodes": .array(answers)]))
+        }
+        return (nodes, answer)
+    }
+
+    private func findNodes(inList list: String) throws(APIError) -> [Node] {
+        var found: [Node] = []
+        for name in list.split(separator: ",", omittingEmptySubsequences: false).map(String.init) {
+            guard NodeName.number(in: name) != nil else {
+                throw APIError(.badRequest, "\"\(name)\" in the list is not a node; expected a list such as 1,node-3")
+            }
+            guard let node = parts.nodes[name] else { throw .noNode(name) }
+            if found.contains(where: { $0 === node }) {
+                throw APIError(.badRequest, "the list names \(node.name) twice")
+            }
+            found.append(node)
+        }
+        return found
+    }
+
+    /// Carries out a request for each node that it names.
+    func forEach(named name: String, _ reply: Reply, perform: (Node, Reply) throws(APIError) -> Void) throws(APIError) {
+        let (nodes, answer) = try select(name, reply)
+        for node in nodes {
+            var part = reply
+            part.collect = { answer(node, $0) }
             do { try perform(node, part) } catch { part(.failure(error)) }
         }
     }

@@ -157,16 +157,15 @@ final class ControlServer: ConnectionDelegate {
         let problem = compares ? cluster.comparer.compareAll().problem : nil
         switch operation {
         case .status: try answerStatus(request, noting: problem, reply)
-        case .node, .environment, .start, .stop, .restart, .kill, .pause, .resume, .rebind, .clock, .disk, .wipe:
+        case .start, .stop, .restart, .kill, .pause, .resume: try change(name, operation, request, reply)
+        case .node, .environment, .rebind, .clock, .disk, .wipe:
             try forEach(named: name, reply) { node, reply throws(APIError) in
                 try perform(operation, on: node, request, reply)
             }
         case .compare: try compare(request, reply)
         case .nodes: status.ofCluster { reply(.success(["nodes": .array($0.nodes.map(\.json))])) }
         case .addNodes: try addNodes(request, reply)
-        case .removeNode:
-            guard let node = parts.nodes[name] else { throw needOfNode(inPlaceOf: name, try findNodes(name)) }
-            try remove(node, request, reply)
+        case .removeNode: try remove(name, request, reply)
         case .cutPower: try cutPower(request, reply)
         case .fileCalls: reply(.success(["calls": .array(network.traps.files.takeCounts().map(\.json))]))
         case .writeBack: try writeBack(request, reply)
@@ -210,7 +209,7 @@ final class ControlServer: ConnectionDelegate {
         case .clock: try setClock(of: node, request, reply)
         case .disk: try setDisk(of: node, request, reply)
         case .wipe: try wipe(node, reply)
-        default: try change(node, operation, request, reply)
+        default: preconditionFailure("\(operation) has its own case in the caller")
         }
     }
 

@@ -13,7 +13,7 @@ extension Admission {
             let role = awaited.min(by: { $0.planned.prerequisites.count < $1.planned.prerequisites.count })?.planned
                 .role
         else { return nil }
-        let late = awaited.filter { $0.planned.role?.name == role.name && $0.state != .ready }
+        let late = awaited.filter { $0.planned.role?.name == role.name && !staysReady($0) }
         if late.isEmpty { return "waits for the hook `ready` of \(role.name)" }
         let halted = late.first { !$0.isWanted }
         let state = halted.map {

@@ -27,8 +27,6 @@ protocol AdmissionCandidate {
 enum StartCondition {
     /// Closed connections block one of the node's ports.
     case freePort
-    /// A power cut has yet to put the node's files back.
-    case restoredFiles
     /// The program may dial only once, so one of its known peers should listen by then.
     case knownPeer
 }
@@ -46,6 +44,7 @@ struct Admission<Node: AdmissionCandidate> {
     /// Ordered by number.
     let nodes: [Node]
     var isSetUp = false
+    var agenda = Agenda()
 
     var hasMembers: Bool { nodes.contains { $0.membership == .member } }
 
@@ -66,15 +65,25 @@ struct Admission<Node: AdmissionCandidate> {
     /// Returns the nodes of earlier roles that keep a node from starting.
     ///
     /// A role that has never started needs them all ready. Later, as after `down --keep`, a node waits only for those that
-    /// are on their way. A node that has run waits for none.
+    /// are on their way. A node that has run waits only for those that the same request starts.
     func awaited(by node: Node) -> [Node] {
-        guard !node.planned.prerequisites.isEmpty, !node.hasRun else { return [] }
+        if node.planned.prerequisites.isEmpty { return [] }
+        let companions = agenda.starts(awaitedBy: node.planned.number)
+        if node.hasRun, companions.isEmpty { return [] }
         let earlier = nodes.filter { node.planned.comesAfter($0.planned) }
-        if role(of: node).contains(where: { $0.hasRun || [.founder, .member].contains($0.membership) }) {
-            return earlier.filter { [.created, .starting, .backoff].contains($0.state) && !holdsBack($0) }
+        guard role(of: node).contains(where: { $0.hasRun || [.founder, .member].contains($0.membership) }) else {
+            return earlier.filter { !staysReady($0) || awaitsHookOfRole($0) }
         }
-        return earlier.filter { $0.state != .ready || awaitsHookOfRole($0) }
+        return earlier.filter { other in
+            // With settings from different versions of cluster.yaml, two nodes may come after each other.
+            if holdsBack(other) || other.planned.comesAfter(node.planned) { return false }
+            if companions.contains(other.planned.number) { return !staysReady(other) }
+            return !node.hasRun && [.created, .starting, .backoff].contains(other.state)
+        }
     }
+
+    /// Whether a node is ready, and no request is about to stop it.
+    func staysReady(_ node: Node) -> Bool { node.state == .ready && agenda.action(for: node.planned.number) == nil }
 
     func role(of node: Node) -> [Node] { nodes.filter { $0.planned.role?.name == node.planned.role?.name } }
 
@@ -86,9 +95,7 @@ struct Admission<Node: AdmissionCandidate> {
     /// Decides whether a node that wants a process gets it now.
     func decision(on node: Node) -> Decision {
         let condition = node.startCondition
-        if node.planned.awaitsID || holdsBack(node) || condition == .freePort || condition == .restoredFiles {
-            return .wait
-        }
+        if node.planned.awaitsID || holdsBack(node) || condition == .freePort { return .wait }
         if awaitsSetup(node) || !awaited(by: node).isEmpty { return .wait }
         let number = node.planned.number
         if node.planned.mesh.start == .inTurn {
@@ -152,5 +159,5 @@ struct Admission<Node: AdmissionCandidate> {
 extension Node: AdmissionCandidate {
     var hasProcess: Bool { process != nil }
     var skipsTurn: Bool { !options.restartsInTurn && history.exitedAt != nil }
-    var startCondition: StartCondition? { powerCuts > 0 ? .restoredFiles : driver.startCondition }
+    var startCondition: StartCondition? { driver.startCondition }
 }

@@ -6,7 +6,7 @@ import Supervision
 
 /// Runs the hooks of cluster.yaml, one at a time.
 final class Hooks {
-    enum Departure: Equatable {
+    private enum Departure: Equatable {
         case running, complete
         case failed(String)
     }
@@ -33,6 +33,8 @@ final class Hooks {
     private var cancelCommand: (() -> Void)?
     /// Why nodes have not joined, by node. They are tried again when the user starts or adds nodes.
     private var failures: [String: String] = [:]
+    /// How far the hook `removed` has come in the nodes that have begun it ahead of their removal.
+    private var departures: [String: Departure] = [:]
 
     init(_ parts: SharedParts, _ gate: StartGate, _ ids: any IDStore, _ saver: StateSaver) {
         nodes = parts.nodes
@@ -79,12 +81,12 @@ final class Hooks {
             if hook == .adding { return prepared(node, problem) }
             failures[node.name] = problem
             let membership: Membership = hook == .readyOfRole && !nodes.admission.hasMembers ? .founder : .member
-            if problem == nil { for node in admitted { node.membership = membership } }
+            if problem == nil { for node in admitted { node.advance(to: membership) } }
             saver.changed()
             guard hook == .readyOfRole else { return }
             // If this daemon is killed while the next role starts, the next one must not run the hook again.
             saver.saveChanges()
-            gate.releaseWaiting()
+            gate.reconsider()
         }
     }
 
@@ -103,7 +105,7 @@ final class Hooks {
         nodes.isSetUp = true
         saver.changed()
         saver.saveChanges()
-        gate.releaseWaiting()
+        gate.reconsider()
     }
 
     /// Saves the files of the hook `setup`. Returns what went wrong, or nil.
@@ -118,11 +120,11 @@ final class Hooks {
 
     private func prepared(_ node: Node, _ problem: String?) {
         if let problem { return gate.refuse(node, problem) }
-        node.membership = .prepared
+        node.advance(to: .prepared)
         saver.changed()
         // If this daemon is killed now, the next one must not run the hook again.
         saver.saveChanges()
-        gate.releaseWaiting()
+        gate.reconsider()
     }
 
     /// Runs the hook `removed`, then calls `done` with what went wrong, or nil.
@@ -164,9 +166,9 @@ final class Hooks {
                 if isNew, let twin = nodes.all.first(where: { $0.planned.id == .known(id) }) {
                     node.warn("has the same id as \(twin.name)", advice: "Let the hook `init` make a key for each node")
                 }
-                node.planned.id = .known(id)
+                node.identify(as: id)
             }
-            gate.releaseWaiting()
+            gate.reconsider()
         } catch {
             events.record(.hookFailed, node: pending.first?.name, message: error.message)
             refuseStarts(error.message)
@@ -201,13 +203,17 @@ final class Hooks {
 
     /// Starts the hook `removed`, or retries it after a failure. Returns its progress.
     func advanceLeave(of node: Node) -> HookProgress {
-        let failure: String? = if case .failed(let problem) = node.departure { problem } else { nil }
-        if node.departure == nil || failure != nil {
-            node.departure = .running
-            remove(node) { node.departure = $0.map(Departure.failed) ?? .complete }
+        let failure: String? = if case .failed(let problem) = departure(of: node) { problem } else { nil }
+        if !node.isDeparting || failure != nil {
+            node.beginDeparture()
+            departures[node.name] = .running
+            remove(node) { [unowned self] in departures[node.name] = $0.map(Departure.failed) ?? .complete }
         }
-        return progress(of: node, isComplete: node.departure == .complete, failure: failure)
+        return progress(of: node, isComplete: departure(of: node) == .complete, failure: failure)
     }
+
+    /// Ignores the entry of an earlier node with the same name, and one from before a reset.
+    private func departure(of node: Node) -> Departure? { node.isDeparting ? departures[node.name] : nil }
 
     private func progress(of node: Node, isComplete: Bool, failure: String?) -> HookProgress {
         let hasStarted = node.hasProcess || node.history.exitedAt != nil
@@ -247,7 +253,7 @@ final class Hooks {
     /// Returns nil if there is nothing to run. Decided only now, because an earlier job may have changed the node.
     private func wantedCommand(of job: Job) -> [String]? {
         // The other nodes have never heard of a new node. They do know a prepared one, even if it never got ready.
-        if job.hook == .removed, job.node.membership == .new || job.node.departure == .complete { return nil }
+        if job.hook == .removed, job.node.membership == .new || departure(of: job.node) == .complete { return nil }
         // A second request to remove a node may have waited behind the first.
         if job.hook == .removed, job.node.lifecycle.record.intent == .removed { return nil }
         return job.node.planned.hooks.commands[job.hook]

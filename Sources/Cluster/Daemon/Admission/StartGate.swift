@@ -12,32 +12,33 @@ final class StartGate {
     private let nodes: NodeRegistry
     private let loop: EventLoop
     private var waiting: [(node: Node, id: SpawnID)] = []
-    private lazy var portCheck = DeadlineTimer(loop) { [unowned self] in releaseWaiting() }
+    private lazy var portCheck = DeadlineTimer(loop) { [unowned self] in reconsider() }
     /// The nodes whose old processes hold ports that others may need.
     private var moving: [Node] = []
     /// The nodes that are restarted together, and may still have their old processes.
     private var exiting: [Node] = []
-    private var isReleasing = false
+    /// The nodes whose files a power cut has yet to put back, once for each cut.
+    private var held: [Node] = []
+    /// Has ``releaseWaiting()`` called, as soon as no event is being handled.
+    let reconsider: () -> Void
     /// False once the cluster is going down.
     var isOpen = true
 
-    init(_ nodes: NodeRegistry, _ loop: EventLoop) {
+    init(_ nodes: NodeRegistry, _ loop: EventLoop, reconsider: @escaping () -> Void) {
         self.nodes = nodes
         self.loop = loop
+        self.reconsider = reconsider
     }
 
     /// Creates the node's next process now, or queues it for ``releaseWaiting()``.
     ///
     /// A restart that need not wait takes no timer and no turn of the loop.
     func admit(_ node: Node, _ id: SpawnID) {
-        if mayStart(node) { node.spawn(id) } else { waiting.append((node, id)) }
+        if node.isWanted, mayStart(node) { node.spawn(id) } else { waiting.append((node, id)) }
     }
 
     /// Creates the processes that no longer have to wait.
     func releaseWaiting() {
-        // Each start changes a node, which calls this again. With a thousand nodes, that could overflow the stack.
-        if exchange(&isReleasing, with: true) { return }
-        defer { isReleasing = false }
         if areMovesOver { moving = [] }
         while let node = exiting.last, node.state != .stopping {
             exiting.removeLast()
@@ -60,6 +61,16 @@ final class StartGate {
     /// of nodes might dial a known peer that is not back yet.
     func awaitExits(of nodes: [Node]) { exiting += nodes }
 
+    /// Gives these nodes no process until ``endHold(of:)``.
+    func hold(_ nodes: [Node]) { held += nodes }
+
+    func endHold(of nodes: [Node]) {
+        for node in nodes {
+            if let index = held.firstIndex(where: { $0 === node }) { held.remove(at: index) }
+        }
+        reconsider()
+    }
+
     var areMovesOver: Bool { !moving.contains { $0.planned.leavesPorts(of: $0.settings) } }
 
     /// Gives up the start of a node that waits.
@@ -69,6 +80,7 @@ final class StartGate {
     }
 
     private func mayStart(_ node: Node) -> Bool {
+        if held.contains(where: { $0 === node }) { return false }
         switch isOpen && exiting.isEmpty && areMovesOver ? nodes.admission.decision(on: node) : .wait {
         case .start: return true
         case .wait: return false

@@ -34,6 +34,7 @@ final class Comparer {
     private let applied: AppliedConfiguration
     private let layout: Layout
     private let nodes: NodeRegistry
+    private let ledger: ChangeLedger
     private let store: any NodeStore
     private let platform: any Platform
     private let isCopy: Bool
@@ -45,6 +46,7 @@ final class Comparer {
         applied = parts.applied
         layout = parts.layout
         nodes = parts.nodes
+        ledger = parts.changes
         isCopy = parts.copy != nil
         hasLives = parts.hasLives
         self.store = store
@@ -156,7 +158,7 @@ final class Comparer {
         drift.inputs = Array(edited.isEmpty ? changed : edited)
     }
 
-    /// Compares all nodes with the files, and notes on each what is out of date.
+    /// Compares all nodes with the files, and notes in the ledger what is out of date.
     ///
     /// - Parameters:
     ///   - withNodes: false to compare only the settings.
@@ -201,26 +203,34 @@ final class Comparer {
         var lacking = drift
         let node = drift.node
         // A node that has yet to get its process gets the new program, and its planned settings, without an update.
-        if !node.keepsProcess, node.state != .failed {
+        if !keepsProcess(node), node.state != .failed {
             lacking.inputs = []
             if node.planned == drift.wanted { lacking.keys = [] }
         }
-        node.outOfDate = lacking.reasons
+        if let delivery = ledger[node.number].delivery {
+            lacking.files.edited.removeAll { delivery.isComplete || $0.roster != nil }
+            lacking.files.incidental = []
+            if delivery.isComplete { lacking.files.deleted = [] }
+        }
+        let reasons = lacking.reasons
+        ledger[node.number].outOfDate = reasons
         return Comparison.Node(
             name: node.name,
             role: node.planned.role?.name,
-            outOfDate: node.outOfDate,
-            changed: node.renewal.reasons,
+            outOfDate: reasons,
+            changed: ledger[node.number].renewal.reasons,
             kept: drift.files.kept,
-            // A built-in node learns of other members by itself.
-            oldLists: withLists && !node.planned.isBuiltIn ? drift.files.rendered.incidental.map(\.path) : []
+            oldLists: withLists && !node.planned.traits.discoversPeers
+                ? lacking.files.rendered.incidental.map(\.path) : []
         )
     }
+
+    private func keepsProcess(_ node: Node) -> Bool { nodes.activity(of: node) == .running }
 
     private func unappliedKeys(of latest: Configuration) -> [String] {
         var inUse = [applied.current]
         for node in nodes.all where latest.plan.describes(node.planned) {
-            let configuration = (node.keepsProcess ? node.started?.configuration : nil) ?? node.configuration
+            let configuration = (keepsProcess(node) ? node.started?.configuration : nil) ?? node.configuration
             if !inUse.contains(where: { $0 === configuration }) { inUse.append(configuration) }
         }
         return Set(inUse.flatMap(latest.keys)).sorted()
@@ -236,8 +246,4 @@ final class Comparer {
         else { return file }
         return unappliedKeys(of: latest).isEmpty ? nil : file
     }
-}
-
-extension Node {
-    fileprivate var keepsProcess: Bool { hasProcess && state != .stopping }
 }

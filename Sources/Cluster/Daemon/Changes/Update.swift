@@ -5,6 +5,8 @@ import ControlAPI
 import Posix
 
 /// Gives nodes the settings and the files that their next processes are to have. It starts none of them.
+///
+/// A node gets files only while it has no process. A running program may have them open, or write to them as it stops.
 struct Update {
     let applied: AppliedConfiguration
     let nodes: NodeRegistry
@@ -14,17 +16,18 @@ struct Update {
     let gate: StartGate
     let saver: StateSaver
     let events: EventLog
+    let ledger: ChangeLedger
 
-    /// Prepares the `start` or `restart` of one node. Without `--update`, it keeps its settings.
-    func prepareStart(of node: Node, isRequested: Bool, shell: [String: String]?) throws(APIError) {
-        guard isRequested else { return try keepSettings(of: [node]) }
+    /// Prepares a `start` or a `restart`. Without `--update`, the nodes keep their settings.
+    func prepareStart(of chosen: [Node], isRequested: Bool, shell: [String: String]?) throws(APIError) {
+        guard isRequested, !chosen.isEmpty else { return try keepSettings(of: chosen) }
         let latest = try comparer.read(in: shell, isExact: true)
-        try comparer.check(latest, for: [node])
+        try comparer.check(latest, for: chosen)
         try store.reloadTemplates(of: latest.plan, for: .edits)
-        let own = try comparer.compare([node], with: latest, inDetail: true)
-        // `restart all` sends a request for each node, and only the first has to look at the others.
+        let own = try comparer.compare(chosen, with: latest)
+        // `restart all` may send a request for each node, and only the first has to look at the others.
         let others = try comparer.compare(
-            latest === applied.current ? [] : nodes.all.filter { $0 !== node },
+            latest === applied.current ? [] : nodes.all.filter { node in !chosen.contains { $0 === node } },
             with: latest
         )
         try requirePrograms(of: own)
@@ -40,13 +43,11 @@ struct Update {
         for node in starting {
             do throws(APIError) {
                 try store.reloadTemplate(node.planned.template, for: .edits)
-                let files = try store.changedFiles(
-                    of: node.stored,
-                    among: nodes.planned,
-                    in: node.configuration.plan,
-                    inDetail: true
+                let drift = Drift(node: node, wanted: node.planned)
+                try deliver(
+                    try withAllFiles([drift], among: nodes.planned, in: node.configuration.plan),
+                    isRequested: false
                 )
-                try install([Drift(node: node, wanted: node.planned, files: files)], isRequested: false)
             } catch {
                 if applied.current.plan.original != nil { throw error }
                 // A node that keeps its files starts without the template.
@@ -70,7 +71,10 @@ struct Update {
     ///
     /// - Parameter isRequested: whether the user has asked for the template's changes.
     func renew(_ drifts: [Drift], from latest: Configuration, isRequested: Bool) throws(APIError) {
-        try install(drifts, isRequested: isRequested)
+        if drifts.isEmpty { return }
+        let members = nodes.all.map { $0.wanted(by: latest) }
+        let described = drifts.filter { latest.plan.describes($0.wanted) }
+        try deliver(try withAllFiles(described, among: members, in: latest.plan), isRequested: isRequested)
         gate.awaitMoves(of: drifts.filter { $0.wanted.leavesPorts(of: $0.node.settings) }.map(\.node))
         for drift in drifts { drift.node.plan(drift.wanted, from: latest) }
         saver.changed()
@@ -85,34 +89,85 @@ struct Update {
         saver.changed()
     }
 
-    private func install(_ drifts: [Drift], isRequested: Bool) throws(APIError) {
+    // MARK: Files
+
+    /// Adds the files that are no reason for a restart, such as lists that have to name new members.
+    private func withAllFiles(_ drifts: [Drift], among members: @autoclosure () -> [NodeSettings], in plan: ClusterPlan)
+        throws(APIError) -> [Drift]
+    {
+        var drifts = drifts
+        for (index, drift) in drifts.enumerated() {
+            let stored = StoredNode(settings: drift.wanted, folder: drift.node.folder)
+            drifts[index].files = try store.changedFiles(of: stored, among: members(), in: plan, inDetail: true)
+        }
+        return drifts
+    }
+
+    /// Installs the changed files in the nodes that have no process, and leaves the others to ``deliverFiles(to:)``.
+    private func deliver(_ drifts: [Drift], isRequested: Bool) throws(APIError) {
         // Clones of the user's node-1 are there to run what it runs.
         let takesAll = isRequested || applied.current.plan.original != nil
         let haveMoved = drifts.contains { $0.wanted.leavesPorts(of: $0.node.settings) }
-        let taken = drifts.map { drift in
-            takesAll ? drift.files : haveMoved || drift.files.hasOtherPort ? drift.files.rendered : FileChanges()
+        for var drift in drifts {
+            let (node, differing) = (drift.node, drift.files.paths)
+            let isComplete = takesAll || ledger[node.number].delivery?.isComplete == true
+            let takesAny = isComplete || haveMoved || drift.files.hasOtherPort
+            if !isComplete { drift.files = takesAny ? drift.files.rendered : FileChanges() }
+            if !node.hasProcesses {
+                try install(drift.files, in: node)
+            } else if takesAny {
+                ledger[node.number].delivery = .init(isComplete: isComplete, expected: drift.files.paths)
+            }
+            noteRenewal(drift, leavingOut: differing.filter { !drift.files.paths.contains($0) })
         }
-        try markAsReplaced(zip(drifts.map(\.node), taken))
-        for (var drift, files) in zip(drifts, taken) {
-            let node = drift.node
-            try store.install(files, in: node.stored)
-            let outdated = drift.files.paths.filter { !files.paths.contains($0) }
-            drift.files = files
-            let data = files.incidental.filter { $0.kind == .regular && $0.roster == nil }.map(\.path)
-            node.outOfDate = []
-            node.renewal = Node.Renewal(
-                reasons: node.renewal.reasons + drift.reasons + data,
-                updated: node.renewal.updated + files.written.filter { $0.kind == .regular }.map(\.path),
-                outdated: outdated
+    }
+
+    /// Compares the folder of a node whose processes have just ended, and installs the files that it is waiting for.
+    func deliverFiles(to node: Node) {
+        guard let delivery = ledger[node.number].delivery else { return }
+        ledger[node.number].delivery = nil
+        store.forgetComparison(of: node.stored)
+        do throws(APIError) {
+            let files = try store.changedFiles(
+                of: node.stored,
+                among: nodes.all.map { $0.wanted(by: node.configuration) },
+                in: node.configuration.plan,
+                inDetail: true
             )
-            warn(node, keeps: files.spared, Self.reasonToSpare)
-            warn(node, keeps: files.keptWithOldPeers, "changed in its folder, so without the present peers")
-            if node.renewal.reasons.isEmpty { continue }
-            // The advice on the last crash is about what has just been replaced.
-            node.history.explanation = nil
-            let message = "\(node.name): gets the new \(ReadableText.few(node.renewal.reasons))"
-            events.record(.nodeState, node: node.name, message: message)
+            try install(delivery.isComplete ? files : files.rendered, in: node)
+            let written = files.kept.filter(delivery.expected.contains)
+            warn(node, keeps: written, "written by the node while it stopped")
+            ledger[node.number].renewal.updated.removeAll(where: written.contains)
+            ledger[node.number].renewal.reasons.removeAll(where: written.contains)
+        } catch {
+            node.warn(error.message, advice: "Remove the cause, then type: supervisor up --update")
+            if node.isWanted { ledger[node.number].failure = error.message }
         }
+    }
+
+    private func install(_ files: FileChanges, in node: Node) throws(APIError) {
+        try store.install(files, in: node.stored)
+        warn(node, keeps: files.spared, Self.reasonToSpare)
+        warn(node, keeps: files.keptWithOldPeers, "changed in its folder, so without the present peers")
+    }
+
+    private func noteRenewal(_ drift: Drift, leavingOut outdated: [String]) {
+        let (node, files) = (drift.node, drift.files)
+        var renewal = ledger[node.number].renewal
+        renewal.reasons +=
+            drift.reasons + files.incidental.filter { $0.kind == .regular && $0.roster == nil }.map(\.path)
+        renewal.updated += files.written.filter { $0.kind == .regular }.map(\.path)
+        renewal.outdated = outdated
+        ledger[node.number].renewal = renewal
+        ledger[node.number].outOfDate = []
+        if renewal.reasons.isEmpty { return }
+        // The advice on the last crash is about what is being replaced.
+        node.explainExit(nil)
+        events.record(
+            .nodeState,
+            node: node.name,
+            message: "\(node.name): gets the new \(ReadableText.few(renewal.reasons))"
+        )
     }
 
     /// Says once which files stay in nodes that are not restarted, although they have left the template.
@@ -132,18 +187,5 @@ struct Update {
             node: node.name,
             message: "\(node.name) keeps its own \(ReadableText.few(paths)): \(reason)"
         )
-    }
-
-    /// Records that running processes have older files than their folders are about to have. If this daemon is killed
-    /// before the restart, the next one still finds them out of date.
-    private func markAsReplaced(_ changes: some Sequence<(Node, FileChanges)>) throws(APIError) {
-        var isMarked = false
-        for (node, files) in changes where node.hasProcess {
-            for path in files.paths {
-                node.started?.inputs?[path] = .replaced
-                isMarked = true
-            }
-        }
-        if isMarked { try withAPIError(.internalError, "cannot update the nodes") { try saver.saveNow() } }
     }
 }

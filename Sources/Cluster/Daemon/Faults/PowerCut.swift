@@ -23,6 +23,7 @@ struct PowerCut {
     let layout: Layout
     let events: EventLog
     let waiters: Waiters
+    let gate: StartGate
     let cache: PageCache
     let nodes: [Node]
     /// How long the nodes stay dead; nil to let the restart policy decide.
@@ -34,8 +35,8 @@ struct PowerCut {
         let (others, now) = (watchProcesses(), waiters.loop.now)
         let restartAt = downtime.map { now + $0 }
         let spawns = nodes.map(\.process?.spawn)
+        gate.hold(nodes)
         for node in nodes {
-            node.powerCuts += 1
             // The lifecycle refuses if the node has no process. Its files still have something to lose.
             node.handle { $0.killRequested(at: now, restUntil: restartAt) }
         }
@@ -51,8 +52,8 @@ struct PowerCut {
                 return try loseChanges()
             }
             others.cancel()
-            for node in nodes { node.powerCuts -= 1 }
             done(result)
+            gate.endHold(of: nodes)
         }
     }
 

@@ -45,8 +45,7 @@ final class ProgramLog {
                 events.record(.warning, node: name, message: "\(name): \($0)")
             }
         )
-        // The built-in node dates its lines.
-        rotator.startWatching(node.logPath, notingGrowth: !node.settings.isBuiltIn, rescue: rescue)
+        rotator.startWatching(node.logPath, notingGrowth: !node.settings.traits.keepsOwnLog, rescue: rescue)
         guard backup != nil else { return }
         node.loop.schedule(after: Self.timeToOpenLogs) { [weak self, weak node, spawn = node.process?.spawn] in
             if let node, node.process?.spawn == spawn { self?.check() }

@@ -22,12 +22,15 @@ struct ExitHistory {
     private(set) var missedDeadline: String?
     /// What has gone wrong with the stop of the latest process.
     var stopMishaps: Set<StopMishap> = []
+    /// Whether the latest process has exited unasked, and nobody has stopped the node since.
+    var hasEndedByItself = false
     private var isKilledByRequest = false
 
     mutating func note(_ report: LifecycleReport) {
         switch report {
         case .killing(_, .requested): isKilledByRequest = true
         case .killing(_, .stopTimedOut): stopMishaps.insert(.killed)
+        case .exited: hasEndedByItself = true
         case .stopping: wasAskedToStop = true
         case .started, .adopted: self = ExitHistory(after: self)
         default: break

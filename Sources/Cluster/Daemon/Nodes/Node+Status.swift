@@ -9,6 +9,9 @@ extension Node {
     /// Whether the node is to have a process, now or after a stop or a backoff.
     var isWanted: Bool { lifecycle.record.intent == .running }
 
+    /// Whether its program has ended without an error, and no request has stopped the node.
+    var hasFinished: Bool { state == .stopped && history.hasEndedByItself }
+
     func status() -> NodeStatus {
         let now = loop.now
         var status = NodeStatus(
@@ -38,9 +41,10 @@ extension Node {
         }
         status.restarts = lifecycle.restarts
         status.lastExit = lastExit
-        status.updated = renewal.updated
-        status.outdated = renewal.outdated
-        status.outOfDate = outOfDate
+        let changes = services.changes[number]
+        status.updated = changes.renewal.updated
+        status.outdated = changes.renewal.outdated
+        status.outOfDate = changes.outOfDate
         if let remark = spawner.hangWatch?.remark(after: status.reason) {
             status.isSlowToStart = state == .starting && status.reason == nil
             status.reason = remark

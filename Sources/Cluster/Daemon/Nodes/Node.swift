@@ -21,6 +21,8 @@ final class Node {
         /// The driver has news for somebody who waits.
         case answered
         case exited
+        /// Its last process has exited, so nothing uses its folder.
+        case vacated
         /// The node is removed, and its last process has exited.
         case removed
     }
@@ -35,6 +37,7 @@ final class Node {
         let layout: Layout
         let loopback: Loopback
         let events: EventLog
+        let changes: ChangeLedger
         unowned let platform: any Platform
         /// False if the daemon only stops nodes. Its configuration is then not worth recording.
         let mayStart: Bool
@@ -49,20 +52,11 @@ final class Node {
         var inputs: [String: Fingerprint]?
     }
 
-    /// What the latest requested start has done about changes.
-    struct Renewal {
-        /// The keys, programs and files that it has brought up to date.
-        var reasons: [String] = []
-        /// The files of the template that the node has got, and those that it has not.
-        var updated: [String] = []
-        var outdated: [String] = []
-    }
-
     private static let healthGrain: Duration = .milliseconds(100)
 
     let services: Services
     /// The specification of the node's next process.
-    var planned: NodeSettings {
+    private(set) var planned: NodeSettings {
         didSet {
             settings.id = planned.id
             started?.settings.id = planned.id
@@ -76,7 +70,7 @@ final class Node {
     /// is about to replace.
     private(set) var settings: NodeSettings
     /// The latest start, also that of an earlier daemon; nil if none is known.
-    var started: Start?
+    private(set) var started: Start?
     let folder: FolderIdentity
     private(set) var options: SupervisionOptions
     private(set) var lifecycle: NodeLifecycle
@@ -86,22 +80,15 @@ final class Node {
     private var random = SystemRandomNumberGenerator()
 
     private(set) var stopPurpose = StopPurpose.request
-    var history = ExitHistory()
+    private(set) var history = ExitHistory()
     /// Whether the node has had a process under this daemon since the latest reset.
     private(set) var hasRun = false
-    /// How many power cuts are in progress. Until they have put its files back, the node gets no process.
-    var powerCuts = 0
-    var renewal = Renewal()
-    /// What has changed since its start, according to the latest comparison.
-    var outOfDate: [String] = []
     /// How far the node has joined the cluster, according to the hooks.
-    var membership = Membership.new
-    /// How far the hook `removed` has come, if it was begun ahead of the removal.
-    var departure: Hooks.Departure?
+    private(set) var membership = Membership.new
+    /// Whether the hook `removed` was begun ahead of the removal.
+    private(set) var isDeparting = false
     /// Whether the folder stays when the node is removed.
-    var keepsFolder = false
-    /// Set if the folder of the removed node could not be deleted: its path and the reason.
-    var leftBehind: String?
+    private(set) var keepsFolder = false
 
     init(
         _ settings: NodeSettings,
@@ -126,6 +113,10 @@ final class Node {
     var state: NodeState { lifecycle.state }
     var process: LatestProcess? { spawner.process }
     var loop: EventLoop { services.loop }
+    /// Whether any process is left, even if the first has exited.
+    var hasProcesses: Bool { hasProcess || spawner.record != nil }
+    /// Whether its processes are being stopped or cleared away.
+    var isEnding: Bool { state == .stopping || state == .backoff && hasProcesses }
     var folderPath: String { services.layout.nodePath(name) }
     var logPath: String { services.layout.logPath(of: name) }
     var stored: StoredNode { StoredNode(settings: planned, folder: folder) }
@@ -145,12 +136,7 @@ final class Node {
     // MARK: Requests
 
     /// Passes an event to the lifecycle and carries out the actions it returns.
-    ///
-    /// - Returns: why the request was rejected, or nil.
-    @discardableResult
-    func handle(_ event: (inout NodeLifecycle) -> [LifecycleAction]) -> Refusal? {
-        carryOut(event(&lifecycle))
-    }
+    func handle(_ event: (inout NodeLifecycle) -> [LifecycleAction]) { carryOut(event(&lifecycle)) }
 
     func start() { handle { $0.startRequested(at: loop.now) } }
     func restart() { handle { $0.restartRequested(at: loop.now) } }
@@ -159,6 +145,7 @@ final class Node {
     func stop(for purpose: StopPurpose) {
         stopPurpose = purpose
         history.stopMishaps = []
+        history.hasEndedByItself = false
         handle { $0.stopRequested(at: loop.now) }
     }
 
@@ -173,17 +160,41 @@ final class Node {
         restart()
     }
 
-    /// Forgets the restarts, exits and membership of a stopped node, as if it had never run.
+    /// Forgets the restarts, exits, membership and id of a stopped node, as if it had never run.
     func forgetPast(continuingWith options: SupervisionOptions) {
         self.options = options
         let past = LifecycleRecord(lastSpawn: lifecycle.record.lastSpawn)
         lifecycle = NodeLifecycle(policy: options.policy(of: settings), record: past)
         history = ExitHistory()
         hasRun = false
-        renewal = Renewal()
         membership = .new
-        departure = nil
+        isDeparting = false
+        if planned.id != .unused { planned.id = .awaited }
     }
+
+    // MARK: News from other parts
+
+    /// Takes over what an earlier daemon has recorded, apart from the processes.
+    ///
+    /// - Parameter earlier: the configuration of the latest start, if it is known.
+    func recall(_ recorded: NodeRecord, startedWith earlier: Configuration?) {
+        history.exitedAt = recorded.lastExit?.at
+        keepsFolder = recorded.keepsFolder
+        membership = recorded.membership
+        guard let earlier else { return }
+        var settings = earlier.plan.node(recorded)
+        settings.id = planned.id
+        started = Start(settings: settings, configuration: earlier, inputs: recorded.inputs)
+    }
+
+    /// Takes the id that the hook `init` has printed.
+    func identify(as id: String) { planned.id = .known(id) }
+    func advance(to membership: Membership) { self.membership = membership }
+    func beginDeparture() { isDeparting = true }
+    /// Spares the folder when the node is removed. No later request can undo that.
+    func keepFolder() { keepsFolder = true }
+    /// Records why the latest process has ended; nil if nobody knows, or if the cause has been removed.
+    func explainExit(_ explanation: LastExit.Explanation?) { history.explanation = explanation }
 
     // MARK: Settings
 
@@ -201,8 +212,7 @@ final class Node {
         planned = wanted
         self.configuration = configuration
         environment = configuration.environment
-        // The spawner also has a record of an exited process that has left others.
-        if !hasProcess, spawner.record == nil { return use(wanted) }
+        if !hasProcesses { return use(wanted) }
         // A user who has raised `stop.timeout` wants that for this stop, unless it is meant for another program.
         guard wanted.worker.command == settings.worker.command else { return }
         var policy = lifecycle.policy
@@ -234,7 +244,7 @@ final class Node {
         new.id = planned.id
         // The network applies a new region or NAT at once. A built-in node learns only at its start whether it is public.
         new.place = planned.place
-        if new.isBuiltIn { new.place.isPublic = specification.isPublic }
+        if new.traits.discoversPeers { new.place.isPublic = specification.isPublic }
         guard new != settings else { return }
         let old = exchange(&settings, with: new)
         var policy = options.policy(of: planned)
@@ -247,13 +257,12 @@ final class Node {
 
     private func setPolicy(_ policy: LifecyclePolicy) {
         let actions = lifecycle.policyChanged(to: policy, at: loop.now)
-        if !actions.isEmpty { _ = carryOut(actions) }
+        if !actions.isEmpty { carryOut(actions) }
     }
 
     private func noteStart() {
         let inputs = services.platform.inputs(of: settings, environment: environment)
         started = Start(settings: settings, configuration: configuration, inputs: inputs.mapValues(\.fingerprint))
-        outOfDate = []
     }
 
     /// Treats files newer than the process as changed, because earlier releases did not record a process's files.
@@ -320,7 +329,7 @@ final class Node {
         // A process that was lost has never had a driver.
         if process != nil {
             // Many programs exit once the hook `removed` has told the others, and must not start again.
-            if departure != nil, state != .stopping { stop(for: .request) }
+            if isDeparting, state != .stopping { stop(for: .request) }
             if let reason = history.crashWhileStopping(status) { reportCrashWhileStopping(reason) }
             driver.exited(status)
             report(.exited)
@@ -335,6 +344,7 @@ final class Node {
             handle { $0.groupNotEmpty(id, at: loop.now) }
             return
         }
+        report(.vacated)
         use(planned)
         handle { $0.groupEmptied(id, at: loop.now) }
     }
@@ -353,8 +363,7 @@ final class Node {
 
     /// Actions cause further events, and inlining that recursion takes a sixth of the time to optimise this module.
     @inline(never)
-    private func carryOut(_ actions: [LifecycleAction]) -> Refusal? {
-        var refusal: Refusal?
+    private func carryOut(_ actions: [LifecycleAction]) {
         for action in actions {
             switch action {
             case .spawn(let id): report(.wantsProcess(id))
@@ -366,14 +375,14 @@ final class Node {
             // The process has already exited; the lifecycle adopts it only to handle that.
             case .report(.adopted) where process == nil: break
             case .report(let news): record(news)
-            case .refuse(let reason): refusal = reason
+            // NodeRequests has told the user already.
+            case .refuse: break
             case .removed: report(.removed)
             }
         }
         if lifecycle.isAtRest { spawner.cameToRest() }
         // The name of a removed node may belong to another one already.
         if !lifecycle.isRemoved { report(.changed) }
-        return refusal
     }
 
     private func record(_ news: LifecycleReport) {

@@ -19,18 +19,22 @@ final class NodeRegistry {
     var hasRunNodes = false
     /// Whether the hook `setup` has succeeded for these nodes.
     var isSetUp = false
+    /// The stops and starts that wait for other nodes.
+    var agenda = Agenda()
     /// The ``Cluster`` sets these two before any node is added.
     var services: Node.Services?
     var report: (Node, Event) -> Void = { _, _ in }
 
     /// Returns the node with this name or number.
-    subscript(name: String) -> Node? {
-        guard let number = NodeName.number(in: name) else { return nil }
-        return all.first { $0.number == number }
+    subscript(name: String) -> Node? { NodeName.number(in: name).flatMap { self[number: $0] } }
+
+    subscript(number number: Int) -> Node? {
+        // Numbers begin at 1 and seldom have gaps, so the node is at or shortly before this place.
+        all.prefix(number).last { $0.number == number }
     }
 
     var planned: [NodeSettings] { all.map(\.planned) }
-    var admission: Admission<Node> { Admission(nodes: all, isSetUp: isSetUp) }
+    var admission: Admission<Node> { Admission(nodes: all, isSetUp: isSetUp, agenda: agenda) }
 
     func members(ofRole name: String) -> [Node] { all.filter { $0.planned.role?.name == name } }
 
@@ -71,6 +75,9 @@ final class NodeRegistry {
         all.removeAll { gone[$0.name] === $0 }
         if all.isEmpty { isSetUp = false }
         names = names.filter { gone[$0.value] == nil }
-        for node in nodes { report(node, .removed) }
+        for node in nodes {
+            agenda.forget(node.number)
+            report(node, .removed)
+        }
     }
 }

@@ -17,13 +17,14 @@ final class Adding {
     private let events: EventLog
     private let waiters: Waiters
     private let hooks: Hooks
+    private let executor: Executor
     private var store: any NodeStore { update.store }
     private var saver: StateSaver { update.saver }
     private var comparer: Comparer { update.comparer }
     /// The nodes that were removed because their folders were deleted.
     private var deleted: [Reconciler.Seat] = []
 
-    init(_ parts: SharedParts, _ update: Update, _ hooks: Hooks) {
+    init(_ parts: SharedParts, _ update: Update, _ hooks: Hooks, _ executor: Executor) {
         layout = parts.layout
         nodes = parts.nodes
         network = parts.network
@@ -32,6 +33,7 @@ final class Adding {
         waiters = parts.waiters
         self.update = update
         self.hooks = hooks
+        self.executor = executor
     }
 
     /// - Parameters:
@@ -53,7 +55,7 @@ final class Adding {
                 let message = "\(node.name): its folder was deleted; `supervisor up` makes it again"
                 events.record(.nodeState, node: node.name, message: message)
                 // The removal must not delete a new folder that has taken the name meanwhile.
-                node.keepsFolder = true
+                node.keepFolder()
                 node.remove()
             }
         }
@@ -61,62 +63,62 @@ final class Adding {
 
     private func isDeleted(_ node: Node) -> Bool { deleted.contains { $0.number == node.number } }
 
-    private func perform(_ request: AddNodes, updates: Bool) throws(APIError) -> NodeNames {
-        try mode.check(.addNodes)
-        try network.requireForNodes()
-        let covered = nodes.all.filter { $0.isCovered(by: request.amount, updates: updates) }
-        let (latest, obstacle) = try configuration(for: request, covering: covered, updates: updates)
-        let folders = try store.survey(besides: Set(nodes.all.map(\.number)), by: latest.plan)
-        var drifts = obstacle == nil ? try comparer.compare(covered, with: latest) : []
-        if updates { try update.requirePrograms(of: drifts) }
-        var changes = try reconcile(request, latest, folders, drifts, updates: updates)
-        let founders = changes.create.map(\.settings).filter {
-            $0.role.map { nodes.members(ofRole: $0.name).isEmpty } == true
-        }
-        if !founders.isEmpty, !drifts.isEmpty {
-            // Compares again with the new roles' nodes, because the lists of those roles were empty the first time.
-            drifts = try comparer.compare(covered, with: latest, joinedBy: founders)
-            changes = try reconcile(request, latest, folders, drifts, updates: updates)
-        }
-        // Nodes that have failed would only fail again with their old settings.
-        if let obstacle, !changes.create.isEmpty || nodes.all.allSatisfy({ $0.state == .failed }) { throw obstacle }
-        try update.platform.check(changes, in: latest, isInUse: nodes.hasRunNodes)
+    /// What a request is going to do.
+    private struct Decision {
+        /// What the files say, or the configuration in force if that cannot be applied.
+        let configuration: Configuration
+        /// The nodes whose settings the request may change; nil if the files cannot be applied.
+        let drifts: [Drift]?
+        let changes: Changes
+    }
 
-        let chosen = changes.start.union(changes.restart)
-        let waiting = nodes.all.filter { chosen.contains($0.number) }
-        let isAlone = covered.count == nodes.all.count
-        let new = try create(changes, from: latest)
-        deleted.removeAll { seat in new.contains { $0.number == seat.number } }
-        let renewed = drifts.filter { chosen.contains($0.node.number) || !$0.reasons.isEmpty }.map(\.node)
-        for node in waiting + renewed { node.renewal = Node.Renewal() }
-        if obstacle == nil {
-            let others = drifts.filter { !chosen.contains($0.node.number) }
-            if updates { try update.spareFiles(of: others.filter(\.reasons.isEmpty)) }
-            // The files are compared again, because their lists have to name the new nodes too.
-            let inPlace = zip(new, changes.create).filter { $1.source != .template }.map(\.0)
-            let final = try comparer.compare(renewed + inPlace, with: latest, inDetail: true)
-            try update.renew(final, from: latest, isRequested: updates)
-            // Without --update, nothing changes for nodes that run.
-            if updates || isAlone || latest.keys(differingFrom: update.applied.current).isEmpty {
-                update.apply(latest, to: others, startsNodes: !updates || !(waiting + new).isEmpty)
-            }
-        } else {
-            try update.keepSettings(of: waiting)
-        }
-        let held = waiting.filter { changes.restart.contains($0.number) && $0.holdForStop() }
-        // Earlier roles start first, so that later ones find them starting and wait.
-        for node in (waiting + new).sorted(on: \.planned.prerequisites.count) {
-            if changes.restart.contains(node.number) { node.restart() } else { node.start() }
-        }
-        update.gate.awaitExits(of: held)
+    private func perform(_ request: AddNodes, updates: Bool) throws(APIError) -> NodeNames {
+        let decision = try decide(request, updates: updates)
+        let changes = decision.changes
+        let starting = nodes.all.filter { changes.starts($0.number) }
+        let new = try create(changes, from: decision.configuration)
+        try prepare(starting, besides: new, decision, updates: updates)
+        executor.begin(changes.steps)
         hooks.retry()
         saver.saveChanges()
         return NodeNames(
-            (waiting + new).map(\.name),
+            (starting + new).map(\.name),
             skipped: changes.skipped.map { layout.nodePath(NodeName.name(of: $0)) },
             takenBack: changes.create.filter { if case .kept = $0.source { true } else { false } }.map(\.settings.name),
             restarted: changes.restart.sorted().map(NodeName.name)
         )
+    }
+
+    // MARK: Deciding
+
+    /// Gathers the facts, has the ``Reconciler`` plan the request, and checks the plan. It changes nothing.
+    private func decide(_ request: AddNodes, updates: Bool) throws(APIError) -> Decision {
+        try mode.check(.addNodes)
+        try network.requireForNodes()
+        let covered = nodes.all.filter { state(of: $0).isCovered(by: request.amount, updates: updates) }
+        let (latest, obstacle) = try configuration(for: request, covering: covered, updates: updates)
+        let compared = obstacle == nil ? covered : []
+        let reconciler = try reconciler(giving: latest, to: Set(compared.map(\.number)))
+        let additions = try reconciler.additions(for: request)
+        // Nodes that have failed would only fail again with their old settings.
+        if let obstacle, !additions.create.isEmpty || nodes.all.allSatisfy({ $0.state == .failed }) { throw obstacle }
+        // The first nodes of a role fill the lists of that role, which were empty so far.
+        let founders = additions.create.map(\.settings).filter {
+            $0.role.map { nodes.members(ofRole: $0.name).isEmpty } == true
+        }
+        let drifts = try comparer.compare(compared, with: latest, joinedBy: founders)
+        if updates { try update.requirePrograms(of: drifts) }
+        let outOfDate = Set(drifts.filter { updates && !$0.reasons.isEmpty }.map(\.node.number))
+        var changes = reconciler.changes(for: request, with: additions, outOfDate: outOfDate)
+        let page = update.applied.current.plan.pagePort
+        if let page, page != latest.plan.pagePort, drifts.count == nodes.all.count { changes.vacated.insert(page) }
+        try update.platform.check(changes, in: latest, isInUse: nodes.hasRunNodes)
+        return Decision(configuration: latest, drifts: obstacle == nil ? drifts : nil, changes: changes)
+    }
+
+    /// A node that waits for its turn to stop counts as stopping.
+    private func state(of node: Node) -> NodeState {
+        nodes.agenda.action(for: node.number) == nil ? node.state : .stopping
     }
 
     /// Returns what the files say. If that cannot be applied, returns what is in force, and the reason.
@@ -133,32 +135,48 @@ final class Adding {
         }
     }
 
-    private func reconcile(
-        _ request: AddNodes,
-        _ latest: Configuration,
-        _ folders: FolderSurvey,
-        _ drifts: [Drift],
-        updates: Bool
-    ) throws(APIError) -> Changes {
-        let wanted = Dictionary(uniqueKeysWithValues: drifts.map { ($0.node.number, $0.wanted) })
-        let present = nodes.all.map { (wanted[$0.number] ?? $0.planned, $0.state, $0.membership) }
-        var reconciler = Reconciler(
+    private func reconciler(giving latest: Configuration, to covered: Set<Int>) throws(APIError) -> Reconciler {
+        let present = nodes.all.map { node in
+            Reconciler.Present(
+                settings: covered.contains(node.number) ? node.wanted(by: latest) : node.planned,
+                earlier: node.settings,
+                state: state(of: node),
+                activity: nodes.activity(of: node),
+                membership: node.membership,
+                hasFinished: node.hasFinished
+            )
+        }
+        return Reconciler(
             plan: latest.plan,
             layout: layout,
             nodes: present,
-            folders: folders,
-            deleted: deleted
+            folders: try store.survey(besides: Set(nodes.all.map(\.number)), by: latest.plan),
+            deleted: deleted,
+            applied: update.applied.current.plan
         )
-        reconciler.applied = update.applied.current.plan
-        // A node that has not spawned yet will start with the new settings anyway.
-        for drift in drifts
-        where updates && !drift.reasons.isEmpty && (drift.node.hasProcess || drift.node.state != .starting) {
-            reconciler.outOfDate[drift.node.number] = drift.node.settings
+    }
+
+    // MARK: Acting
+
+    /// Gives the nodes the settings and files for their next processes.
+    private func prepare(_ starting: [Node], besides new: [Node], _ decision: Decision, updates: Bool) throws(APIError)
+    {
+        let (changes, latest) = (decision.changes, decision.configuration)
+        let renewed = decision.drifts?.filter { changes.starts($0.node.number) || !$0.reasons.isEmpty } ?? []
+        for node in starting + renewed.map(\.node) { update.ledger[node.number].renewal = .init() }
+        guard let drifts = decision.drifts else { return try update.keepSettings(of: starting) }
+        let others = drifts.filter { !changes.starts($0.node.number) }
+        if updates { try update.spareFiles(of: others.filter(\.reasons.isEmpty)) }
+        // A folder that was kept, or that the user has made, may be older than the template.
+        let inPlace = zip(new, changes.create).filter { $1.source != .template }.map {
+            Drift(node: $0.0, wanted: $0.0.planned)
         }
-        var changes = try reconciler.changes(for: request)
-        let page = update.applied.current.plan.pagePort
-        if let page, page != latest.plan.pagePort, drifts.count == nodes.all.count { changes.vacated.insert(page) }
-        return changes
+        try update.renew(renewed + inPlace, from: latest, isRequested: updates)
+        // Without --update, nothing changes for nodes that run.
+        let coversAll = drifts.count + new.count == nodes.all.count
+        if updates || coversAll || latest.keys(differingFrom: update.applied.current).isEmpty {
+            update.apply(latest, to: others, startsNodes: !updates || !(starting + new).isEmpty)
+        }
     }
 
     /// Adds the new nodes to the cluster: all of them, or none.
@@ -169,7 +187,7 @@ final class Adding {
             try store.create(changes, by: configuration.plan) { folders throws(SystemCallError) in
                 for (stored, added) in folders {
                     let node = nodes.add(stored, from: configuration)
-                    node.renewal = Node.Renewal(reasons: added, updated: added)
+                    update.ledger[node.number].renewal = .init(reasons: added, updated: added)
                     new.append(node)
                 }
                 try saver.saveNow()
@@ -178,6 +196,7 @@ final class Adding {
             nodes.forget(new)
             throw error
         }
+        deleted.removeAll { seat in new.contains { $0.number == seat.number } }
         for node in new {
             events.record(.nodeAdded, node: node.name, message: "\(node.name): created", state: .created)
         }
@@ -185,11 +204,12 @@ final class Adding {
     }
 }
 
-extension Node {
-    /// Whether the request may change this node's settings. A paused node keeps them, because stopping it would resume it.
+extension NodeState {
+    /// Whether the request may change the settings of a node in this state. A paused node keeps them, because
+    /// stopping it would resume it.
     fileprivate func isCovered(by amount: AddNodes.Amount, updates: Bool) -> Bool {
         if case .more = amount { return false }
-        return switch state {
+        return switch self {
         case .created, .stopped, .failed, .backoff, .stopping: true
         case .starting, .ready, .unready: updates
         case .paused: false

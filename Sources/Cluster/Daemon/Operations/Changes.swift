@@ -24,6 +24,11 @@ struct Changes {
     var skipped: [Int] = []
     /// All nodes afterwards, by number.
     var all: [NodeSettings] = []
+    /// The starts and restarts, also of the new nodes, and what each waits for.
+    var steps: [NodeStep] = []
+
+    /// Whether an existing node is started or restarted.
+    func starts(_ number: Int) -> Bool { start.contains(number) || restart.contains(number) }
 
     /// Notes that nodes get new processes with new settings.
     mutating func replace(_ nodes: [(old: NodeSettings, new: NodeSettings)]) {

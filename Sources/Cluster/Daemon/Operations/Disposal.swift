@@ -2,7 +2,7 @@ import ClusterFiles
 import Posix
 
 /// Deletes the folders of nodes whose last process has exited, and forgets the nodes.
-struct Disposal {
+final class Disposal {
     /// Why a folder is left, although the request was to delete it.
     static let keptByOther = "another request has asked to keep it"
 
@@ -10,14 +10,20 @@ struct Disposal {
     let store: any NodeStore
     let platform: any Platform
     let events: EventLog
+    /// The folders that removed nodes have left against the request, each with the reason, by the node's name.
+    private(set) var leftBehind: [String: String] = [:]
+
+    init(_ parts: SharedParts, _ store: any NodeStore, _ platform: any Platform) {
+        nodes = parts.nodes
+        events = parts.events
+        self.store = store
+        self.platform = platform
+    }
 
     func finishRemoval(of node: Node) {
         platform.release(node)
-        if node.keepsFolder {
-            DaemonLog.noting { try store.markAsKept(node.stored) }
-        } else {
-            node.leftBehind = deleteFolder(of: node)?.problem
-        }
+        if node.keepsFolder { DaemonLog.noting { try store.markAsKept(node.stored) } }
+        leftBehind[node.name] = node.keepsFolder ? nil : deleteFolder(of: node)?.problem
         nodes.forget([node])
         events.record(.nodeRemoved, node: node.name, message: "\(node.name): removed")
     }

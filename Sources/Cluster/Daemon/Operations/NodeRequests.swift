@@ -3,9 +3,11 @@ import ControlAPI
 import JSON
 import Supervision
 
-/// Carries out the requests about one node, and answers when they have taken effect.
+/// Carries out the requests about named nodes, and answers when they have taken effect.
 struct NodeRequests {
     typealias Answer = (Result<JSONValue, APIError>) -> Void
+    /// Takes the result for one of several nodes.
+    typealias Answers = (Node, Result<JSONValue, APIError>) -> Void
 
     let nodes: NodeRegistry
     let mode: Mode
@@ -13,50 +15,79 @@ struct NodeRequests {
     let hooks: Hooks
     let saver: StateSaver
     let update: Update
+    let executor: Executor
+    let disposal: Disposal
 
     /// - Parameters:
     ///   - downtime: how long a killed node stays dead; nil to let the restart policy decide.
     ///   - timeToReady: how long the answer may wait for the node to get ready.
+    /// - Throws: if the request is refused for all nodes. `done` is not called then.
     func change(
-        _ node: Node,
+        _ chosen: [Node],
         _ operation: Route.Operation,
         updates: Bool = false,
         shell: [String: String]? = nil,
         downtime: Duration? = nil,
         timeToReady: Duration? = nil,
-        done: @escaping Answer
+        done: @escaping Answers
     ) throws(APIError) {
         if operation == .start || operation == .restart {
             hooks.retry()
-            node.renewal = Node.Renewal()
+            for node in chosen { update.ledger[node.number].renewal = .init() }
             // `start` does nothing to a running program.
-            if operation == .restart || !node.hasProcess {
-                try update.prepareStart(of: node, isRequested: updates, shell: shell)
+            let spawning = chosen.filter { operation == .restart || !$0.hasProcess }
+            try update.prepareStart(of: spawning, isRequested: updates, shell: shell)
+        }
+        var accepted: [Node] = []
+        for node in chosen {
+            if let refusal = refusal(of: operation, by: node, downtime: downtime) {
+                done(node, .failure(refusal.error(node.name, operation)))
+            } else {
+                accepted.append(node)
+                awaitEffect(of: operation, on: node, timeToReady: timeToReady) { done(node, $0) }
             }
         }
+        switch operation {
+        case .start: executor.begin(.start, for: accepted)
+        case .restart: executor.begin(.restart, for: accepted)
+        case .stop: executor.begin(.stop(.request), for: accepted)
+        default: for node in accepted { node.handle { $0.requested(operation, downtime: downtime, at: node.loop.now) } }
+        }
+    }
+
+    /// Tries the request on a copy of the node's lifecycle, because the node itself may have to wait for others.
+    private func refusal(of operation: Route.Operation, by node: Node, downtime: Duration?) -> Refusal? {
+        var lifecycle = node.lifecycle
+        for case .refuse(let reason) in lifecycle.requested(operation, downtime: downtime, at: node.loop.now) {
+            return reason
+        }
+        return nil
+    }
+
+    private func awaitEffect(
+        of operation: Route.Operation,
+        on node: Node,
+        timeToReady: Duration?,
+        done: @escaping Answer
+    ) {
         let before = node.process?.spawn
-        let now = node.loop.now
-        let refusal = node.handle { lifecycle in
-            switch operation {
-            case .start: lifecycle.startRequested(at: now)
-            case .stop: lifecycle.stopRequested(at: now)
-            case .restart: lifecycle.restartRequested(at: now)
-            case .kill: lifecycle.killRequested(at: now, restUntil: downtime.map { now + $0 })
-            case .pause: lifecycle.pauseRequested(at: now)
-            case .resume: lifecycle.resumeRequested(at: now)
-            default: []
-            }
+        let awaitsTurn = {
+            [.start, .restart, .stop].contains(operation) && nodes.agenda.action(for: node.number) != nil
         }
-        if let refusal { throw refusal.error(node.name, operation) }
         let finish = {
             answer(done) {
+                if awaitsTurn() { return nil }
                 // The status of a blocked node says what it waits for.
-                Self.outcome(of: operation, on: node, before)
+                return Self.outcome(of: operation, on: node, before)
                     ?? (operation != .stop && hooks.isBlocked(node) ? .success(node.status().json) : nil)
             }
         }
         guard let timeToReady else { return finish() }
-        waiters.once({ ![.stopping, .starting].contains(node.state) }, orAfter: timeToReady, then: finish)
+        waiters.once(
+            { !awaitsTurn() && ![.stopping, .starting].contains(node.state) },
+            orAfter: timeToReady,
+            then: finish
+        )
     }
 
     /// Returns the result of a request, or nil while it is in progress.
@@ -78,7 +109,7 @@ struct NodeRequests {
             return operation == .start || process != before ? done() : nil
         case .stop:
             if lifecycle.isAtRest { return done() }
-            guard let process = lifecycle.process, process != before else { return nil }
+            guard let process = lifecycle.process, process != before, lifecycle.state != .stopping else { return nil }
             return .failure(APIError(.conflict, "\(node.name) was started again before it had stopped"))
         case .kill:
             return lifecycle.process == nil || lifecycle.process != before ? done() : nil
@@ -87,21 +118,41 @@ struct NodeRequests {
         }
     }
 
+    /// Removes nodes one at a time, each before the roles that it comes after.
+    func remove(_ chosen: [Node], keepingFolders: Bool, isForced: Bool, done: @escaping Answers) {
+        if keepingFolders { for node in chosen { node.keepFolder() } }
+        let free = Set(executor.plan(.remove, for: chosen).filter(\.awaitedExits.isEmpty).map(\.node))
+        guard let next = chosen.first(where: { free.contains($0.number) }) ?? chosen.first else { return }
+        remove(next, keepingFolder: keepingFolders, isForced: isForced) { result in
+            done(next, result)
+            let rest = chosen.filter { $0 !== next }
+            if mode.current == .goingDown {
+                for node in rest { done(node, .failure(.goingDown)) }
+                return
+            }
+            // This runs at the end of a turn, so the next removal needs a turn of its own to be noticed.
+            waiters.loop.schedule(at: waiters.loop.now) { waiters.hasChanged = true }
+            remove(rest, keepingFolders: keepingFolders, isForced: isForced, done: done)
+        }
+    }
+
     /// Runs the hook `removed`, then stops the node and deletes its folder.
-    func remove(_ node: Node, keepingFolder: Bool, isForced: Bool, done: @escaping Answer) {
-        // Once any request asks to keep the folder, later ones cannot delete it.
-        if keepingFolder { node.keepsFolder = true }
+    private func remove(_ node: Node, keepingFolder: Bool, isForced: Bool, done: @escaping Answer) {
+        let tooLate = APIError(.conflict, "\(node.name) has been removed already")
+        guard nodes[node.name] === node else { return done(.failure(tooLate)) }
         hooks.remove(node) { problem in
             if mode.current == .goingDown { return done(.failure(.goingDown)) }
-            if nodes[node.name] !== node {
-                return done(.failure(APIError(.conflict, "\(node.name) has been removed already")))
-            }
+            guard nodes[node.name] === node else { return done(.failure(tooLate)) }
             if let problem, !isForced {
-                let advice = "Remove it anyway with: supervisor remove \(node.name) --force"
+                let command = "supervisor remove \(node.name) --force"
+                let advice =
+                    keepingFolder
+                    ? "Remove it anyway with: \(command) --keep"
+                    : "Remove it anyway, and delete its data, with: \(command)"
                 return done(.failure(APIError(.conflict, "\(problem); \(node.name) was not removed\n\(advice)")))
             }
-            node.remove()
-            answer(done) { Self.outcomeOfRemoval(of: node, keepingFolder: keepingFolder) }
+            executor.begin(.remove, for: [node])
+            answer(done) { outcomeOfRemoval(of: node, keepingFolder: keepingFolder) }
         }
     }
 
@@ -113,11 +164,27 @@ struct NodeRequests {
         }
     }
 
-    private static func outcomeOfRemoval(of node: Node, keepingFolder: Bool) -> Result<JSONValue, APIError>? {
+    private func outcomeOfRemoval(of node: Node, keepingFolder: Bool) -> Result<JSONValue, APIError>? {
         guard node.lifecycle.isRemoved else { return nil }
         let kept = node.keepsFolder && !keepingFolder ? "\(node.folderPath): \(Disposal.keptByOther)" : nil
-        guard let left = node.leftBehind ?? kept else { return .success(NodeNames([node.name]).json) }
+        guard let left = disposal.leftBehind[node.name] ?? kept else { return .success(NodeNames([node.name]).json) }
         return .failure(APIError(.conflict, "\(node.name) is removed, but its folder was not deleted: \(left)"))
+    }
+}
+
+extension NodeLifecycle {
+    fileprivate mutating func requested(_ operation: Route.Operation, downtime: Duration?, at now: Instant)
+        -> [LifecycleAction]
+    {
+        switch operation {
+        case .start: startRequested(at: now)
+        case .stop: stopRequested(at: now)
+        case .restart: restartRequested(at: now)
+        case .kill: killRequested(at: now, restUntil: downtime.map { now + $0 })
+        case .pause: pauseRequested(at: now)
+        case .resume: resumeRequested(at: now)
+        default: []
+        }
     }
 }
 

@@ -4,9 +4,18 @@ import ClusterFiles
 import ControlAPI
 import Supervision
 
-/// Compares the nodes that are wanted with those that are there.
+/// Compares the nodes that are wanted with those that are there, and plans what `up`, `add` and an update do.
 struct Reconciler {
-    typealias Present = (settings: NodeSettings, state: NodeState, membership: Membership)
+    struct Present {
+        /// What the node is to run with, and what it has run with so far.
+        let settings: NodeSettings
+        let earlier: NodeSettings
+        let state: NodeState
+        let activity: NodeStep.Subject.Activity
+        let membership: Membership
+        /// Whether its program has finished by itself, so that no request has stopped it.
+        var hasFinished = false
+    }
 
     typealias Seat = (number: Int, role: NodeRole?)
 
@@ -18,13 +27,13 @@ struct Reconciler {
     let folders: FolderSurvey
     /// The nodes whose folders were deleted, and that a bare `up` makes again.
     var deleted: [Seat] = []
-    /// The nodes that an update has to renew, with the settings that they have had so far.
-    var outOfDate: [Int: NodeSettings] = [:]
     /// The plan that the daemon has applied last, to tell which roles have grown since.
     var applied: ClusterPlan?
 
+    /// Returns the nodes that a request creates. Whether the others are out of date may depend on them.
+    ///
     /// - Throws: if the request has to be refused.
-    func changes(for request: AddNodes) throws(APIError) -> Changes {
+    func additions(for request: AddNodes) throws(APIError) -> Changes {
         var changes = Changes()
         var seats: [Seat] = []
         if case .more(let count) = request.amount {
@@ -37,7 +46,6 @@ struct Reconciler {
         } else {
             seats = try missing(for: request.amount).sorted(on: \.number)
             try checkWay(for: seats.map(\.number))
-            choose(&changes, startsStopped: request.amount != .present)
         }
         let new = seats.map(\.number)
         try checkRange(of: new)
@@ -48,6 +56,25 @@ struct Reconciler {
             throw APIError(.configuration, "\(layout.configFile): \(clash)")
         }
         if !new.isEmpty { try checkReach(of: changes.all) }
+        return changes
+    }
+
+    /// Returns the whole plan of a request.
+    ///
+    /// - Parameter outOfDate: the nodes that an update has to renew.
+    func changes(for request: AddNodes, with additions: Changes, outOfDate: Set<Int> = []) -> Changes {
+        var changes = additions
+        switch request.amount {
+        case .more: break
+        case .present: choose(&changes, outOfDate, startsStopped: false)
+        case .upTo, .configured: choose(&changes, outOfDate, startsStopped: true)
+        }
+        let new = changes.create.map { NodeStep.Subject($0.settings, next: $0.settings, .idle) }
+        var actions: [Int: NodeStep.Action] = [:]
+        for number in changes.start + new.map(\.number) { actions[number] = .start }
+        for number in changes.restart { actions[number] = .restart }
+        let existing = nodes.map { NodeStep.Subject($0.earlier, next: $0.settings, $0.activity) }
+        changes.steps = NodeStep.plan(actions, among: existing + new)
         return changes
     }
 
@@ -126,18 +153,21 @@ struct Reconciler {
     // MARK: Existing nodes
 
     /// Chooses the existing nodes to start and to restart.
-    private func choose(_ changes: inout Changes, startsStopped: Bool) {
+    private func choose(_ changes: inout Changes, _ outOfDate: Set<Int>, startsStopped: Bool) {
         changes.existing = nodes.map(\.settings).filter(plan.describes)
-        for (node, state, _) in nodes where plan.describes(node) {
-            let earlier = outOfDate[node.number]
+        for present in nodes where plan.describes(present.settings) {
+            let (node, state) = (present.settings, present.state)
+            let earlier = outOfDate.contains(node.number) ? present.earlier : nil
             switch state {
             case .starting, .ready, .unready:
-                if let earlier { changes.replace([(earlier, node)]) }
+                // A node that has not spawned yet will start with the new settings anyway.
+                if let earlier, present.activity != .idle { changes.replace([(earlier, node)]) }
             case .stopping:
                 if startsStopped { changes.start.insert(node.number) }
                 if let earlier { changes.vacated.formUnion(earlier.listeningPorts) }
             case .created, .stopped, .failed, .backoff:
-                guard startsStopped || state != .stopped && earlier != nil else { continue }
+                let wasStopped = state == .stopped && !present.hasFinished
+                guard startsStopped || !wasStopped && earlier != nil else { continue }
                 changes.idle.append(node)
                 changes.start.insert(node.number)
             case .paused: continue
@@ -162,8 +192,9 @@ struct Reconciler {
     /// Checks that the cluster can run the hook `adding`, which needs nodes that are members already.
     private func checkMembers(for role: RolePlan) throws(APIError) {
         guard role.hooks.commands[.adding] != nil, !nodes.contains(where: { $0.membership == .member }),
-            let (node, state, _) = nodes.first(where: { $0.state != .ready })
+            let late = nodes.first(where: { $0.state != .ready })
         else { return }
+        let (node, state) = (late.settings, late.state)
         throw APIError(
             .conflict,
             "cannot add nodes: \(node.name) is \(state.rawValue), and the hook `adding` has to wait until all nodes are ready\n"

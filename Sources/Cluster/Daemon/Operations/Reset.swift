@@ -128,6 +128,7 @@ struct Reset: Operation {
 
     private func stop() -> Step {
         hooks.cancel(because: "the cluster is being reset")
+        parts.nodes.agenda = Agenda()
         for node in nodes { node.holdForStop() }
         for node in nodes {
             // A node that gets its stop signal must not wait for the disk until it is killed.
@@ -160,7 +161,7 @@ struct Reset: Operation {
         for node in nodes {
             platform.forgetLog(of: node)
             try store.renew(node.stored, among: all)
-            if node.planned.id != .unused { node.planned.id = .awaited }
+            parts.changes.forget(node.number)
             node.forgetPast(continuingWith: parts.nodes.options)
             parts.network.disk(of: node.name)?.reset()
         }

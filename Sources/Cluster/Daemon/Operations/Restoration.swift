@@ -13,6 +13,7 @@ struct Restoration {
     let hasMoved: Bool
     let mayStart: Bool
     let disposal: Disposal
+    let executor: Executor
     let faults: ClusterFaults
 
     private var plan: ClusterPlan { configuration.plan }
@@ -30,7 +31,9 @@ struct Restoration {
             let source = isDescribed ? configuration : recorded.configuration.flatMap { earlier[$0] } ?? configuration
             let stored = StoredNode(settings: source.plan.node(recorded), folder: recorded.folder)
             if try store.recover(stored) {
-                found.append((add(stored, recorded, from: source, at: now), recorded))
+                let node = add(stored, recorded, from: source, at: now)
+                node.recall(recorded, startedWith: recorded.configuration.flatMap { earlier[$0] })
+                found.append((node, recorded))
                 continue
             }
             homeless.append(recorded.name)
@@ -45,14 +48,13 @@ struct Restoration {
         if mayStart { store.recordInstalledFiles(of: disposal.nodes.all.map(\.stored)) }
         for problem in store.clearLeftovers() { events.record(.warning, message: "not deleted: \(problem)") }
         try disposal.platform.killRemains(of: record, withoutFolder: homeless)
-        for (node, recorded) in found {
-            if let configuration = recorded.configuration.flatMap({ earlier[$0] }) {
-                var settings = configuration.plan.node(recorded)
-                settings.id = node.planned.id
-                node.started = Node.Start(settings: settings, configuration: configuration, inputs: recorded.inputs)
-            }
-            try restore(node, recorded)
+        for (node, recorded) in found { try restore(node, recorded) }
+        // The paths in the environment of a moved process are wrong.
+        guard hasMoved, mayStart else { return }
+        let adopted = found.filter {
+            $0.recorded.intent == .running && $0.node.process?.pid == $0.recorded.process?.pid
         }
+        executor.begin(.restart, for: adopted.map(\.node).filter(\.hasProcess))
     }
 
     private func add(_ stored: StoredNode, _ recorded: NodeRecord, from configuration: Configuration, at now: Instant)
@@ -64,11 +66,7 @@ struct Restoration {
             restarts: recorded.restarts,
             lastExit: recorded.lastExit.map { Exit(status: $0.status, at: Instant(of: $0.at, now: now)) }
         )
-        let node = disposal.nodes.add(stored, from: configuration, past: past)
-        node.history.exitedAt = recorded.lastExit?.at
-        node.keepsFolder = recorded.keepsFolder
-        node.membership = recorded.membership
-        return node
+        return disposal.nodes.add(stored, from: configuration, past: past)
     }
 
     /// Returns the configurations with which the recorded processes were started, by their text.
@@ -93,8 +91,6 @@ struct Restoration {
             if mayStart, node.hasProcess, plan.overrides[node.number]?.port != nil {
                 node.plan(node.wanted(by: configuration), from: configuration)
             }
-            // The paths in the environment of a moved process are wrong.
-            if hasMoved, recorded.intent == .running, mayStart { node.restart() }
         } else if recorded.intent == .removed {
             node.remove()
         } else if recorded.isMeantToRun, mayStart {

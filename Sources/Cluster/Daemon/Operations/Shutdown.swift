@@ -18,6 +18,7 @@ final class Shutdown: Operation {
     private static let strayTimeout: Duration = .seconds(5)
 
     private let disposal: Disposal
+    private let executor: Executor
     private let waiters: Waiters
     private let report: (Event) -> Void
     private var nodes: [Node] { disposal.nodes.all }
@@ -26,15 +27,14 @@ final class Shutdown: Operation {
     var stoppedBefore: [String] = []
     /// The nodes that were running when the first request came; nil before that.
     private var stopping: [Node]?
-    /// The nodes that are not stopped yet, because later roles may still need them.
-    private var needed: [Node] = []
     /// Whether folders and data are kept. Once any request asks for that, later ones cannot delete them.
     private var keepsData = false
     private var answers: [(DownResult) -> Void] = []
     private var result: DownResult?
 
-    init(_ disposal: Disposal, _ waiters: Waiters, report: @escaping (Event) -> Void) {
+    init(_ disposal: Disposal, _ executor: Executor, _ waiters: Waiters, report: @escaping (Event) -> Void) {
         self.disposal = disposal
+        self.executor = executor
         self.waiters = waiters
         self.report = report
     }
@@ -53,36 +53,13 @@ final class Shutdown: Operation {
         stopping = nodes.filter { !$0.lifecycle.isAtRest }
         platform.stopWatchingLogs(areToBeDeleted: !keepingData)
         report(.began)
-        needed = nodes
-        stopUnneeded()
+        executor.begin(.stop(.shutdown), for: nodes)
         // Requests that wait for these nodes get their answers first.
         waiters.once({ true }) { [self] in run(from: .stoppingNodes, waiters) }
     }
 
-    /// These nodes may stop now, because they have no process or no running node depends on them.
-    private var unneeded: [Node] {
-        if needed.isEmpty { return [] }
-        let roles = nodes.filter { !$0.lifecycle.isAtRest }.reduce(Set<String>()) {
-            $0.union($1.settings.prerequisites)
-        }
-        return needed.filter { !$0.hasProcess || $0.settings.role.map { roles.contains($0.name) } != true }
-    }
-
-    private var isAnyStopping: Bool { nodes.count { !$0.lifecycle.isAtRest } > needed.count { !$0.lifecycle.isAtRest } }
-
-    private func stopUnneeded() {
-        // Nodes that were started with different files may come after each other.
-        let isDeadlocked = unneeded.isEmpty && !isAnyStopping
-        let due = Set((isDeadlocked ? needed : unneeded).map(\.number))
-        let stopped = needed.filter { due.contains($0.number) }
-        needed.removeAll { due.contains($0.number) }
-        for node in stopped { node.holdForStop() }
-        for node in stopped { node.stop(for: .shutdown) }
-    }
-
     func isOver(_ step: Step) -> Bool {
         switch step {
-        case .stoppingNodes where !needed.isEmpty: !unneeded.isEmpty || !isAnyStopping
         case .stoppingNodes: nodes.allSatisfy(\.lifecycle.isAtRest) && !platform.isRotatingLogs
         case .killingStrays: platform.killStrays()
         }
@@ -91,11 +68,7 @@ final class Shutdown: Operation {
     func timeout(of step: Step) -> Duration? { step == .killingStrays ? Self.strayTimeout : nil }
 
     func step(after step: Step, hasTimedOut: Bool) -> Step? {
-        if step == .stoppingNodes {
-            if needed.isEmpty { return .killingStrays }
-            stopUnneeded()
-            return .stoppingNodes
-        }
+        if step == .stoppingNodes { return .killingStrays }
         if hasTimedOut {
             disposal.events.record(.warning, message: "processes started by nodes have not exited after SIGKILL")
         }

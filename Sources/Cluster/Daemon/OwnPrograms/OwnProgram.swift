@@ -46,10 +46,15 @@ final class OwnProgram {
 
     // MARK: End
 
+    private var explanation: LastExit.Explanation? {
+        get { node.history.explanation }
+        set { node.explainExit(newValue) }
+    }
+
     /// - Parameter suspect: what the driver has done to the process that may have made it hang.
     func hung(_ reason: KillReason, listener: WrongListener? = nil, suspect: Interference? = nil) {
-        let before = node.history.explanation?.advice
-        node.history.explanation = .init(
+        let before = explanation?.advice
+        explanation = .init(
             reason,
             activity: node.driver.complaint ?? node.spawner.hangWatch?.activity,
             listener: listener
@@ -59,7 +64,7 @@ final class OwnProgram {
             blame(suspect, log: lines(from: logStart), isEarly: isEarly)
         }
         // Warns only when the advice has changed. A wrong listener was reported when it was found.
-        guard let found = node.history.explanation, let advice = found.advice, advice != before, listener == nil else {
+        guard let found = explanation, let advice = found.advice, advice != before, listener == nil else {
             return
         }
         node.warn(found.summary, advice: advice)
@@ -74,13 +79,13 @@ final class OwnProgram {
         let state = node.state
         if state == .ready { hasAwaitedPortInVain = false }
         guard node.history.missedDeadline == nil else { return }
-        let before = exchange(&node.history.explanation, with: nil)?.advice
+        let before = exchange(&explanation, with: nil)?.advice
         // The log cannot explain an exit that a stop or a signal from outside has caused.
         guard state != .stopping, ![.unknown, .signal(.kill), .signal(.terminate)].contains(status) else { return }
         // Without health checks a program is ready from its start.
         let isEarly = state == .starting || node.lifecycle.uptime(at: node.loop.now) ?? .zero < Self.timeToListen
         if status.isSuccess, isEarly, endBackgroundProcesses() {
-            node.history.explanation = .wentIntoBackground
+            explanation = .wentIntoBackground
             return
         }
         if isEarly, hasOwnPort { awaitPortIfBlocked() }
@@ -88,17 +93,17 @@ final class OwnProgram {
         guard blockedPort == nil || suspect != nil else { return }
         let log = lines(from: logStart)
         if !status.isSuccess {
-            node.history.explanation = .init(log: log)
+            explanation = .init(log: log)
         } else {
-            node.history.explanation =
+            explanation =
                 state == .starting && hasOwnPort ? .finished(beforeServing: node.settings.port) : .finished
         }
         if hasOwnPort, !node.settings.worker.takesInput {
-            node.history.explanation = .allowingForEmptyInput(node.history.explanation, log: log, status: status)
+            explanation = .allowingForEmptyInput(explanation, log: log, status: status)
         }
         guard isEarly, let refusal else { return blame(suspect, log: log, isEarly: isEarly) }
-        let logged = status.isSuccess ? nil : node.history.explanation?.summary
-        node.history.explanation = .init(
+        let logged = status.isSuccess ? nil : explanation?.summary
+        explanation = .init(
             [logged, refusal.summary].compactMap(\.self).joined(separator: "; "),
             advice: refusal.advice
         )
@@ -114,7 +119,7 @@ final class OwnProgram {
         let last = Array(log.suffix(Self.searchedLineCount))
         let ofWire = Interference(ofWireIn: last, wasRefusedRing: network.wasRefusedRing(node.name), isEarly: isEarly)
         guard let interference = suspect ?? (network.intercepts ? ofWire : nil) else { return }
-        node.history.explanation = .blaming(interference, besides: node.history.explanation, log: last)
+        explanation = .blaming(interference, besides: explanation, log: last)
     }
 
     /// Returns whether the exited process has left others outside its group. Kills them if the node will be restarted:

@@ -35,7 +35,7 @@ final class HangWatch {
 
     /// When to call ``sampleIfDue()``; nil while no deadline of `health` applies.
     var nextSample: Instant? {
-        node.settings.isBuiltIn ? nil : current?.nextSample ?? node.lifecycle.silence?.suspectFrom
+        node.settings.traits.isSilentOnlyIfHung ? nil : current?.nextSample ?? node.lifecycle.silence?.suspectFrom
     }
 
     var activity: String? { overdue?.pid == node.process?.pid ? overdue?.activity : nil }
@@ -57,7 +57,7 @@ final class HangWatch {
             // A debugger holds the process.
             if ProcessActivity.of(pid: pid)?.state == "t" { return .zero }
         }
-        return node.settings.isBuiltIn ? nil : current?.detector.hungTime ?? .zero
+        return node.settings.traits.isSilentOnlyIfHung ? nil : current?.detector.hungTime ?? .zero
     }
 
     func sampleIfDue() {

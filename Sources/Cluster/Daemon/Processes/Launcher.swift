@@ -34,8 +34,7 @@ final class Launcher {
             throw .permanent(error.message)
         }
         do throws(SpawnError) {
-            // The built-in node does its log no harm, so it gets the file itself.
-            let stream = try log.open(directly: node.settings.isBuiltIn && copy?.otherCommand == nil)
+            let stream = try log.open(directly: node.settings.traits.keepsOwnLog && copy?.otherCommand == nil)
             // The request has only the descriptor's number, so the optimiser would close it before the spawn.
             defer { withExtendedLifetime(stream) {} }
             request.output = .descriptors(output: stream.rawValue, error: stream.rawValue)

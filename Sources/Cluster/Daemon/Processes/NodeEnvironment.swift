@@ -37,7 +37,7 @@ struct NodeEnvironment {
         }
         for port in settings.namedPorts { variables[port.variable] = String(port.port) }
         // The built-in node would tell its peers to dial `localhost`.
-        if settings.host != NodeSettings.sharedHost, settings.isBuiltIn {
+        if settings.host != NodeSettings.sharedHost, settings.traits.discoversPeers {
             variables["ADVERTISE"] = settings.place.nat == nil ? settings.address : "none"
         }
         variables.merge(additions.dotEnv) { _, own in own }

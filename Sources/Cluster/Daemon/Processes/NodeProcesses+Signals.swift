@@ -38,7 +38,7 @@ extension NodeProcesses {
     /// In a partial mesh, each node that stops makes its neighbours dial others. With a thousand nodes, that load
     /// delays the remaining stop signals by seconds. So built-in nodes stand still until their own signal comes.
     func holdUntilSignalled() -> Bool {
-        guard node.settings.isBuiltIn, node.settings.mesh.topology == .partial, let first else { return false }
+        guard node.settings.traits.canBeHeld, node.settings.mesh.topology == .partial, let first else { return false }
         first.isHeld = true
         first.signalGroup(.stopIsComing)
         return true
@@ -65,7 +65,7 @@ extension NodeProcesses {
 
     /// Returns the descendants of the first process. The built-in node has none.
     func descendants() -> [ProcessStat] {
-        guard isFirstProcessAlive, !node.settings.isBuiltIn, let pid = first?.pid else { return [] }
+        guard isFirstProcessAlive, !node.settings.traits.isSingleProcess, let pid = first?.pid else { return [] }
         return Self.stats(of: ProcessTree.members(under: pid).dropFirst())
     }
 
@@ -122,7 +122,7 @@ extension NodeProcesses {
         var known = descendants + detached
         // The search for markers reads all of /proc. A restart after a crash does without it if the filter shows that no
         // process is left, and a stop repeats it only while it finds processes.
-        let mayHaveOthers = !node.settings.isBuiltIn && launcher.network.mayHaveProcesses(under: group)
+        let mayHaveOthers = !node.settings.traits.isSingleProcess && launcher.network.mayHaveProcesses(under: group)
         var searches =
             isFirstProcessAlive || lost != nil || mayHaveOthers && node.history.explanation != .wentIntoBackground
         return Orphans(

@@ -131,7 +131,7 @@ final class NodeProcesses: Spawner {
         // SIGCONT makes a built-in worker reconnect at once. Other programs ignore it.
         if recorded.intent != .paused { try handle.send(.resume) }
         try watch(handle, id, startedAt: startedAt, identity: identity)
-        if !node.settings.isBuiltIn { log.output.adopt(from: identity.pid) }
+        if !node.settings.traits.keepsOwnLog { log.output.adopt(from: identity.pid) }
         log.watch()
         return true
     }

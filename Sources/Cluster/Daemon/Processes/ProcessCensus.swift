@@ -32,7 +32,7 @@ final class ProcessCensus {
 
     /// Reads the markers of the processes that have started since the last call.
     func update() throws(SystemCallError) {
-        if nodes.all.allSatisfy(\.settings.isBuiltIn) { return }
+        if nodes.all.allSatisfy(\.settings.traits.isSingleProcess) { return }
         let running = Set(try Directory.list("/proc").compactMap { Int32($0) })
         marked = marked.mapValues { $0.intersection(running) }
         for pid in running.subtracting(seen) {
@@ -46,7 +46,7 @@ final class ProcessCensus {
 
     /// Returns the processes that have a node's marker. All nodes that stop in one turn of the loop share one update.
     func markedProcesses(of node: Node) throws(SystemCallError) -> [Int32] {
-        if node.settings.isBuiltIn { return [] }
+        if node.settings.traits.isSingleProcess { return [] }
         if exchange(&lastSearch, with: node.loop.now) != node.loop.now { try update() }
         // An id may have passed to another process between two updates.
         return marked[node.name, default: []].filter { ProcessMarker.isPresent(layout.marker(of: node.name), in: $0) }
@@ -61,13 +61,14 @@ final class ProcessCensus {
 
     func processes(of node: Node) -> Set<Int32> {
         guard let pid = node.process?.pid else { return [] }
-        return node.settings.isBuiltIn ? [pid] : marked[node.name, default: []].union(ProcessTree.members(under: pid))
+        return node.settings.traits.isSingleProcess
+            ? [pid] : marked[node.name, default: []].union(ProcessTree.members(under: pid))
     }
 
     /// Includes the children that have exited, so that the sum does not fall with them.
     func processorTime(of node: Node) -> Duration? {
         let times = processes(of: node).compactMap(
-            node.settings.isBuiltIn ? ProcessorTime.used : ProcessorTime.usedWithReapedChildren
+            node.settings.traits.isSingleProcess ? ProcessorTime.used : ProcessorTime.usedWithReapedChildren
         )
         return times.isEmpty ? nil : times.reduce(.zero, +)
     }

@@ -57,7 +57,7 @@ final class ProgramScan {
         let filled = (try? node.filled(among: [node])) ?? node
         var walk = Walk(filled, environment, directory: layout.directory, templatePaths: paths, facts)
         facts.beginScan(ofNodeIn: walk.folder)
-        if !node.isBuiltIn {
+        if !node.traits.comesWithSupervisor {
             if filled.worker != node.worker { walk.ownWords = Self.words(of: filled).subtracting(Self.words(of: node)) }
             walk.readCommand()
         }

@@ -26,7 +26,7 @@ final class ReportingNode: NodeDriver {
     init(_ node: Node, _ drivers: Drivers) {
         self.node = node
         self.drivers = drivers
-        program = node.settings.isBuiltIn ? nil : OwnProgram(node, drivers.network)
+        program = node.settings.traits.comesWithSupervisor ? nil : OwnProgram(node, drivers.network)
     }
 
     // MARK: Processes

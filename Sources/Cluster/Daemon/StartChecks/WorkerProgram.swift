@@ -63,7 +63,7 @@ private struct ProgramSearch: Hashable {
     var name: String { configured.command.first ?? "" }
 
     func find(in templates: Templates) throws(APIError) -> WorkerProgram {
-        if configured.isBuiltIn, let own = try? CurrentProcess.executablePath() {
+        if configured.traits.comesWithSupervisor, let own = try? CurrentProcess.executablePath() {
             return (beside(own) ?? inSearchPath).map { WorkerProgram(command: $0) }
                 ?? WorkerProgram(command: own, arguments: [name])
         }

@@ -197,6 +197,8 @@ final class DiskStore: NodeStore {
         return changes
     }
 
+    func forgetComparison(of node: StoredNode) { compared.forget(node.settings.number) }
+
     func install(_ changes: FileChanges, in node: StoredNode) throws(APIError) {
         if changes.written.isEmpty, changes.deleted.isEmpty, changes.spared.isEmpty { return }
         compared.forget(node.settings.number)

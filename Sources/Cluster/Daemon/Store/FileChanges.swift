@@ -47,6 +47,7 @@ extension FileChanges {
         render: (NodeRoster) throws -> [NodeFile]
     ) throws {
         let installed = InstalledFiles(in: folder)
+        var journals = Journals(in: folder, installed)
         var earlier: [String: Fingerprint]?
         if let roster = installed.roster, files.contains(where: { $0.roster ?? roster != roster }) {
             earlier = [:]
@@ -73,8 +74,9 @@ extension FileChanges {
                 installed.roster == nil ? old?.source == new.source : old != nil && earlier?[file.path] == old?.content
             let isData = rules.isClone && !file.isSource
             let isEdit = lacksMode || !isOnlyRelisted && !isData
-            if try installed.mayReplace(file.path, in: folder, by: new.content) || isMadeRoomFor(file.path, in: folder)
-            {
+            let isFree =
+                try installed.mayReplace(file.path, in: folder, by: new.content) || isMadeRoomFor(file.path, in: folder)
+            if isFree, try !journals.protect(file.path) {
                 if isEdit { edited.append(file) } else { incidental.append(file) }
             } else if !isData, old?.content != new.content {
                 if isEdit { kept.append(file.path) } else { keptWithOldPeers.append(file.path) }
@@ -107,12 +109,17 @@ extension FileChanges {
         besides present: Set<String>,
         _ rules: Rules
     ) throws(SystemCallError) {
+        var journals = Journals(in: folder, installed)
         for path in installed.files.keys.sorted() where !present.contains(path) {
             guard !rules.isClone || NodeTemplate.isCode(path),
                 !path.split(separator: "/").contains(where: { $0 == ".." || NodeTemplate.isLitter($0) }),
                 try FileInfo.ifExists(at: "\(folder)/\(path)") != nil
             else { continue }
-            if try installed.mayReplace(path, in: folder) { deleted.append(path) } else { spared.append(path) }
+            if try installed.mayReplace(path, in: folder), try !journals.protect(path) {
+                deleted.append(path)
+            } else {
+                spared.append(path)
+            }
         }
         // Files stay if their folder holds the node's data: a database needs all its files, even unchanged ones.
         let places = Set(deleted.map { File.split($0).folder })

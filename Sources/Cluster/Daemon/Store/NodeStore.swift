@@ -9,6 +9,7 @@ import Posix
 //     Templates       loads the template, and renders it for a node
 //     NodeFolders     makes and deletes folders safely; FolderSync brings new ones to the disk
 //     FileChanges     compares a folder with the template; ComparedFolders caches the results
+//     Journals        finds the unchanged files that a node's database depends on
 //     HandMadeClone   lets a folder run that the user has copied from their node-1
 
 /// A node's specification, and the folder that was made for it.
@@ -47,6 +48,8 @@ protocol NodeStore: AnyObject {
         inDetail: Bool
     )
         throws(APIError) -> FileChanges
+    /// Makes the next comparison read the folder again, because the node may have written to it.
+    func forgetComparison(of node: StoredNode)
     func install(_ changes: FileChanges, in node: StoredNode) throws(APIError)
     /// - Throws: if a reset would empty a folder that the supervisor did not make.
     func requireOwnFolders(of nodes: [StoredNode]) throws(APIError)

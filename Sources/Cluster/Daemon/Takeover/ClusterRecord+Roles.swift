@@ -2,12 +2,28 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
+import Posix
 
 /// Fits the nodes of a kept cluster to a cluster.yaml that has got or lost its `roles`.
 ///
 /// A node's data belongs to its program. So the command that a node was started with decides its role, and its number
 /// only chooses among roles with like commands.
 extension ClusterRecord {
+    /// Throws if cluster.yaml is gone, as on another branch, so that built-in nodes would take the place of the user's.
+    func requireFile(for plan: ClusterPlan, in layout: Layout) throws(APIError) {
+        guard !plan.runsOwnPrograms, (try? FileInfo(at: layout.configFile)) == nil else { return }
+        // A text that this release cannot read tells nothing.
+        let earlier = Set(nodes.compactMap(\.configuration)).compactMap {
+            try? ClusterPlan.parse($0, file: "", variables: [:])
+        }
+        guard earlier.contains(where: { !$0.roles.isEmpty || $0.runsOwnPrograms && $0.original == nil }) else { return }
+        throw APIError(
+            .configuration,
+            "\(layout.configFile) is gone, and the kept nodes need it; nothing was changed\n"
+                + "Put it back, or name their file with: supervisor up --file FILE"
+        )
+    }
+
     /// - Throws: if the role of a node stays in doubt.
     mutating func assignRoles(by plan: ClusterPlan, in layout: Layout) throws(APIError) {
         var earlier: [String: ClusterPlan] = [:]

@@ -33,6 +33,11 @@ extension NodeLifecycle {
         }
     }
 
+    /// Whether a request is stopping the process in order to start the next.
+    package var isRestarting: Bool {
+        if case .stopping(_, .restart, _) = phase { true } else { false }
+    }
+
     /// When the policy will restart the node, or nil if it will not.
     package var nextRestart: Instant? {
         switch phase {

@@ -12,19 +12,48 @@ import Testing
         known: [Int: NodeState] = [:],
         folders: [Int: FolderSurvey.Entry] = [:],
         deleted: Set<Int> = [],
+        outOfDate: Set<Int> = [],
         yaml: String = "nodes: 3"
     ) throws -> Changes {
         let plan = try ClusterPlan.parse(yaml, file: "cluster.yaml", variables: [:])
-        let nodes = known.sorted { $0.key < $1.key }.map { (plan.node($0.key), $0.value, Membership.new) }
+        let nodes = known.sorted { $0.key < $1.key }.map { present(plan.node($0.key), $0.value, .new) }
         let (layout, survey) = (Layout(directory: "/cluster"), FolderSurvey(entries: folders))
-        return try Reconciler(
+        let reconciler = Reconciler(
             plan: plan,
             layout: layout,
             nodes: nodes,
             folders: survey,
             deleted: deleted.map { ($0, nil) }
         )
-        .changes(for: AddNodes(amount))
+        let request = AddNodes(amount)
+        return reconciler.changes(for: request, with: try reconciler.additions(for: request), outOfDate: outOfDate)
+    }
+
+    private func present(_ node: NodeSettings, _ state: NodeState, _ membership: Membership) -> Reconciler.Present {
+        let activity: NodeStep.Subject.Activity = state == .ready ? .running : state == .stopping ? .stopping : .idle
+        return .init(settings: node, earlier: node, state: state, activity: activity, membership: membership)
+    }
+
+    private let shop = "roles: {store: {}, app: {after: [store]}}"
+
+    @Test func upStartsARoleAfterTheEarlierOnes() throws {
+        let steps = try changes(.configured, known: [1: .stopped], yaml: shop).steps
+        #expect(steps == [NodeStep(node: 1, action: .start), NodeStep(node: 2, action: .start, awaitedStarts: [1])])
+    }
+
+    @Test func anUpdateStopsTheStoreLastAndStartsItFirst() throws {
+        let steps = try changes(.configured, known: [1: .ready, 2: .ready], outOfDate: [1, 2], yaml: shop).steps
+        #expect(
+            steps == [
+                NodeStep(node: 1, action: .restart, awaitedExits: [2]),
+                NodeStep(node: 2, action: .restart, awaitedStarts: [1]),
+            ]
+        )
+    }
+
+    @Test func aSaveStartsAFailedNodeButNoStoppedOne() throws {
+        let steps = try changes(.present, known: [1: .stopped, 2: .failed, 3: .ready], outOfDate: [1, 2]).steps
+        #expect(steps == [NodeStep(node: 2, action: .start)])
     }
 
     private let foreign = FolderSurvey.Entry.foreign(isUsers: true)
@@ -32,9 +61,9 @@ import Testing
     private func seats(_ request: AddNodes, known: [Int] = [], kept: [Int: NodeRole] = [:]) throws -> [String] {
         let plan = try ClusterPlan.parse("roles: {hub: {}, peer: {nodes: 2}}", file: "cluster.yaml", variables: [:])
         let survey = FolderSurvey(entries: kept.mapValues { _ in .kept(.id("a")) }, keptRoles: kept)
-        let nodes = known.map { (plan.node($0), NodeState.ready, Membership.member) }
+        let nodes = known.map { present(plan.node($0), .ready, .member) }
         return try Reconciler(plan: plan, layout: Layout(directory: "/cluster"), nodes: nodes, folders: survey)
-            .changes(for: request).create.map(\.settings)
+            .additions(for: request).create.map(\.settings)
             .map { "\($0.number) \($0.role?.name ?? "") \($0.role?.index ?? 0)" }
     }
 

@@ -110,6 +110,7 @@ final class ClusterSimulation {
     }
 
     private func forgetDaemon() {
+        machine.together = ([], [])
         loop.cancelAllTimers()
         for group in groups { group.spawner = nil }
         (cluster, hasEnded, unanswered) = (nil, false, [:])
@@ -120,6 +121,7 @@ final class ClusterSimulation {
         guard let cluster else { return }
         loop.simulateTurn(until: loop.now)
         cluster.turnEnded()
+        machine.checkOrderOfStops()
         machine.isFounded = cluster.parts.nodes.admission.hasMembers
         for node in nodes {
             let (isRunning, last) = (machine.runs(node.number), machine.groups[node.number]?.pid)
@@ -150,6 +152,7 @@ final class ClusterSimulation {
     /// Notes a request, and returns the function that takes its one answer.
     private func ask(_ kind: String, _ detail: String = "") -> (_ isSuccess: Bool) -> Void {
         note(kind, detail)
+        machine.together = ([], [])
         let id = machine.nextSerial()
         unanswered[id] = "\(kind) \(detail)"
         return { [unowned self] isSuccess in
@@ -159,14 +162,15 @@ final class ClusterSimulation {
     }
 
     private func request() {
-        switch nodes.isEmpty ? 0 : Int.random(in: 0..<24, using: &random) {
+        switch nodes.isEmpty ? 0 : Int.random(in: 0..<27, using: &random) {
         case 0..<4: add(pick([.configured, .upTo(3)]))
         case 4..<7: add(.more(pick([1, 2])))
         case 7..<10: remove(pick(nodes), keepingFolder: chance(30), isForced: chance(30))
         case 10: down(keepingData: chance(60))
         case 11: reset()
+        case 16..<19: change(nodes, pick([.start, .stop, .restart]))
         case 12..<16: add(pick([.configured, .present]), updates: true)
-        default: change(pick(nodes), pick([.start, .stop, .stop, .restart, .restart, .kill, .pause, .resume]))
+        default: change([pick(nodes)], pick([.start, .stop, .stop, .restart, .restart, .kill, .pause, .resume]))
         }
     }
 
@@ -181,27 +185,53 @@ final class ClusterSimulation {
         }
         if updates { machine.appliedSignals.insert(machine.plan.lifecycle.stop.signal) }
         let role = machine.plan.roleNames.randomElement(using: &random)
+        let before = undisturbed
         cluster?.adding.begin(AddNodes(amount, role: amount.isMore ? role : nil), updates: updates) {
-            answer($0.isSuccess)
+            [unowned self] result in
+            answer(result.isSuccess)
+            expectOrder(among: before, named: (try? result.get().restarted) ?? [], restarting: true)
         }
     }
 
-    private func change(_ node: Node, _ operation: Route.Operation) {
+    /// The processes that nobody has told to stop.
+    private var undisturbed: [SimulatedMachine.Group] {
+        groups.filter {
+            $0.status == nil && !$0.wasAskedToStop && !$0.signals.contains(.kill)
+                && cluster?.parts.nodes.agenda.action(for: $0.settings.number) == nil
+                && $0.spawner?.node.membership == .member
+        }
+    }
+
+    private func expectOrder(among running: [SimulatedMachine.Group], named names: [String], restarting: Bool) {
+        // A reset and a removal go on by themselves, and stop nodes too.
+        if unanswered.values.contains(where: { $0.hasPrefix("reset") || $0.hasPrefix("remove") }) { return }
+        let stopping = running.filter { names.contains($0.settings.name) }
+        machine.together = (stopping, restarting ? stopping.map(\.settings) : [])
+        if Set(stopping.map(\.settings.role?.name)).count > 1 { reached.insert("roles stop together") }
+    }
+
+    private func change(_ chosen: [Node], _ operation: Route.Operation) {
         guard allows(operation) else { return }
         let updates = [.start, .restart].contains(operation) && chance(30)
-        let answer = ask(operation.rawValue, node.name + (updates ? " --update" : ""))
+        let answers = Dictionary(
+            uniqueKeysWithValues: chosen.map {
+                ($0.number, ask(operation.rawValue, $0.name + (updates ? " --update" : "")))
+            }
+        )
         if updates { machine.appliedSignals.insert(machine.plan.lifecycle.stop.signal) }
-        if operation == .start || operation == .restart { stopped[node.number] = nil }
+        for node in chosen where operation == .start || operation == .restart { stopped[node.number] = nil }
+        let before = operation == .stop || operation == .restart ? undisturbed : []
         do {
-            try cluster?.requests.change(node, operation, updates: updates) { [unowned self] result in
-                answer(result.isSuccess)
+            try cluster?.requests.change(chosen, operation, updates: updates) { [unowned self] node, result in
+                answers[node.number]?(result.isSuccess)
                 guard result.isSuccess, operation == .stop else { return }
                 machine.require(!machine.runs(node.number), "the stop of \(node.name) is answered while it runs")
                 let isBinding = cluster?.parts.mode.current == .running
                 if isBinding { stopped[node.number] = .some(machine.groups[node.number]?.pid) }
             }
+            expectOrder(among: before, named: chosen.map(\.name), restarting: operation == .restart)
         } catch {
-            answer(false)
+            for node in chosen { answers[node.number]?(false) }
         }
     }
 
@@ -209,11 +239,12 @@ final class ClusterSimulation {
         guard allows(.removeNode) else { return }
         let answer = ask("remove", "\(node.name)\(keepingFolder ? " --keep" : "")\(isForced ? " --force" : "")")
         if keepingFolder { machine.toKeep.insert(node.number) }
-        cluster?.requests.remove(node, keepingFolder: keepingFolder, isForced: isForced) { [unowned self] in
-            answer($0.isSuccess)
+        cluster?.requests.remove([node], keepingFolders: keepingFolder, isForced: isForced) {
+            [unowned self] _, result in
+            answer(result.isSuccess)
             let isThere = machine.folders[node.number]?.identity == node.folder
             machine.require(
-                !$0.isSuccess || isThere == keepingFolder,
+                !result.isSuccess || isThere == keepingFolder,
                 "`remove` is wrong about the folder of \(node.name)"
             )
         }
@@ -239,6 +270,7 @@ final class ClusterSimulation {
             machine.toKeep.subtract(staying)
         }
         machine.isGoingDown = true
+        expectOrder(among: undisturbed, named: nodes.map(\.name), restarting: false)
         cluster?.shutdown.request(keepingData: keepingData) { [unowned self] result in
             answer(result.failed.isEmpty)
             let areDeleted = machine.folders.values.allSatisfy(\.isKept)
@@ -249,6 +281,7 @@ final class ClusterSimulation {
     // MARK: The machine
 
     private func mishap() {
+        machine.together = ([], [])
         switch Int.random(in: 0..<10, using: &random) {
         case 0..<5:
             guard let group = groups.filter({ $0.status == nil }).randomElement(using: &random) else { return }
@@ -317,7 +350,7 @@ final class ClusterSimulation {
         machine.foreign = []
         settle()
         if cluster == nil { try startDaemon() }
-        for node in nodes where node.state == .paused { change(node, .resume) }
+        for node in nodes where node.state == .paused { change([node], .resume) }
         settle()
         add(.configured, updates: true)
         settle()

@@ -24,11 +24,13 @@ import Testing
         let hooks = (["init", "ready", "adding", "added", "removed"] + (hasRoles ? ["setup", "found"] : [])).map {
             "the hook \($0) fails"
         }
-        let missed = Set(requests + hooks + ["takeover", "crash without a daemon", "children exit"]).subtracting(
-            reached
-        )
+        let order = hasRoles ? ["roles stop together"] : []
+        let missed = Set(requests + hooks + order + ["takeover", "crash without a daemon", "children exit"])
+            .subtracting(
+                reached
+            )
         // A few dozen runs do not reach these rare outcomes.
-        let excused = isFullRun ? [] : ["remove fails", "the hook added fails", "the hook removed fails"]
+        let excused = isFullRun ? [] : order + ["remove fails", "the hook added fails", "the hook removed fails"]
         #expect(missed.subtracting(excused) == [])
     }
 }

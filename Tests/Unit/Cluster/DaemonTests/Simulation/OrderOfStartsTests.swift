@@ -74,7 +74,7 @@ import Testing
         let cluster = try up(nil, roles)
         steps = []
         for (number, operation) in [("4", Route.Operation.stop), ("1", .restart)] {
-            try cluster.requests.change(try #require(cluster.parts.nodes[number]), operation, updates: false) { _ in }
+            try cluster.requests.change([try #require(cluster.parts.nodes[number])], operation) { _, _ in }
             settle(cluster)
         }
         #expect(steps == ["start [1]"])
@@ -102,7 +102,7 @@ import Testing
         crashing = [2]
         add(.more(2), to: cluster)
         let node = try #require(cluster.parts.nodes["2"])
-        for _ in 1...2 { cluster.requests.remove(node, keepingFolder: false, isForced: false) { _ in } }
+        for _ in 1...2 { cluster.requests.remove([node], keepingFolders: false, isForced: false) { _, _ in } }
         settle(cluster)
         #expect(steps == ["start [1]", "adding 2", "start [2]", "adding 3", "start [3]", "removed 2"])
         #expect(machine.breach == nil)

@@ -75,6 +75,8 @@ final class SimulatedMachine {
     var isGoingDown = false
     /// Whether the hook `setup` has succeeded.
     var hasRunSetup = false
+    /// The processes that the latest request stops, and the nodes that it starts, as long as no other has interfered.
+    var together: (stopping: [Group], starting: [NodeSettings]) = ([], [])
     private(set) var breach: String?
     private var serial: Int32 = 1
 
@@ -89,6 +91,15 @@ final class SimulatedMachine {
 
     func runs(_ number: Int) -> Bool { groups[number]?.isEmpty == false }
 
+    /// Checks that no process of the latest request has got its stop signal while one of a later role is left.
+    func checkOrderOfStops() {
+        for group in together.stopping where group.wasAskedToStop {
+            for user in together.stopping where user.settings.comesAfter(group.settings) && user.status == nil {
+                require(false, "\(group.settings.name) is stopped before \(user.settings.name) has ended")
+            }
+        }
+    }
+
     func spawn(_ node: NodeSettings, _ id: SpawnID) -> Group {
         let folder = folders[node.number]
         require(!runs(node.number), "\(node.name) starts before its earlier processes have exited")
@@ -100,6 +111,15 @@ final class SimulatedMachine {
         require(folder?.role == node.role, "\(node.name) has changed its role")
         let holder = groups.values.first { !$0.isEmpty && $0.settings.port == node.port && !$0.isGuessed }
         require(holder == nil || !checksPorts, "\(node.name) starts while another node holds its port")
+        if let place = together.starting.firstIndex(where: { $0.number == node.number }) {
+            for earlier in together.stopping.map(\.settings) where node.comesAfter(earlier) {
+                let isBack = groups[earlier.number].map { new in
+                    new.isListening && !together.stopping.contains { $0 === new }
+                }
+                require(isBack == true, "\(node.name) starts before \(earlier.name) is ready")
+            }
+            together.starting.remove(at: place)
+        }
         let group = Group(node, id, pid: nextSerial())
         group.versions = (versions.program, folder?.file ?? 0)
         groups[node.number] = group
@@ -124,6 +144,10 @@ extension SimulatedMachine: NodeStore {
     }
 
     func install(_ changes: FileChanges, in node: StoredNode) {
+        require(
+            changes.edited.isEmpty || !runs(node.settings.number),
+            "a file of \(node.name) is replaced under its processes"
+        )
         if !changes.edited.isEmpty { folders[node.settings.number]?.file = versions.file }
     }
 
@@ -201,6 +225,7 @@ extension SimulatedMachine: NodeStore {
     }
 
     // Nobody but the daemon touches a folder.
+    func forgetComparison(of node: StoredNode) {}
     func movePort(of node: StoredNode, from old: Int, to new: Int) {}
     func reloadTemplate(_ name: String, for interest: TemplateFolder.Interest?) {}
     func requireOwnFolders(of nodes: [StoredNode]) {}

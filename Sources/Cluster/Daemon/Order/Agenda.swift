@@ -1,0 +1,56 @@
+/// Holds the steps that are not due yet, and what the nodes' next processes wait for. Nodes are named by their numbers.
+struct Agenda {
+    private var steps: [Int: NodeStep] = [:]
+    /// The keys of `steps`, in the order in which they were planned.
+    private var order: [Int] = []
+    private var awaitedStarts: [Int: Set<Int>] = [:]
+
+    var hasSteps: Bool { !steps.isEmpty }
+
+    /// Returns the action that a node is waiting for; nil if there is none.
+    func action(for node: Int) -> NodeStep.Action? { steps[node]?.action }
+
+    /// Returns the nodes that have to be ready before a node gets its next process.
+    func starts(awaitedBy node: Int) -> Set<Int> { awaitedStarts[node] ?? [] }
+
+    /// Adds the steps of a request. If a node is still waiting to be stopped, it goes on waiting, and the latest request
+    /// decides what follows. Only a removal is final.
+    mutating func add(_ new: [NodeStep]) {
+        for var step in new {
+            if let earlier = steps[step.node] {
+                if earlier.action == .remove { continue }
+                if step.action == .start { step.action = .restart }
+                step.awaitedExits.formUnion(earlier.awaitedExits)
+            } else {
+                order.append(step.node)
+            }
+            steps[step.node] = step
+        }
+    }
+
+    /// Removes and returns the steps that wait for nothing any more.
+    ///
+    /// - Parameter ending: the nodes that have been told to stop, and still have processes.
+    mutating func takeDueSteps(ending: Set<Int>) -> [NodeStep] {
+        let waiting = order.compactMap { steps[$0] }
+        var due = waiting.filter { !$0.awaitedExits.contains { steps[$0] != nil || ending.contains($0) } }
+        // Nodes that were started with different versions of cluster.yaml may come after each other.
+        if due.isEmpty, ending.isEmpty { due = waiting }
+        for step in due {
+            steps[step.node] = nil
+            awaitedStarts[step.node] = step.awaitedStarts.isEmpty ? nil : step.awaitedStarts
+        }
+        order.removeAll { steps[$0] == nil }
+        return due
+    }
+
+    /// Notes that a node has got its process. A restart after a crash then waits for nobody.
+    mutating func launched(_ node: Int) { awaitedStarts[node] = nil }
+
+    /// Drops a removed node, whose number may go to another.
+    mutating func forget(_ node: Int) {
+        steps[node] = nil
+        order.removeAll { $0 == node }
+        awaitedStarts[node] = nil
+    }
+}

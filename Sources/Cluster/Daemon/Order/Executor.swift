@@ -1,0 +1,50 @@
+/// Carries out the steps of all requests, each when it is due.
+struct Executor {
+    let nodes: NodeRegistry
+    let gate: StartGate
+
+    /// Plans and begins the same action for several nodes. A single node waits for no other.
+    func begin(_ action: NodeStep.Action, for chosen: [Node]) { begin(plan(action, for: chosen)) }
+
+    func plan(_ action: NodeStep.Action, for chosen: [Node]) -> [NodeStep] {
+        let actions = Dictionary(uniqueKeysWithValues: chosen.map { ($0.number, action) })
+        let subjects = (chosen.count == 1 ? chosen : nodes.all).map {
+            NodeStep.Subject($0.settings, next: $0.planned, nodes.activity(of: $0))
+        }
+        return NodeStep.plan(actions, among: subjects)
+    }
+
+    /// Carries out the steps that wait for nothing, and keeps the others for ``carryOutDueSteps()``.
+    func begin(_ steps: [NodeStep]) {
+        nodes.agenda.add(steps)
+        gate.reconsider()
+    }
+
+    /// Called after each change of a node.
+    func carryOutDueSteps() {
+        guard nodes.agenda.hasSteps else { return }
+        let ending = Set(nodes.all.lazy.filter(\.isEnding).map(\.number))
+        let due = nodes.agenda.takeDueSteps(ending: ending).compactMap { step in
+            nodes[number: step.node].map { (node: $0, action: step.action) }
+        }
+        let held = due.count > 1 ? due.filter { $0.action != .start && $0.node.holdForStop() } : []
+        gate.awaitExits(of: held.filter { $0.action == .restart }.map(\.node))
+        for (node, action) in due {
+            switch action {
+            case .start: node.start()
+            case .restart: node.restart()
+            case .stop(let purpose): node.stop(for: purpose)
+            case .remove: node.remove()
+            }
+        }
+    }
+}
+
+extension NodeRegistry {
+    /// Returns what a node is doing. One whose stop is planned counts as stopping already.
+    func activity(of node: Node) -> NodeStep.Subject.Activity {
+        if let action = agenda.action(for: node.number) { return action.startsProcess ? .restarting : .stopping }
+        if node.state == .stopping { return node.lifecycle.isRestarting ? .restarting : .stopping }
+        return node.lifecycle.process == nil ? .idle : .running
+    }
+}

@@ -1,0 +1,90 @@
+import ClusterConfig
+
+// Every request that stops or starts nodes is planned as a list of steps, which follow the order of `after`.
+//
+//     NodeStep   says what happens to one node, and which nodes that waits for; `plan` makes the steps of a request
+//     Agenda     holds the steps of all requests until they are due
+//     Executor   carries them out
+
+/// What a request does to one node. Nodes are named by their numbers.
+struct NodeStep: Equatable {
+    enum Action: Equatable {
+        case start, restart, remove
+        case stop(Node.StopPurpose)
+
+        var startsProcess: Bool { self == .start || self == .restart }
+    }
+
+    let node: Int
+    var action: Action
+    /// The node gets its stop signal when the processes of these nodes have ended.
+    var awaitedExits: Set<Int> = []
+    /// Its next process starts when these nodes are ready.
+    var awaitedStarts: Set<Int> = []
+}
+
+extension NodeStep {
+    /// What a plan needs to know of a node.
+    struct Subject {
+        enum Activity {
+            /// It has no process.
+            case idle
+            case running
+            /// An earlier request is stopping it.
+            case stopping
+            /// An earlier request is stopping it, and will start it again.
+            case restarting
+        }
+
+        let number: Int
+        let role: String?
+        let activity: Activity
+        /// The roles that its present process comes after, and those that its next one will.
+        let prerequisites: (present: Set<String>, next: Set<String>)
+    }
+
+    /// Returns the steps of a request, with the earlier roles first. Nodes stop before the roles that they come after, and
+    /// start after them.
+    ///
+    /// - Parameter nodes: those with an action, and any others that are to be considered. A store then also waits for an
+    ///   app that an earlier request is still stopping.
+    static func plan(_ requested: [Int: Action], among nodes: [Subject]) -> [NodeStep] {
+        var actions = requested
+        var leavingUsers: [String: Set<Int>] = [:]
+        var startingMembers: [String: Set<Int>] = [:]
+        for node in nodes {
+            if node.activity == .restarting, actions[node.number] == nil { actions[node.number] = .start }
+            let action = actions[node.number]
+            let staysRunning = node.activity == .running && action ?? .start == .start
+            if staysRunning { continue }
+            for role in node.prerequisites.present where node.activity != .idle {
+                leavingUsers[role, default: []].insert(node.number)
+            }
+            if let role = node.role, action?.startsProcess == true {
+                startingMembers[role, default: []].insert(node.number)
+            }
+        }
+        return nodes.sorted(on: \.prerequisites.next.count).compactMap { node in
+            guard let action = actions[node.number] else { return nil }
+            var step = NodeStep(node: node.number, action: action)
+            if node.activity == .running, action == .start { return step }
+            if node.activity == .running, let role = node.role { step.awaitedExits = leavingUsers[role] ?? [] }
+            for role in node.prerequisites.next where action.startsProcess {
+                step.awaitedStarts.formUnion(startingMembers[role] ?? [])
+            }
+            return requested[node.number] == nil && step.awaitedStarts.isEmpty ? nil : step
+        }
+    }
+}
+
+extension NodeStep.Subject {
+    /// - Parameter next: the settings of the node's next process.
+    init(_ present: NodeSettings, next: NodeSettings, _ activity: Activity) {
+        self.init(
+            number: next.number,
+            role: next.role?.name,
+            activity: activity,
+            prerequisites: (present.prerequisites, next.prerequisites)
+        )
+    }
+}

@@ -1,0 +1,108 @@
+import Basics
+import ClusterConfig
+import CommandKit
+import ControlAPI
+import JSON
+
+/// The result of a command for each of several nodes.
+struct NodeReport {
+    /// The past participle for the report, such as `stopped`.
+    private let participle: String
+    private(set) var done: [String]
+    private(set) var failures: [(node: String, failure: Failure)] = []
+    /// The cluster after a start or a restart.
+    var status: ClusterStatus?
+    private var news: ChangeNews?
+
+    init(_ done: [String], _ participle: String) {
+        self.done = done
+        self.participle = participle
+    }
+
+    /// Runs `body` and records its result for the node; rethrows only if there is no daemon any more.
+    mutating func note(_ node: String, _ body: () throws(Failure) -> Void) throws(Failure) {
+        do {
+            try body()
+            done.append(node)
+        } catch {
+            if error.exitCode == .noCluster { throw error }
+            failures.append((node, error))
+        }
+    }
+
+    /// Sends one request for several nodes, and records the result of each.
+    ///
+    /// - Parameters:
+    ///   - ignoringTimeout: true if the caller goes on to report the nodes' states, which tell the user more.
+    ///   - call: returns the request for the list of the nodes.
+    mutating func note(
+        _ nodes: [String],
+        _ client: ControlClient,
+        ignoringTimeout: Bool = false,
+        call: (String) -> APICall
+    )
+        throws(Failure)
+    {
+        let list = nodes.compactMap(NodeName.number(ofName:)).map(String.init).joined(separator: ",")
+        let results: [Failure?]
+        do throws(Failure) {
+            let bytes = try client.request(call(list), lacking: "not all nodes are \(participle)")
+            results = try ControlClient.read(ListAnswer(parsing: bytes)).errors.map { $0.map { Failure($0) } }
+        } catch {
+            results = nodes.map { _ in ignoringTimeout && error.exitCode == .timedOut ? nil : error }
+        }
+        for (node, failure) in zip(nodes, results) {
+            try note(node) { () throws(Failure) in if let failure { throw failure } }
+        }
+    }
+
+    /// Replaces a node's success by a failure.
+    mutating func fail(_ node: String, _ failure: Failure) {
+        done.removeAll { $0 == node }
+        failures.append((node, failure))
+    }
+
+    /// Finds out what the started nodes have got, and what is out of date.
+    mutating func compare(_ client: ControlClient) throws(Failure) {
+        news = try client.compare(isExact: false).map(ChangeNews.init)
+    }
+
+    /// Prints the successes, and throws the failures as one.
+    func show(_ invocation: Invocation) throws(Failure) {
+        if invocation.wantsJSON {
+            try invocation.console.print(json)
+        } else if !done.isEmpty {
+            invocation.console.note("\(participle) \(ReadableText.list(done))\(news?.suffix(for: done) ?? "")")
+        }
+        for note in notes { invocation.console.note(note) }
+        guard let first = failures.first?.failure else { return }
+        if done.isEmpty, failures.allSatisfy({ $0.failure == first }) { throw first }
+        let lines = failures.map { node, failure in
+            failure.message.contains(node) ? failure.message : "\(node): \(failure.message)"
+        }
+        let code = done.isEmpty ? first.exitCode : .someOnly
+        throw Failure(code, lines.joined(separator: "\n"), advice: first.advice)
+    }
+
+    private var notes: [String] {
+        guard let status else { return [] }
+        guard let news else {
+            let isBehind = status.unappliedConfiguration != nil || status.nodes.contains { !$0.outdated.isEmpty }
+            return isBehind ? ["the nodes lack changes of their files. To apply them: supervisor up --update"] : []
+        }
+        return news.keptFiles(of: done + failures.map(\.node)) + news.unapplied(paused: status.pausedNodes)
+    }
+
+    private var json: JSONValue {
+        let failed = failures.map { failure -> JSONValue in
+            ["node": .string(failure.node), "message": .string(failure.failure.message)]
+        }
+        let named = Set(done + failures.map(\.node))
+        let updated = status?.nodes.filter { named.contains($0.name) }.flatMap(\.updated)
+        return [
+            "nodes": .array(done.map(JSONValue.string)), "failed": .array(failed),
+            "updated": .strings(Set(updated ?? []).sorted()),
+            "unapplied_configuration": .optional(status?.unappliedConfiguration, JSONValue.string),
+        ]
+    }
+}

@@ -1,0 +1,120 @@
+"""Stopping and updating lose nothing that an app saves to its store, or that a node has written to its files."""
+
+import json
+import sqlite3
+from contextlib import closing
+
+import pytest
+from control import Control
+from edited import program
+from eventually import eventually
+
+pytestmark = pytest.mark.guards_data
+
+#: Notes its start and its stop. The app ends only once the file `hold` is gone.
+NODE = """\
+import os, signal, socket, sys, time, words
+def note(event):
+    with open("../order.log", "a") as file: print(sys.argv[1], event, file=file)
+def stop(*_):
+    note("stops")
+    while sys.argv[1] == "app" and os.path.exists("../hold"): time.sleep(0.01)
+    note("ends")
+    os._exit(0)
+signal.signal(signal.SIGTERM, stop)
+note("starts")
+server = socket.create_server(("127.0.0.1", int(os.environ["PORT"])))
+while True: server.accept()[0].close()
+"""
+STOPS = ["app stops", "app ends", "store stops", "store ends"]
+STARTS = ["store starts", "app starts"]
+
+
+@pytest.fixture
+def shop(project):
+    project.write("server.py", NODE)
+    roles = {name: {"command": ["python3", "../server.py", name]} for name in ("store", "app")}
+    roles["app"]["after"] = ["store"]
+    project.configure(roles=roles, stop={"timeout": "1m"})
+    project.say("up")
+    project.write("order.log", "")
+    yield project
+    project.path("hold").unlink(missing_ok=True)
+
+
+def order(shop):
+    return shop.path("order.log").read_text().splitlines()
+
+
+@pytest.mark.parametrize("verb", ["up --update", "restart all", "restart store app --update", "stop all", "remove 1 2", "down"])
+def test_each_verb_stops_the_app_before_its_store(shop, verb):
+    shop.write("words.py", "# edited")
+    shop.say(*verb.split())
+    if verb == "stop all":
+        shop.say("start", "all")
+    assert order(shop) == STOPS + ([] if verb in ("remove 1 2", "down") else STARTS)
+
+
+def test_a_second_update_waits_for_the_app_that_the_first_is_stopping(shop):
+    shop.write("hold", "")
+    for name in ("app", "store"):
+        shop.settings["roles"][name]["env"] = {"LEVEL": "debug"}
+        shop.configure()
+        assert "out of date" not in shop.say("up", "--update", "--no-wait")
+    assert [node["state"] for node in shop.cluster.status()["nodes"]] == ["ready", "stopping"]
+    shop.path("hold").unlink()
+    eventually(lambda: len(order(shop)) == 6, "both have started")
+    assert order(shop) == STOPS + STARTS
+
+
+def test_a_list_of_nodes_is_understood_whole_and_answered_for_each(shop):
+    shop.say("pause", 1)
+    with Control(shop.cluster.directory) as control:
+        assert [control.ask("POST", f"/v1/nodes/{names}/stop")[0] for names in ("1,9", "1,", "1,node-1", "1,app")] == [404, 400, 400, 400]
+        first, second = control.ask("POST", "/v1/nodes/1,node-2/start")[1]["nodes"]
+    assert (first["error"]["code"], second["state"], order(shop)) == ("conflict", "ready", [])
+
+
+def test_a_file_is_compared_only_when_the_node_has_ended(shop):
+    shop.write("hold", "")
+    shop.write("templates/node/server.conf", "two")
+    shop.say("up", "--update", "--no-wait")
+    assert shop.path("node-1/server.conf").read_text() == "one"
+    shop.write("node-2/server.conf", "saved at the stop")
+    shop.path("hold").unlink()
+    assert "node-2 keeps its own server.conf" in shop.say("up", "--update") + shop.cluster.do("events")
+    assert [shop.path(f"node-{number}/server.conf").read_text() for number in (1, 2)] == ["two", "saved at the stop"]
+
+
+def test_a_database_whose_rows_are_in_its_journal_stays(project):
+    def run(path, statement):
+        with closing(sqlite3.connect(project.path(path))) as database:
+            database.execute("pragma journal_mode=wal")
+            return database.execute(statement).fetchall()
+
+    run("templates/node/app.db", "create table orders(name)")
+    insert = "import sqlite3\ndb = sqlite3.connect('app.db')\ndb.execute('insert into orders values (1)')\ndb.commit()\n"
+    project.write("server.py", insert + program(1))
+    project.say("up", 1)
+    run("templates/node/app.db", "create table customers(name)")
+    project.write("server.py", program(2))
+    assert "node-1 keeps its own app.db" in project.say("up", 1, "--update")
+    assert run("node-1/app.db", "select * from orders") == [(1,)]
+
+
+def test_a_folder_with_a_journal_stays_whole(project):
+    project.write("templates/node/data/CURRENT", "one")
+    project.say("up")
+    project.write("node-1/data/000003.log", "a write")
+    project.write("templates/node/data/CURRENT", "two")
+    assert "node-1 keeps its own data/CURRENT" in project.say("up", "--update")
+    assert [project.path(f"node-{number}/data/CURRENT").read_text() for number in (1, 2)] == ["one", "two"]
+
+
+def test_a_kept_cluster_without_its_file_gets_no_built_in_nodes(shop):
+    shop.say("down", "--keep")
+    shop.path("cluster.yaml").unlink()
+    assert "cluster.yaml is gone" in shop.say("up", code=4)
+    assert len(json.loads(shop.path(".supervisor/state.json").read_text())["nodes"]) == 2
+    shop.configure()
+    shop.say("up")

@@ -1,0 +1,62 @@
+import Testing
+
+@testable import Daemon
+
+/// Node 1 is a store, node 2 an app that comes after it, and node 3 a proxy that comes after both.
+@Suite struct NodeStepTests {
+    private func plan(
+        _ action: NodeStep.Action,
+        for chosen: [Int],
+        _ activities: [Int: NodeStep.Subject.Activity] = [:]
+    ) -> [NodeStep] {
+        let roles = ["store", "app", "proxy"]
+        let nodes = (1...3).map { number in
+            let earlier = Set(roles.prefix(number - 1))
+            return NodeStep.Subject(
+                number: number,
+                role: roles[number - 1],
+                activity: activities[number] ?? .running,
+                prerequisites: (earlier, earlier)
+            )
+        }
+        return NodeStep.plan(Dictionary(uniqueKeysWithValues: chosen.map { ($0, action) }), among: nodes)
+    }
+
+    @Test func everyKindOfStopWaitsForTheLaterRoles() {
+        for action in [NodeStep.Action.stop(.request), .stop(.shutdown), .remove, .restart] {
+            #expect(plan(action, for: [1, 2, 3]).map(\.awaitedExits) == [[2, 3], [3], []])
+        }
+    }
+
+    @Test func startsWaitForTheEarlierRoles() {
+        #expect(plan(.restart, for: [1, 2, 3]).map(\.awaitedStarts) == [[], [1], [1, 2]])
+        #expect(plan(.start, for: [1, 2, 3], [2: .idle, 3: .idle]).map(\.awaitedStarts) == [[], [], [2]])
+    }
+
+    @Test func nobodyWaitsForANodeThatKeepsRunning() {
+        #expect(plan(.restart, for: [2]) == [NodeStep(node: 2, action: .restart)])
+    }
+
+    @Test func anAppThatIsStillRestartingEndsBeforeTheStoreAndStartsAfterIt() {
+        let steps = [
+            NodeStep(node: 1, action: .restart, awaitedExits: [2]),
+            NodeStep(node: 2, action: .start, awaitedStarts: [1]),
+        ]
+        #expect(plan(.restart, for: [1], [2: .restarting]) == steps)
+    }
+
+    @Test func aLaterRequestChangesWhatFollowsButNotTheWait() {
+        var agenda = Agenda()
+        agenda.add(plan(.stop(.request), for: [1, 2]))
+        #expect(agenda.takeDueSteps(ending: []).map(\.node) == [2])
+        agenda.add([NodeStep(node: 1, action: .start)])
+        #expect(agenda.takeDueSteps(ending: [2]) == [])
+        #expect(agenda.takeDueSteps(ending: []).map(\.action) == [.restart])
+    }
+
+    @Test func nodesThatWaitForEachOtherStopTogether() {
+        var agenda = Agenda()
+        agenda.add([1, 2].map { NodeStep(node: $0, action: .restart, awaitedExits: [3 - $0]) })
+        #expect(agenda.takeDueSteps(ending: []).map(\.node) == [1, 2])
+    }
+}

@@ -8,8 +8,12 @@ import Glibc
 /// Whoever moves bytes to the log holds a lock on the channel (fcntl(2)) from the read until the write. So the owner of
 /// the channel can ``flush(to:copier:)`` it at any time, and the lines keep their order.
 package final class OutputChannel {
-    /// The size of a pipe. Node.js drops what does not fit when it exits, and all pipes of a user share 64 MiB.
+    /// The sizes of a pipe. Node.js drops what does not fit when it exits. The large size is the most that Linux grants
+    /// by default, and all pipes of a user share 64 MiB (pipe(7)).
     private static let capacityBytes = 256 << 10
+    private static let largeCapacityBytes = 1 << 20
+    /// How often a copier tries to mark a gap while the program is silent.
+    private static let gapRetryMilliseconds: Int32 = 500
     /// The permissions of a pipe, which tell it from the pipes of programs. A server that has changed its user needs them
     /// to open /dev/stderr.
     private static let mode: UInt32 = 0o666
@@ -32,14 +36,16 @@ package final class OutputChannel {
         self.isTerminal = isTerminal
     }
 
-    package static func pipe() throws(SystemCallError) -> OutputChannel {
+    package static func pipe(isLarge: Bool = false) throws(SystemCallError) -> OutputChannel {
         let ends = try Pipe(nonblocking: .reader)
         let both = try File.open("/proc/self/fd/\(ends.reader.rawValue)", .reopening)
         _ = consume ends
         let number = both.rawValue
         _ = try systemCall("fchmod", "a new pipe") { fchmod(number, mode) }
         // Beyond the user's limit, the pipe keeps its usual size.
-        _ = fcntl(number, setPipeSize, Int32(capacityBytes))
+        if !isLarge || fcntl(number, setPipeSize, Int32(largeCapacityBytes)) < 0 {
+            _ = fcntl(number, setPipeSize, Int32(capacityBytes))
+        }
         return OutputChannel(both, isTerminal: false)
     }
 
@@ -98,7 +104,7 @@ package final class OutputChannel {
         let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: Self.capacityBytes, alignment: 1)
         defer { buffer.deallocate() }
         // A terminal returns 4 KiB at a time, and a program may write for ever.
-        var left = Self.capacityBytes
+        var left = Self.largeCapacityBytes
         while left > 0, case let count = read(descriptor.rawValue, buffer.baseAddress, buffer.count), count > 0 {
             try log.writeAll(UnsafeRawBufferPointer(rebasing: buffer[..<count]))
             left -= count
@@ -107,7 +113,7 @@ package final class OutputChannel {
 
     /// Does the work of a copier. Returns when all writers have closed the channel.
     ///
-    /// If the disk is full, output is lost, but the programs keep running.
+    /// If the disk is full, output is lost, but the programs keep running; see ``LogAppender``.
     package static func copy(from channel: borrowing FileDescriptor, to log: borrowing FileDescriptor) {
         // A signal for all processes, as at the end of a session, must not cost the programs' last lines.
         for number in [SIGHUP, SIGINT, SIGTERM, SIGXFSZ] { _ = signal(number, SIG_IGN) }
@@ -116,8 +122,13 @@ package final class OutputChannel {
         let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: capacityBytes, alignment: 1)
         defer { buffer.deallocate() }
         var waiting = pollfd(fd: number, events: Int16(POLLIN), revents: 0)
+        var appender = LogAppender()
+        defer { appender.markGap(in: log) }
         while true {
-            _ = poll(&waiting, 1, -1)
+            if poll(&waiting, 1, appender.hasUnmarkedGap ? gapRetryMilliseconds : -1) == 0 {
+                appender.markGap(in: log)
+                continue
+            }
             // Without the lock, two pieces may change places. That is better than a program that waits.
             lock(number, F_RDLCK, pid)
             defer { lock(number, F_UNLCK, pid) }
@@ -125,7 +136,7 @@ package final class OutputChannel {
             if count < 0, errno == EINTR || errno == EAGAIN { continue }
             // A terminal reports its end as EIO.
             if count <= 0 { return }
-            try? log.writeAll(UnsafeRawBufferPointer(rebasing: buffer[..<count]))
+            appender.append(UnsafeRawBufferPointer(rebasing: buffer[..<count]), to: log)
         }
     }
 

@@ -1,8 +1,9 @@
+import Basics
 import ClusterFiles
 import CommandKit
 import ControlAPI
 
-/// Tells of each node that crashes or is given up, for `up --foreground` and `--watch`.
+/// Tells of each node that crashes or is given up, and of each hook that fails, for `up --foreground` and `--watch`.
 struct CrashNews {
     /// Nil once the daemon has exited.
     private var events: EventStream<ClusterEvent>?
@@ -19,8 +20,8 @@ struct CrashNews {
 
     /// Returns a note for each crash, and for each node that was given up, since the last call.
     ///
-    /// - Parameter withCrashes: false if the user has been told of a crash that all nodes repeat.
-    mutating func take(withCrashes: Bool) throws(Failure) -> [String] {
+    /// - Parameter explained: the nodes that only repeat a crash of which the user has been told.
+    mutating func take(besides explained: Set<String>) throws(Failure) -> [String] {
         var news: [ClusterEvent] = []
         do {
             while let next = try events?.next(until: .origin) {
@@ -35,12 +36,13 @@ struct CrashNews {
         }
         if news.contains(where: \.announcesShutdown) { hasSeenShutdown = true }
         return news.compactMap { event in
+            if event.kind == .hookFailed { return ReadableText.harmless(event.message) }
             guard event.kind == .nodeState, let node = event.node else { return nil }
             if event.state == .failed, event.message.hasPrefix("\(node): failed") {
                 return "\(event.message)\nStart it again with: supervisor start \(node)"
             }
             if event.message.contains("its folder was deleted") { return event.message }
-            guard withCrashes, let reason = event.crash else { return nil }
+            guard !explained.contains(node), let reason = event.crash else { return nil }
             let exit = event.message.dropFirst("\(node): ".count)
             let verb = exit.hasPrefix("exit code 0;") ? "exited" : "crashed"
             return "\(node) \(verb): \(exit)" + (exit.hasPrefix(reason) ? "" : "\n    \(reason)")

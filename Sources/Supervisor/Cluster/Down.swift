@@ -25,12 +25,11 @@ enum Down {
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let layout = try invocation.announcedLayout()
-        try stop(try connect(layout, invocation), keep: invocation.arguments.has(keep), invocation)
+        let keeps = invocation.arguments.has(keep)
+        try report(try connect(layout, invocation).shutDown(keep: keeps), keep: keeps, invocation)
     }
 
-    /// Stops the cluster, and reports the result when the daemon has exited.
-    static func stop(_ client: ControlClient, keep: Bool, _ invocation: Invocation) throws(Failure) {
-        let result = try client.shutDown(keep: keep)
+    static func report(_ result: DownResult, keep: Bool, _ invocation: Invocation) throws(Failure) {
         if invocation.wantsJSON { try invocation.console.print(result.json) }
         for path in result.left { invocation.console.note("left: \(path)") }
         if keep, !result.killed.isEmpty {

@@ -9,46 +9,42 @@ import Supervision
 struct Foreground {
     private let client: ControlClient
     private let invocation: Invocation
-    /// Explains a crash that most nodes have in common.
-    private var crashes: CrashWatch
     private var news: CrashNews
     private let watch: Watch?
     /// When the nodes were started, until their mesh has formed.
     private var startedAt: Instant?
     private var printer: LogPrinter
-    private var output = Output.flowing
-
-    /// What happens to new lines of the logs. A program with a mistake crashes again and again in every node, so its error
-    /// would appear dozens of times.
-    private enum Output {
-        case flowing
-        /// The nodes are starting: their lines wait until the mesh has formed.
-        case held([LogLine], until: Instant)
-        /// The error was shown; the rest only repeats it.
-        case muted
-    }
+    private var logs: LogFollower
+    /// The lines that wait while nodes are starting. A program with a mistake crashes again and again in every node, so its
+    /// error would appear dozens of times.
+    private var held: (lines: [LogLine], until: Instant)?
+    /// The nodes whose error was shown, and whose output only repeats it.
+    private var muted: Set<String> = []
 
     private static let maxHold: Duration = .seconds(3)
     private static let exitTimeout: Duration = .seconds(10)
 
-    /// - Parameters:
-    ///   - watch: nil without `--watch`.
-    ///   - startedAt: when the nodes were started, unless somebody else has waited for them.
-    init(
-        _ client: ControlClient,
-        _ invocation: Invocation,
-        _ news: CrashNews,
-        _ watch: Watch?,
-        startedAt: Instant? = nil
-    ) throws(Failure) {
+    /// Subscribes to events and logs, before the nodes are started.
+    ///
+    /// - Parameter watch: nil without `--watch`.
+    init(_ client: ControlClient, _ invocation: Invocation, _ watch: Watch?) throws(Failure) {
         self.client = client
         self.invocation = invocation
-        self.news = news
         self.watch = watch
-        self.startedAt = startedAt
+        // Without a watch, `up` itself waits for the mesh.
+        startedAt = watch == nil ? nil : MonotonicClock.now()
+        held = startedAt.map { ([], $0 + Self.maxHold) }
         printer = try LogPrinter(invocation)
-        if let startedAt { output = .held([], until: startedAt + Self.maxHold) }
-        crashes = try CrashWatch(client, invocation.console)
+        news = try CrashNews(client.layout, client.waiter)
+        // Following a log takes several descriptors.
+        CurrentProcess.raiseDescriptorLimit()
+        logs = try Self.followNewLines(in: client.layout)
+    }
+
+    /// Prints what the nodes have written since ``stay(until:)`` has returned, as they stopped.
+    mutating func printLastLines() throws(Failure) {
+        try release()
+        try printer.printRest(of: logs)
     }
 
     /// Returns when the daemon exits, or throws ``Failure/interrupted`` on Ctrl-C.
@@ -56,9 +52,7 @@ struct Foreground {
         let console = invocation.console
         let watching = watch.map { ", and watching \($0.summary)" } ?? ""
         console.note("following the logs\(watching); Ctrl-C stops the cluster and keeps its data")
-        // Following a log takes several descriptors.
-        CurrentProcess.raiseDescriptorLimit()
-        var logs = try followLogs()
+        var crashes = try CrashWatch(client, console)
         guard let daemon = try client.daemon() else { return }
         let ends = [interruption.rawValue, daemon.descriptor.rawValue]
         try reportFormation()
@@ -66,7 +60,7 @@ struct Foreground {
         // The cluster has to be stopped afterwards, with or without a reader.
         defer { Readable.endWaitsWithReaderOfOutput(false) }
         do {
-            try follow(&logs, until: ends)
+            try follow(&crashes, until: ends)
         } catch {
             // A request fails while the daemon is exiting. Without its folder, the daemon first stops the nodes.
             let isEnding = error.exitCode == .noCluster || !client.layout.hasSocket
@@ -75,98 +69,101 @@ struct Foreground {
             else { throw error }
         }
         if try reporting(Readable.wait(for: [interruption.rawValue], until: .origin)) { throw .interrupted }
-        try release()
-        try printer.printRest(of: logs)
-        _ = try news.take(withCrashes: false)
+        try printLastLines()
+        _ = try news.take(besides: muted)
         let isDeleted = !news.hasSeenShutdown && (try? FileInfo(at: client.layout.daemonLogPath)) == nil
         let end = isDeleted ? "the cluster has stopped, because .supervisor was deleted" : "the cluster was taken down"
-        console.note(client.layout.hasSocket ? "the daemon was killed" : end)
+        let death =
+            "the daemon was killed, and has left the nodes running\n"
+            + "Take them over with: supervisor up\nStop them with: supervisor down --keep"
+        console.note(client.layout.hasSocket ? death : end)
     }
 
     /// Returns when one of the descriptors is readable.
-    private mutating func follow(_ logs: inout LogFollower, until ends: [Int32]) throws(Failure) {
+    private mutating func follow(_ crashes: inout CrashWatch, until ends: [Int32]) throws(Failure) {
         let console = invocation.console
         var directory = client.layout.directory
         while true {
-            try reportCrashes(in: logs)
+            try reportCrashes()
             let others = [crashes.descriptor, isHeld ? nil : news.descriptor, watch?.descriptor].compactMap(\.self)
             let deadline = min(endOfHold, watch?.nextLook ?? .distantFuture)
             let lines = try reporting(logs.next(orUntil: ends + others, before: deadline))
             if let lines { try show(lines) }
             if lines != nil, MonotonicClock.now() < watch?.nextLook ?? .distantFuture { continue }
             guard try reporting(Readable.which(of: ends, until: .origin)).isEmpty else { break }
-            if try crashes.look(isSilent: isMuted), startedAt != nil, watch != nil {
+            let crashing = try crashes.look(isSilent: !muted.isEmpty)
+            if !crashing.isEmpty, startedAt != nil, watch != nil {
+                try mute(like: crashing)
                 console.note("waiting for the next change of the program")
-                output = .muted
             }
             if client.layout.directory != directory, client.layout.hasState {
                 directory = client.layout.directory
                 console.note("the cluster has moved to \(directory)")
-                logs = try followLogs(fromEnd: true)
+                logs = try Self.followNewLines(in: client.layout)
             }
             try reportFormation()
-            try applyChanges()
+            if try applyChanges() { crashes.forget() }
             // Show the logs here too: while files keep changing, the wait may never return for the logs.
             try show(try reporting(logs.readNewLines()))
         }
     }
 
-    private func followLogs(fromEnd: Bool = false) throws(Failure) -> LogFollower {
-        let logs = try reporting(LogFollower(client.layout, nodes: nil))
+    private static func followNewLines(in layout: Layout) throws(Failure) -> LogFollower {
+        let logs = try reporting(LogFollower(layout, nodes: nil))
         try reporting(logs.follow())
-        if fromEnd { _ = try reporting(logs.readNewLines()) }
+        _ = logs.history(last: 0, since: .min)
         return logs
     }
 
-    private var isMuted: Bool { if case .muted = output { true } else { false } }
+    private var isHeld: Bool { held != nil }
+    private var endOfHold: Instant { held?.until ?? .distantFuture }
 
-    private var isHeld: Bool { endOfHold != .distantFuture }
+    /// Hides the output of nodes that crash, and of others in their roles that have not got ready either.
+    private mutating func mute(like crashing: [String]) throws(Failure) {
+        let nodes = try client.status().nodes
+        let roles = Set(nodes.filter { crashing.contains($0.name) }.map(\.role))
+        muted = Set(crashing + nodes.filter { roles.contains($0.role) && $0.state != .ready }.map(\.name))
+        try release()
+    }
 
     /// Tells of new crashes, below the lines that have led to them. While lines are held, the crashes wait too.
-    private mutating func reportCrashes(in logs: LogFollower) throws(Failure) {
-        let notes = isHeld ? [] : try news.take(withCrashes: !isMuted)
+    private mutating func reportCrashes() throws(Failure) {
+        let notes = isHeld ? [] : try news.take(besides: muted)
         if notes.isEmpty { return }
         try show(try reporting(logs.readNewLines()))
         for note in notes { invocation.console.note(note) }
     }
 
-    private var endOfHold: Instant {
-        if case .held(_, let end) = output { end } else { .distantFuture }
-    }
-
     private mutating func show(_ lines: [LogLine]) throws(Failure) {
-        switch output {
-        case .flowing: try printer.print(lines)
-        case .muted: break
-        case .held(let earlier, let end):
-            output = .held(earlier + lines, until: end)
-            if MonotonicClock.now() >= end { try release() }
-        }
+        guard isHeld else { return try printer.print(lines.filter { !muted.contains($0.node) }) }
+        held?.lines += lines
+        if MonotonicClock.now() >= endOfHold { try release() }
     }
 
     /// Prints the lines that were held, and from now on all others.
-    private mutating func release() throws(Failure) {
-        if case .held(let lines, _) = output { try printer.print(lines) }
-        output = .flowing
-    }
+    private mutating func release() throws(Failure) { try show(held.take()?.lines ?? []) }
 
-    private mutating func applyChanges() throws(Failure) {
-        guard try watch?.applyChanges(with: client) == true else { return }
+    /// Returns whether any node was started.
+    private mutating func applyChanges() throws(Failure) -> Bool {
+        guard try watch?.applyChanges(with: client) == true else { return false }
         let now = MonotonicClock.now()
         startedAt = now
-        if isHeld { try release() }
-        output = .held([], until: now + Self.maxHold)
-        crashes.forget()
+        try release()
+        muted = []
+        held = ([], now + Self.maxHold)
         try reportFormation()
+        return true
     }
 
     /// Says once that the mesh has formed, and in how long.
     private mutating func reportFormation() throws(Failure) {
         guard let start = startedAt else { return }
         let cluster = try FormedCluster(document: client.statusDocument(), duration: MonotonicClock.now() - start)
+        muted.subtract(cluster.status.nodes.filter { $0.state == .ready }.map(\.name))
         let (progress, mesh) = (cluster.status.progress, cluster.status.mesh)
         guard progress.nodes > 0, progress.isSettled(failed: 0), mesh.isAsFormedAsCanBe else { return }
         startedAt = nil
+        muted = []
         try release()
         cluster.tell(invocation)
     }

@@ -44,7 +44,7 @@ enum Up {
         var layout = try invocation.announcedLayout()
         try refuseNodeFolder(layout)
         let interruption = try reporting(SignalWatch([.interrupt, .terminate, .hangUp]))
-        let stays = arguments.has(foreground) || arguments.has(watch)
+        let stays = arguments.has(Self.foreground) || arguments.has(watch)
         if stays {
             // With SIGPIPE the command would die, and leave the cluster running, when whoever reads the logs exits.
             CurrentProcess.ignoreBrokenPipes()
@@ -82,20 +82,16 @@ enum Up {
         }
         // --timeout limits neither following the logs nor stopping the cluster afterwards.
         let waiter = DaemonWaiter(layout, invocation.console, until: nil, interruption)
+        var foreground: Foreground?
         do {
-            let start = MonotonicClock.now()
-            let news = stays ? try CrashNews(layout, waiter) : nil
+            if stays { foreground = try Foreground(ControlClient(layout, waiter), invocation, watch) }
             try grow(daemon, to: count, before: before, watch, invocation)
             UI.mention(daemon.client, invocation)
-            if let news {
-                let client = try ControlClient(layout, waiter)
-                var foreground = try Foreground(client, invocation, news, watch, startedAt: watch == nil ? nil : start)
-                try foreground.stay(until: interruption)
-            }
+            try foreground?.stay(until: interruption)
         } catch {
             // From here on a second Ctrl-C interrupts the cleanup.
             try reporting(interruption.clear())
-            try endEarly(error, layout, waiter, startedDaemon: daemon.found == nil, invocation)
+            try endEarly(error, &foreground, layout, waiter, startedDaemon: daemon.found == nil, invocation)
         }
     }
 
@@ -130,6 +126,7 @@ enum Up {
     /// - Throws: the failure, except for Ctrl-C in the foreground, which is the normal end.
     private static func endEarly(
         _ failure: Failure,
+        _ following: inout Foreground?,
         _ layout: Layout,
         _ waiter: DaemonWaiter,
         startedDaemon: Bool,
@@ -141,13 +138,16 @@ enum Up {
             throw Failure(
                 .interrupted,
                 "interrupted; the cluster keeps running",
-                advice: "Check it with: supervisor status\nStop it with: supervisor down"
+                advice: "Check it with: supervisor status\nStop it with: supervisor down --keep"
             )
         }
         // There may be no daemon any more: it exits by itself if it cannot create its first nodes.
         let start = DaemonStart(layout, invocation.console, waiter)
         if isInterruption || startedDaemon, let daemon = try start.answeringDaemon() {
-            try Down.stop(daemon.client, keep: true, invocation)
+            let result = try daemon.client.shutDown(keep: true)
+            // Ctrl-C may have ended the reader of the logs, too.
+            if isInterruption { try? following?.printLastLines() }
+            try Down.report(result, keep: true, invocation)
         }
         if !isInterruption { throw failure }
     }
@@ -234,7 +234,7 @@ enum Up {
         throw Failure(
             .failed,
             "the cluster already has \(ReadableText.count(nodes.count, "node")), and `up` removes none",
-            advice: "Remove some with: supervisor remove \(NodeName.operands(for: Array(surplus)))"
+            advice: "Delete some, with their data: supervisor remove \(NodeName.operands(for: Array(surplus)))"
         )
     }
 }

@@ -45,7 +45,9 @@ enum Lesson {
         }
         try console.print(url)
         if let advice = address.advice, console.isPrivate { console.note(advice) }
-        console.note("End the lesson with: supervisor -C \(ReadableText.forShell(layout.directory)) down")
+        console.note(
+            "End the lesson, and delete its nodes' data, with: supervisor -C \(ReadableText.forShell(layout.directory)) down"
+        )
         guard console.isPrivate, !invocation.arguments.has(noOpen) else { return }
         do {
             try UI.show(url, layout)

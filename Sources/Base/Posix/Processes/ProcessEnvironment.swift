@@ -20,6 +20,13 @@ package enum ProcessEnvironment {
     /// One race remains. If a thread other than the main thread calls `execve`, the process briefly looks as if it had
     /// exited, and the result may be empty.
     package static func bytes(of pid: Int32) throws(SystemCallError) -> [UInt8] {
+        let first = Result { () throws(SystemCallError) in try bytes(ofThread: pid) }
+        if case .success(let bytes) = first, !bytes.isEmpty { return bytes }
+        let thread = ProcessStat.livingThread(of: pid)
+        return thread == pid ? try first.get() : try bytes(ofThread: thread)
+    }
+
+    private static func bytes(ofThread pid: Int32) throws(SystemCallError) -> [UInt8] {
         var retries = 0
         while true {
             let bytes = try File.read("/proc/\(pid)/environ", limitInBytes: limitInBytes)

@@ -26,8 +26,22 @@ package struct ProcessStat: Equatable, Sendable {
     /// The size of its environment; nil while `execve` sets up a new program, and 0 if we may not inspect it.
     let environmentBytes: Int?
 
-    /// Whether the process has exited and its parent has not reaped it yet.
-    package var hasEnded: Bool { state == "Z" || state == "X" }
+    /// The number of threads, which includes a first thread that has exited.
+    private let threadCount: Int
+
+    /// Whether the thread with this id has exited. After `pthread_exit` in `main`, the other threads run on.
+    package var hasThreadEnded: Bool { state == "Z" || state == "X" }
+
+    /// Whether all threads have exited, and the parent has not reaped the process yet.
+    package var hasEnded: Bool { hasThreadEnded && threadCount <= 1 }
+
+    /// Returns the id under which /proc shows a process's memory, environment and descriptors. That is the id of another
+    /// thread once the first has exited.
+    package static func livingThread(of pid: Int32) -> Int32 {
+        // The caller's own read reports a process that is gone, or that may not be inspected.
+        guard let stat = try? read(pid: pid), stat.hasThreadEnded, !stat.hasEnded else { return pid }
+        return (try? Directory.list("/proc/\(pid)/task"))?.compactMap { Int32($0) }.first { $0 != pid } ?? pid
+    }
 
     /// Reads the fields of a process; nil if there is none.
     package static func read(pid: Int32) throws(SystemCallError) -> ProcessStat? {
@@ -74,6 +88,7 @@ package struct ProcessStat: Equatable, Sendable {
         self.group = group
         self.session = session
         self.startTicks = startTicks
+        threadCount = Int(fields[17]) ?? 1
         childTicks = fields[13...14].compactMap { Int($0) }.reduce(0, +)
         environmentBytes = Self.environmentBytes(in: fields)
     }
@@ -103,7 +118,7 @@ package struct ProcessActivity: Equatable, Sendable {
 
     /// Reads what a process is doing; nil if it has exited.
     package static func of(pid: Int32) -> ProcessActivity? {
-        guard let stat = (try? ProcessStat.read(pid: pid)) ?? nil, !stat.hasEnded else { return nil }
+        guard let stat = (try? ProcessStat.read(pid: pid)) ?? nil, !stat.hasThreadEnded else { return nil }
         let bytes = (try? File.read("/proc/\(pid)/wchan", limitInBytes: 256)) ?? []
         let function = String(decoding: bytes, as: UTF8.self)
         let isHidden = function.isEmpty || function == "0"

@@ -90,7 +90,7 @@ package struct TCPSocket: Equatable, Sendable {
 
     /// Returns the numbers and inodes of a process's sockets.
     private static func sockets(heldBy pid: Int32) -> [(number: Int32, inode: UInt64)] {
-        let folder = "/proc/\(pid)/fd"
+        let folder = "/proc/\(ProcessStat.livingThread(of: pid))/fd"
         return ((try? Directory.list(folder)) ?? []).compactMap { name in
             guard let number = Int32(name), let target = try? Directory.linkTarget("\(folder)/\(name)"),
                 target.hasPrefix("socket:["), let inode = UInt64(target.dropFirst("socket:[".count).dropLast())

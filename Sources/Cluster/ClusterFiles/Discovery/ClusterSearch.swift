@@ -138,8 +138,8 @@ package struct ClusterSearch {
         var notes: [String] = []
         if let command = OriginalNode.command(in: here.directory) {
             notes.append(
-                "the nodes are built-in ones, not `\(command.joined(separator: " "))`; to run that, type "
-                    + "`supervisor down`, and move its files into a new folder node-1"
+                "the nodes are built-in ones, not `\(command.joined(separator: " "))`; to run that, "
+                    + "delete them with `supervisor down`, and move its files into a new folder node-1"
             )
         }
         if let command = OriginalNode.command(in: here.path(of: plan.template)) {
@@ -156,7 +156,8 @@ package struct ClusterSearch {
         let others = folders.filter { OriginalNode($0)?.command != nil || Self.exists($0.configFile) }
         let names = others.map { File.split($0.directory).name }
         guard let first = names.first else { return [] }
-        let way = "to run one of those, type `supervisor down`, then: cd \(ReadableText.forShell(first))"
+        let way =
+            "to run one of those, delete these nodes with `supervisor down`, then type: cd \(ReadableText.forShell(first))"
         return ["the nodes are built-in ones, not the cluster in \(ReadableText.few(names)); \(way)"]
     }
 

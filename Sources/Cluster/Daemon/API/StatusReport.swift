@@ -91,6 +91,12 @@ final class StatusReport {
         let formation = parts.mesh.current.formation
         if !formation.isPartial || !formation.isFormed { status.notes += network.notesOnLostLinks }
         status.notes += hooks.notes + [noteOnOldWorkers].compactMap(\.self)
+        if parts.plan.hooks.build != nil, let failure = BuildFailure.read(in: parts.layout) {
+            status.notes.append(
+                "the latest build has failed (\(failure)), so the nodes may run older code. "
+                    + "To build again: supervisor up --update"
+            )
+        }
         if parts.mesh.current.isObserved { describePools(in: &status) }
         status.unappliedConfiguration = comparer.unappliedFile()
         for (index, node) in nodes.enumerated() where !node.hasSynced(sync) {

@@ -35,7 +35,7 @@ struct InspectedProcess {
         let threads = try Directory.list("/proc/\(pid)/task")
         for thread in threads.compactMap({ Int32($0) }) {
             guard let stat = try ProcessStat.read(pid: thread),
-                stat.state == "T" || stat.hasEnded || stat.state == "D" && suspended.contains(thread)
+                stat.state == "T" || stat.hasThreadEnded || stat.state == "D" && suspended.contains(thread)
             else { return false }
         }
         return try Directory.list("/proc/\(pid)/task") == threads

@@ -41,7 +41,7 @@ package final class NodeOutput {
     var writer: Int32? { channel == nil ? nil : copier?.process.pid }
 
     /// Returns the output for the next process, which has to stay open until that is spawned.
-    func open(asTerminal: Bool) throws(SpawnError) -> FileDescriptor {
+    func open(asTerminal: Bool, isLarge: Bool) throws(SpawnError) -> FileDescriptor {
         if !asTerminal, let channel, !channel.isTerminal, isCopiedToLog {
             return try spawning(channel.openForProgram())
         }
@@ -51,7 +51,7 @@ package final class NodeOutput {
             try startCopier(of: try spawning(.terminal(terminal)))
             return try spawning(terminal.writer.duplicate())
         }
-        let pipe = try spawning(OutputChannel.pipe())
+        let pipe = try spawning(OutputChannel.pipe(isLarge: isLarge))
         try startCopier(of: pipe)
         return try spawning(pipe.openForProgram())
     }

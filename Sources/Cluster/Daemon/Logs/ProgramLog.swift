@@ -5,6 +5,8 @@ import Posix
 final class ProgramLog {
     /// For how long a program counts as starting even if it is ready, as it is at once without health checks.
     private static let timeToOpenLogs: Duration = .seconds(2)
+    /// How many nodes get a large pipe. More would use up the allowance that all pipes of the user share.
+    private static let maxLargePipes = 10
 
     private unowned let node: Node
     private let rotator: LogRotator
@@ -26,7 +28,7 @@ final class ProgramLog {
         guard directly else {
             output.flush()
             backup = LogBackup(of: node.logPath)
-            return try output.open(asTerminal: node.driver.usesTerminal)
+            return try output.open(asTerminal: node.driver.usesTerminal, isLarge: node.number <= Self.maxLargePipes)
         }
         do {
             return try File.open(node.logPath, .appending)

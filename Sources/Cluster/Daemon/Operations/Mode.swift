@@ -20,7 +20,11 @@ final class Mode {
         case (.resetting, .reset): throw APIError(.conflict, "another reset is in progress")
         case (.resetting, .cutPower), (.resetting, .writeBack): throw APIError(.conflict, "a reset is in progress")
         case (.onlyStopping, _) where operation.startsNodes:
-            throw APIError(.unavailable, "a `supervisor down` was interrupted; finish it with: supervisor down")
+            throw APIError(
+                .unavailable,
+                "a `supervisor down` was interrupted; finish it with: supervisor down --keep\n"
+                    + "Without --keep, that deletes the nodes' data"
+            )
         case (.goingDown, _) where operation.startsNodes || operation.changesNodesOrFaults: throw .goingDown
         default: break
         }

@@ -56,7 +56,7 @@ final class Launcher {
         }
         throw .permanent(
             "\(node.folderPath) is not the folder that the supervisor made: its \(FolderIdentity.fileName) is missing or "
-                + "belongs to another node. Put the node's folder back, or forget the node with: supervisor remove \(node.number)"
+                + "belongs to another node. Put the node's folder back, or forget the node with: supervisor remove \(node.number) --keep"
         )
     }
 

@@ -102,7 +102,7 @@ struct PortCheck {
         // The cluster may have moved since it started the process.
         let places = [try? Directory.canonicalPath("/proc/\(pid)/cwd/.."), origin].compactMap(\.self)
         if let place = places.first(where: { Layout(directory: $0).hasRecord }) {
-            return "stop the cluster in \(place) with `supervisor -C \(ReadableText.forShell(place)) down`"
+            return "stop the cluster in \(place) with `supervisor -C \(ReadableText.forShell(place)) down --keep`"
         }
         let all = (try? ProcessMarker.processes(of: Layout(directory: origin)))?.values.joined().map(\.pid) ?? [pid]
         let pids = all.sorted().map(String.init).joined(separator: " ")

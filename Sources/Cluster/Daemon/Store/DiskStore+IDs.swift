@@ -24,7 +24,7 @@ extension DiskStore: IDStore {
     func firstUninitialised(among pending: [StoredNode]) throws(APIError) -> Int? {
         for (index, node) in pending.enumerated() {
             guard try onDisk(node, folders.isOurs(node.name, node.folder)) else {
-                let advice = "put it back, or type: supervisor remove \(node.settings.number)"
+                let advice = "put it back, or forget the node with: supervisor remove \(node.settings.number) --keep"
                 throw APIError(
                     .conflict,
                     "the hook `init` cannot run, because the folder of \(node.name) is gone; \(advice)"

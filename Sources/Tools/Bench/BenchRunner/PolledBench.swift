@@ -283,7 +283,7 @@ final class PolledBench {
             result.failure = Failure(
                 .failed,
                 "a node could not be replaced",
-                advice: "Try it by hand, with: supervisor remove NODE && supervisor add"
+                advice: "Try it by hand, which deletes that node's data: supervisor remove NODE && supervisor add"
             )
         } else if churn.replaced < due {
             result.warnings.append(

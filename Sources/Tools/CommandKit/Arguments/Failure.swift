@@ -124,7 +124,7 @@ extension Failure {
         Failure(
             .noCluster,
             "the daemon of \(directory) was killed; its nodes may still be running",
-            advice: "Take them over with: supervisor up\nStop them with: supervisor down"
+            advice: "Take them over with: supervisor up\nStop them with: supervisor down --keep"
         )
     }
 

@@ -22,7 +22,7 @@ extension Invocation {
         guard project.isOwn else {
             return console.note("\(unused) lies above this folder and is not used; it belongs to another user")
         }
-        let way = verb.name == "up" ? "type `\(command(in: nil)) down`, then" : "type"
+        let way = verb.name == "up" ? "delete the nodes here with `\(command(in: nil)) down`, then type" : "type"
         let isFixture = verb.options.contains { $0.name == "fixture" && arguments.has($0) }
         let remedy = isFixture ? "name that folder as `directory`" : "\(way): \(command(words, in: project))"
         console.note("\(unused) lies above this folder and is not used; to use it, \(remedy)")

@@ -10,6 +10,8 @@ package struct Build: Equatable {
     private static let variable = "SUPERVISOR_BUILDING"
     private static let signals: [Signal] = [.interrupt, .terminate, .hangUp]
     private static let lockInterval: Duration = .milliseconds(20)
+    /// How often to check whether the build waits for the terminal. A pidfd does not report a stop.
+    private static let terminalInterval: Duration = .milliseconds(50)
     /// The time that an interrupted compiler has to delete its unfinished output.
     private static let stopTimeout: Duration = .seconds(2)
 
@@ -52,7 +54,13 @@ package struct Build: Equatable {
         console.note("building: \(text)")
         let end = MonotonicClock.now() + timeout
         let process = try spawn(in: layout)
-        guard let status = try wait(for: process, until: min(end, deadline ?? end), interruption) else {
+        let status = try wait(for: process, until: min(end, deadline ?? end), console, interruption)
+        do {
+            try BuildFailure.record(status?.isSuccess == true ? nil : status.map { "\($0)" } ?? "timed out", in: layout)
+        } catch {
+            console.note("`status` will not know the result of this build: \(error)")
+        }
+        guard let status else {
             let (problem, limit) =
                 deadline ?? end < end ? ("in time", "--timeout") : ("within \(timeout.brief)", "hooks.build_timeout")
             throw failure(.timedOut, "the build did not end \(problem)", advice: "If it needs longer, raise \(limit)")
@@ -104,20 +112,53 @@ package struct Build: Equatable {
         }
     }
 
+    /// Returns the readable descriptors; none at the deadline.
+    private func wait(
+        for descriptors: [Int32],
+        until deadline: Instant,
+        offering loan: TerminalLoan?,
+        _ console: Console
+    )
+        throws(Failure) -> [Int32]
+    {
+        var hasExplained = false
+        while true {
+            let next = loan == nil ? deadline : min(deadline, MonotonicClock.now() + Self.terminalInterval)
+            let readable = try reporting(Readable.which(of: descriptors, until: next))
+            guard readable.isEmpty, next < deadline, let loan else { return Array(readable) }
+            if try !reporting(loan.lendIfNeeded()), !exchange(&hasExplained, with: true) {
+                console.note(
+                    "the build is stopped, probably at a question. To answer it, bring this command to the foreground: fg"
+                )
+            }
+        }
+    }
+
     /// Returns nil at the deadline.
-    private func wait(for process: borrowing ProcessHandle, until deadline: Instant, _ interruption: SignalWatch)
+    private func wait(
+        for process: borrowing ProcessHandle,
+        until deadline: Instant,
+        _ console: Console,
+        _ interruption: SignalWatch
+    )
         throws(Failure) -> ExitStatus?
     {
         let exit = process.descriptor.rawValue
-        let readable = try reporting(Readable.which(of: [exit, interruption.rawValue], until: deadline))
+        let group = ProcessGroup(id: process.pid)
+        let loan = TerminalLoan(to: group)
+        defer { loan?.end() }
+        let readable = try wait(for: [exit, interruption.rawValue], until: deadline, offering: loan, console)
         if !readable.contains(exit) {
-            let group = ProcessGroup(id: process.pid)
             _ = try reporting(group.send(.terminate))
             _ = try reporting(Readable.wait(for: [exit], until: MonotonicClock.now() + Self.stopTimeout))
             _ = try reporting(group.send(.kill))
         }
         let outcome = try reporting(process.waitForEnd())
         if readable.contains(interruption.rawValue) { throw .interrupted }
+        // A shell reports Ctrl-C as exit code 130.
+        if loan?.isLent == true, [.ended(.signal(.interrupt)), .ended(.code(130))].contains(outcome) {
+            throw .interrupted
+        }
         guard readable.contains(exit) else { return nil }
         return if case .ended(let status) = outcome { status } else { .unknown }
     }

@@ -160,27 +160,27 @@ package struct CrashWatch {
     /// Looks for a common crash, if a node has changed its state since the last look.
     ///
     /// - Parameter isSilent: whether to report nothing this time.
-    /// - Returns: whether it has reported a crash.
+    /// - Returns: the nodes whose crash it has reported.
     @discardableResult
-    package mutating func look(isSilent: Bool = false) throws(Failure) -> Bool {
+    package mutating func look(isSilent: Bool = false) throws(Failure) -> [String] {
         do {
             guard let news = try events.drain() else {
                 isOver = true
-                return false
+                return []
             }
             console.noteNews(in: news)
             guard !isSilent, news.contains(where: { $0.kind == .nodeState }),
                 let found = CrashDiagnosis(try client.status(), in: client.layout)
-            else { return false }
+            else { return [] }
             defer { reported = found }
-            guard reported?.isAbout(found) != true else { return false }
+            guard reported?.isAbout(found) != true else { return [] }
             console.note(found.text)
-            return true
+            return found.nodes
         } catch {
             // The caller watches the daemon's process itself.
             guard error.exitCode == .noCluster else { throw error }
             isOver = true
-            return false
+            return []
         }
     }
 }

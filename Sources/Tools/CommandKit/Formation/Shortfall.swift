@@ -96,7 +96,7 @@ package struct Shortfall {
             status.mesh.isFormed ? .failed : .timedOut,
             lines.joined(separator: "\n"),
             advice: "Find out why with: supervisor logs \(first.name)\n"
-                + "Start it again with: supervisor start \(first.name), or remove it with: supervisor remove \(first.name)"
+                + "Start it again with: supervisor start \(first.name), or delete it and its data with: supervisor remove \(first.name)"
         )
     }
 

@@ -184,15 +184,17 @@ extension OpenAPI {
         let node = object(
             [
                 "name": text, "role": text, "out_of_date": list(text), "changed": list(text), "kept": list(text),
-                "old_lists": list(text),
+                "old_lists": list(text), "variables": list(text), "changed_variables": list(text),
+                "guessed_since_ms": count,
             ],
-            optional: ["role", "old_lists"]
+            optional: ["role", "old_lists", "variables", "changed_variables", "guessed_since_ms"]
         )
         return object(
             [
                 "file": text, "problem": optional("string"), "settings": list(text), "configured_nodes": count,
                 "template": text, "build": ["type": ["array", "null"], "items": text], "build_seconds": seconds,
-                "nodes": list(node), "paths": list(text),
+                "nodes": list(node), "paths": list(text), "written": list(text), "guesses_sources": flag,
+                "sources": list(object(["patterns": list(text)])),
                 "roles": list(object(["name": text, "nodes": count, "template": text])),
             ],
             optional: ["roles"]

@@ -1,8 +1,10 @@
+import ClusterConfig
 import Posix
 
 // The files of a cluster, as both the daemon and the commands use them. Layout names their paths.
 //
-//     Discovery/   finds the cluster that a user means, a program of their own in it, and its sources
+//     Discovery/   finds the cluster that a user means, and a program of their own in it
+//     Sources/     lists the project's sources, by git's rules or by the key `sources`
 //     Loading/     loads cluster.yaml and a node's `.env`
 //     Template/    makes a node's folder from the template
 //     State/       state.json, the recent events and the saved pools, which outlive a daemon
@@ -90,6 +92,24 @@ package struct Layout: Equatable, Sendable {
     }
 
     package func nodePath(_ name: String) -> String { "\(directory)/\(name)" }
+
+    /// Whether an absolute path is the folder of any node, or lies below one.
+    package func isInNodeFolder(_ path: String) -> Bool {
+        let directory = directory
+        guard path.isBelow(directory) else { return false }
+        let name = path.utf8.dropFirst(directory.utf8.count + 1).prefix { $0 != UInt8(ascii: "/") }
+        return NodeName.number(ofName: String(Substring(name))) != nil
+    }
+
+    /// Returns an absolute path as cluster.yaml would name it, such as `src/main.c` or `../lib`. A path that shares no
+    /// folder with the cluster's directory stays as it is.
+    package func name(of path: String) -> String {
+        let (own, other) = (directory.split(separator: "/"), path.split(separator: "/"))
+        let shared = zip(own, other).prefix { $0 == $1 }.count
+        if shared == 0 { return path }
+        let parts = own.dropFirst(shared).map { _ in ".." } + other.dropFirst(shared)
+        return parts.isEmpty ? "." : parts.joined(separator: "/")
+    }
 
     package func hasPoolFile(of name: String) -> Bool {
         (try? FileInfo(at: "\(nodePath(name))/transactions.json")) != nil

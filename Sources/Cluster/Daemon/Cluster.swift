@@ -222,7 +222,7 @@ final class Cluster {
         case .launched:
             nodes.hasRunNodes = true
             nodes.agenda.launched(node.number)
-            parts.changes[node.number].outOfDate = []
+            parts.changes.launched(node.number)
         case .vacated: update.deliverFiles(to: node)
         case .settingsChanged(let old):
             DaemonLog.noting { try store.movePort(of: node.stored, from: old.port, to: node.settings.port) }

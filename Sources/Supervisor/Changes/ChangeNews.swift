@@ -2,19 +2,18 @@ import Basics
 import ClusterConfig
 import CommandKit
 import ControlAPI
+import Posix
 
 // How the verbs deal with edits. The daemon compares and applies; see its folder Changes.
 //
 //     ChangeNews    says what a verb has applied, and what is still out of date
+//     OtherSources  names the changed files that no node is known to use
 //     Watch         applies each save, for `up --watch`
-//     SourceWatch   notices saves; BuildOutputs and RestartLoop tell them from what the build and the nodes write
+//     SourceWatch   notices saves; BuildOutputs and EchoLoop tell them from what the build and the nodes write
 
 /// The sentences about a comparison.
 struct ChangeNews {
     static let option = CommandOption("update", "apply what has changed in cluster.yaml, the template and the program")
-
-    static let noChange =
-        "found no change. After an edit of a file that only your program knows: supervisor restart all"
 
     private typealias Group = (nodes: [String], items: [String])
 
@@ -33,6 +32,33 @@ struct ChangeNews {
         groups(of: names, by: \.changed).map { nodes, items in
             "restarted \(NodeName.text(of: nodes)): \(ReadableText.few(items)) \(items.count == 1 ? "has" : "have") changed"
         }
+    }
+
+    /// Which inherited variables these nodes have lost with their start, or got anew.
+    func newVariables(of names: [String]) -> [String] {
+        groups(of: names, by: \.changedVariables).map { nodes, items in
+            "\(NodeName.text(of: nodes)) now \(nodes.count == 1 ? "has" : "have") the variables of this shell, which \(Self.differences(in: items))"
+        }
+    }
+
+    /// Which inherited variables of the running nodes differ from those of this shell.
+    var otherVariables: [String] {
+        groups(of: nil, by: \.variables).map { nodes, items in
+            let (keep, their) = nodes.count == 1 ? ("keeps", "its") : ("keep", "their")
+            return
+                "this shell \(Self.differences(in: items)); \(NodeName.text(of: nodes)) \(keep) the variables of \(their) start\n"
+                + "To pass on those of this shell: supervisor restart \(comparison.operands(for: nodes)) --update"
+        }
+    }
+
+    /// Leaves out the values, which may be secret.
+    private static func differences(in variables: [String]) -> String {
+        let shell = CurrentProcess.environment()
+        let parts = [
+            ("lacks", variables.filter { shell[$0] == nil }),
+            ("has a new value for", variables.filter { shell[$0] != nil }),
+        ]
+        return parts.filter { !$1.isEmpty }.map { "\($0) \(ReadableText.list($1))" }.joined(separator: ", and ")
     }
 
     /// What these nodes have got with their start.

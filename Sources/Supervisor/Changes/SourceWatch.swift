@@ -12,7 +12,10 @@ final class SourceWatch {
     struct Scope: Equatable {
         var file: String
         var templates: [String]
-        var hasBuild: Bool
+        /// Whether to watch all of the project's sources.
+        var hasProject: Bool
+        /// The values of the key `sources`.
+        var patterns: [[String]]
         /// The files of the programs, as the daemon knows them.
         var inputs: [String] = []
     }
@@ -21,6 +24,10 @@ final class SourceWatch {
     struct Change {
         var sources: Set<String>
         var created: Set<String> = []
+        /// Those that git tracks, or that `sources` names.
+        var certain: Set<String> = []
+        /// The changed files of the programs that are no sources, such as those that git ignores.
+        var inputs: Set<String> = []
         /// Reads a file. One that is gone, or too large to be a source, counts as empty.
         var content = { (path: String) in Fingerprint(of: (try? File.read(path, limitInBytes: 16 << 20)) ?? []) }
     }
@@ -38,6 +45,7 @@ final class SourceWatch {
     private var inputs = SourceTree()
     /// When to look although ``descriptor`` is not readable.
     private(set) var nextLook = Instant.origin
+    private var lastLook = Instant.origin
 
     init(_ layout: Layout, _ scope: Scope) throws(Failure) {
         self.layout = layout
@@ -51,22 +59,34 @@ final class SourceWatch {
     /// Watches other files. Those of a program count as changed at first: the user may have saved one since the daemon's look.
     func follow(_ new: Scope) throws(Failure) {
         let old = exchange(&scope, with: new)
-        if old.hasBuild != new.hasBuild || old.file != new.file { sources = try look().sources }
+        if old.hasProject != new.hasProject || old.patterns != new.patterns || old.file != new.file {
+            sources = try look().sources
+        }
         if old != new { nextLook = .origin }
     }
 
     /// Returns what has changed since the last call; nil if nothing has.
     func change() throws(Failure) -> Change? {
-        let hasEvents = try !reporting(watch.changes { !SourceTree.isOutput($0) || $0.hasSuffix(".jar") }).isEmpty
-        guard hasEvents || MonotonicClock.now() >= nextLook else { return nil }
-        var now = try look()
-        if now.sources.files == sources.files, now.inputs.files == inputs.files { return nil }
+        guard try takeEvents() || MonotonicClock.now() >= nextLook else { return nil }
+        var latest = try look()
         for _ in 0..<Self.maxPauses {
-            _ = try reporting(Readable.wait(for: [], until: MonotonicClock.now() + Self.pause))
-            let before = exchange(&now, with: try look())
-            if before.sources.files == now.sources.files, before.inputs.files == now.inputs.files { break }
+            if latest.sources.hasSameFiles(as: sources), latest.inputs.hasSameFiles(as: inputs) { return nil }
+            _ = try reporting(Readable.wait(for: [], until: lastLook + Self.pause))
+            // A file that is still open for writing causes no event.
+            let isGrowing =
+                latest.sources.hasChanged(again: latest.sources.changes(since: sources))
+                || latest.inputs.hasChanged(again: latest.inputs.changes(since: inputs))
+            guard try takeEvents() || isGrowing else { break }
+            let before = exchange(&latest, with: try look())
+            if before.sources.hasSameFiles(as: latest.sources), before.inputs.hasSameFiles(as: latest.inputs) { break }
         }
-        return advance(to: now)
+        return advance(to: latest)
+    }
+
+    /// Returns whether the kernel has reported a file that may matter. The next regular look finds any other.
+    private func takeEvents() throws(Failure) -> Bool {
+        try !reporting(watch.changes { !ProjectSources.isOutput($0) || $0.hasSuffix(".jar") || $0.hasSuffix(".so") })
+            .isEmpty
     }
 
     /// Returns what has changed during a build.
@@ -75,7 +95,12 @@ final class SourceWatch {
     private func advance(to now: (sources: SourceTree, inputs: SourceTree)) -> Change {
         defer { (sources, inputs) = now }
         let changed = now.sources.changes(since: sources)
-        return Change(sources: changed, created: changed.filter { sources.files[$0] == nil })
+        return Change(
+            sources: changed,
+            created: changed.filter { sources.files[$0] == nil },
+            certain: changed.filter { now.sources.certain.contains($0) || sources.certain.contains($0) },
+            inputs: now.inputs.changes(since: inputs)
+        )
     }
 
     private func look() throws(Failure) -> (sources: SourceTree, inputs: SourceTree) {
@@ -86,11 +111,13 @@ final class SourceWatch {
         for name in scope.templates {
             sources.addTemplate(at: layout.path(of: name), isNode: ClusterPlan.isOriginal(name), below: directory)
         }
-        if scope.hasBuild { sources.addProject(at: directory) }
-        for path in scope.inputs { inputs.add(path, below: directory) }
+        if scope.hasProject { sources.add(ProjectSources(around: directory)) }
+        for patterns in scope.patterns { sources.add(SourcePatterns(patterns, in: directory)) }
+        for path in scope.inputs where sources.files[path] == nil { inputs.add(path, below: directory) }
         // A folder that cannot be watched is still looked at.
         for folder in sources.folders.union(inputs.folders) { try? watch.addSaves(in: folder) }
         let now = MonotonicClock.now()
+        lastLook = start
         nextLook = now + max(Self.interval, (now - start) * 50)
         return (sources, inputs)
     }

@@ -12,19 +12,21 @@ final class Watch {
     private let interruption: SignalWatch
     private let sources: SourceWatch
     private var outputs = BuildOutputs()
-    private var index: GitIndex
     /// False once a command in another shell has given the nodes its variables, which the watch must not take back.
     private var usesOwnShell = true
     /// What has changed during the latest build, until the daemon has said which of it is the program.
     private var duringBuild: SourceWatch.Change?
     /// The saves that no successful build has seen yet.
     private var unbuilt: Set<String> = []
-    private var loop = RestartLoop()
+    private var loop = EchoLoop()
     /// What was out of date at the latest comparison.
     private var lastStale: Set<String> = []
     /// The programs that were missing at the latest comparison.
     private var lastMissing: Set<String> = []
-    private var dataFolders: Set<String> = []
+    /// The files that the nodes were seen to write.
+    private var written: Set<String> = []
+    /// The other sources that were named since the latest restart.
+    private var named: Set<String> = []
     private var lastBuild: Build?
     /// How many nodes cluster.yaml asked for at the last save, by role.
     private var counts: [String?: Int]
@@ -36,7 +38,6 @@ final class Watch {
         self.layout = layout
         self.console = console
         self.interruption = interruption
-        index = GitIndex(around: layout.directory)
         let plan = plan ?? ClusterPlan()
         counts = Dictionary(uniqueKeysWithValues: plan.allRoles.map { ($0.name, $0.nodes) })
         sources = try SourceWatch(
@@ -44,7 +45,8 @@ final class Watch {
             SourceWatch.Scope(
                 file: layout.file ?? "cluster.yaml",
                 templates: plan.templates,
-                hasBuild: plan.hooks.build != nil
+                hasProject: plan.guessesSources,
+                patterns: plan.allRoles.compactMap(\.sources).distinct
             )
         )
     }
@@ -56,43 +58,41 @@ final class Watch {
 
     /// Takes the files to watch from the daemon.
     func follow(_ comparison: Comparison) throws(Failure) {
-        let templates =
-            comparison.roles.isEmpty ? [comparison.template] : Set(comparison.roles.map(\.template)).sorted()
-        var scope = SourceWatch.Scope(file: comparison.file, templates: templates, hasBuild: comparison.build != nil)
+        written.formUnion(comparison.written)
+        var scope = SourceWatch.Scope(
+            file: comparison.file,
+            templates: comparison.templates,
+            hasProject: comparison.guessesSources,
+            patterns: comparison.sources
+        )
         // While a file is wrong, the daemon names no programs.
         scope.inputs = comparison.problem == nil ? comparison.paths : sources.scope.inputs
         try sources.follow(scope)
     }
 
-    /// Names the watched files, so that the user can tell when one is not among them.
+    /// Names the watched folders, so that the user can tell when one is not among them.
     var summary: String {
-        let directory = layout.directory
-        let own = sources.scope.inputs.filter {
-            $0.isBelow(directory) && NodeName.number(ofName: String(name(of: $0).prefix { $0 != "/" })) == nil
-                && (try? FileInfo(at: $0))?.kind != .folder
-        }
-        let templates = sources.scope.templates.filter { name in
-            sources.sources.files.keys.contains { $0.isBelow(layout.path(of: name)) }
-        }
-        var names = [sources.scope.file] + templates
-        names += sources.scope.hasBuild ? ["the project's sources"] : own.map(name)
-        let limit = sources.sources.isFull ? " (only \(SourceTree.maxFiles) files; let .gitignore name the others)" : ""
-        return ReadableText.few(names) + limit
+        let (scope, directory) = (sources.scope, layout.directory)
+        let root = scope.hasProject ? ProjectSources.root(around: directory) : nil
+        let templates = scope.templates.map(layout.path).filter { sources.sources.folders.contains($0) }
+        let paths =
+            [layout.path(of: scope.file)] + templates
+            + scope.patterns.flatMap { SourcePatterns($0, in: directory).bases }
+        let others = paths.map(File.normalised).filter { root.map($0.isWithin) != true }
+        let names = [root].compactMap(\.self) + others.distinct.map { $0 == directory ? $0 : layout.name(of: $0) }
+        return ReadableText.list(names)
+            + (sources.sources.isFull ? " (only in part; name fewer files under `sources`)" : "")
     }
 
     /// Notes what `up` has said already.
     func hasSaid(_ notes: [String]) { standingNotes = notes }
-
-    private func name(of path: String) -> String {
-        path.isBelow(layout.directory) ? String(path.dropFirst(layout.directory.count + 1)) : path
-    }
 
     // MARK: Builds
 
     /// Runs the first build. If it fails, waits for a save, and tries again.
     func buildUntilRight(_ current: () throws(Failure) -> Build?) throws(Failure) {
         while let build = try current(), try !succeeds(build) {
-            while missedSaves().isEmpty, try sources.change()?.sources.isEmpty != false {
+            while takeSavesMadeDuringBuild().isEmpty, try sources.change()?.sources.isEmpty != false {
                 let ends = [interruption.rawValue, sources.descriptor]
                 let readable = try reporting(Readable.which(of: ends, until: sources.nextLook))
                 if readable.contains(interruption.rawValue) { throw .interrupted }
@@ -114,12 +114,12 @@ final class Watch {
         return isRight
     }
 
-    private func missedSaves() -> Set<String> {
+    private func takeSavesMadeDuringBuild() -> Set<String> {
         guard var change = duringBuild.take() else { return [] }
-        // The daemon compares the programs' own files itself.
-        change.sources.subtract(sources.scope.inputs)
+        // The programs' own files are the build's output, which the daemon compares itself.
+        change.sources = change.sources.subtracting(sources.scope.inputs).subtracting(data).union(change.certain)
         let saves = outputs.missedSaves(in: change)
-        let names = exchange(&outputs.givenUp, with: []).map(name).sorted()
+        let names = exchange(&outputs.givenUp, with: []).map(layout.name).sorted()
         if !names.isEmpty {
             console.note("not building again for \(ReadableText.few(names)), which each build changes")
         }
@@ -130,43 +130,67 @@ final class Watch {
 
     /// Builds and applies what has changed since the last call. Returns whether any node was started.
     func applyChanges(with client: ControlClient) throws(Failure) -> Bool {
-        var saves = missedSaves()
+        var saves = takeSavesMadeDuringBuild()
         let isDue = MonotonicClock.now() >= sources.nextLook
-        let change = try sources.change()
-        if let change {
-            saves.formUnion(outputs.saves(in: change) { index.tracks($0) })
-            noteData(among: change.sources.subtracting(change.created))
-        }
+        var change = try sources.change()
+        let start = MonotonicClock.now()
         guard change != nil || !saves.isEmpty || isDue, var before = try compare(client) else { return false }
         if !saves.union(change?.sources ?? []).contains(layout.path(of: before.file)) {
             try yieldToOtherShell(&before, client)
         }
         try follow(before)
+        let ignored = data.subtracting(sources.sources.certain)
+        change?.sources.subtract(ignored)
+        if let change, before.build != nil { outputs.noteSaves(in: change) }
+        saves.formUnion(change?.sources ?? [])
         // The daemon also finds changes in files that are not watched yet, such as a newly created module.
         let stale = Set(before.nodes.flatMap(\.outOfDate))
         let isNews = exchange(&lastStale, with: stale) != stale && !stale.isEmpty
         // A program that is gone, as after `make clean`, calls for a build.
-        let missing = Set(before.paths.filter { stale.contains(name(of: $0)) && (try? FileInfo(at: $0)) == nil })
+        let missing = Set(before.paths.filter { stale.contains(layout.name(of: $0)) && (try? FileInfo(at: $0)) == nil })
         if exchange(&lastMissing, with: missing) != missing, before.build != nil { saves.formUnion(missing) }
         // A needless update could undo that of another shell.
         let mayMatter = change.map { !$0.sources.isEmpty || !stale.isEmpty || before.problem != nil } ?? false
         guard mayMatter || !saves.isEmpty || isNews else { return false }
-        if saves.isEmpty, loop.isCaused(by: stale) { return false }
+        if saves.isEmpty, !stale.isEmpty, stale.isSubset(of: ignored.map(layout.name)) { return false }
         unbuilt.formUnion(saves)
+        var started: [String]?
+        defer {
+            noteRound(
+                causedBy: saves.union(change?.inputs ?? []),
+                since: start,
+                before,
+                hadEffect: started?.isEmpty == false
+            )
+        }
         if let build = Build(before), !unbuilt.isEmpty || build != lastBuild {
             // After a failed build, only a save is a reason to try again.
             guard !saves.isEmpty, try succeeds(build) else { return false }
         }
-        let causes = exchange(&unbuilt, with: [])
-        guard let names = try update(client, before: before) else { return false }
-        if !names.isEmpty, loop.restarted(for: saves.isEmpty ? stale : [], at: MonotonicClock.now()) {
-            console.note("no longer restarting for \(ReadableText.few(stale.sorted())), which the nodes seem to write")
+        started = try update(client, before: before, for: exchange(&unbuilt, with: []))
+        return started?.isEmpty == false
+    }
+
+    /// The files that the nodes write, as far as that is known.
+    private var data: Set<String> { written.union(loop.setAside) }
+
+    /// Sets aside the files that seem to cause an endless loop. Code, cluster.yaml and the templates are always the user's.
+    private func noteRound(causedBy files: Set<String>, since start: Instant, _ comparison: Comparison, hadEffect: Bool)
+    {
+        guard hadEffect || comparison.build != nil else { return }
+        let own = ([comparison.file] + comparison.templates.filter { !ClusterPlan.isOriginal($0) }).map(layout.path)
+        let suspects = files.filter { path in
+            (!SourceTree.isHandWritten(path) || NodeTemplate.isSettings(path)) && !own.contains(where: path.isWithin)
+                && ((try? FileInfo(at: path))?.mode ?? 0) & 0o111 == 0 && !sources.sources.certain.contains(path)
         }
-        if before.build != nil, !causes.isEmpty {
-            if names.isEmpty { console.note("built; no program of a running node has changed") }
-            outputs.built(for: causes.subtracting([layout.path(of: before.file)]), hadEffect: !names.isEmpty)
-        }
-        return !names.isEmpty
+        let names = loop.noteRound(causedBy: suspects, during: start...MonotonicClock.now(), hadEffect: hadEffect).map(
+            layout.name
+        )
+        if names.isEmpty { return }
+        console.note(
+            "no longer \(hadEffect ? "restarting" : "building") for \(ReadableText.few(names.sorted())), which the nodes seem to write. "
+                + "If that is wrong, use `git add`, or `sources` in \(comparison.file)"
+        )
     }
 
     private func compare(_ client: ControlClient) throws(Failure) -> Comparison? {
@@ -185,20 +209,19 @@ final class Watch {
         console.note("an update has given the nodes the variables of another shell; the watch keeps them")
     }
 
-    /// Says once for each folder that changes of a file cause no build.
-    private func noteData(among changed: Set<String>) {
-        let data = changed.intersection(outputs.data).filter {
-            !sources.scope.templates.map(layout.path).contains(where: $0.isBelow)
-        }
-        guard sources.scope.hasBuild, let path = data.min() else { return }
-        guard dataFolders.insert(File.split(path).folder).inserted else { return }
-        console.note(
-            "not building for \(name(of: path)), which looks like data. To build anyway: supervisor up --update"
-        )
+    /// Names the saves that have not reached all nodes, each once until the next restart.
+    private func noteOtherSources(among saves: Set<String>, _ comparison: Comparison) {
+        let new = saves.subtracting(named).filter { !layout.isInNodeFolder($0) }
+        named.formUnion(new)
+        let times = new.map { ($0, FileInfo.changeMilliseconds(of: $0) ?? Timestamp.now().milliseconds) }
+        let others = OtherSources(comparison: comparison, layout: layout)
+        for note in others.notes(about: Dictionary(uniqueKeysWithValues: times)) { console.note(note) }
     }
 
     /// Returns the nodes that are being started; nil if the daemon has refused.
-    private func update(_ client: ControlClient, before: Comparison) throws(Failure) -> [String]? {
+    private func update(_ client: ControlClient, before: Comparison, for saves: Set<String>) throws(Failure)
+        -> [String]?
+    {
         let added: NodeNames
         do {
             let shell = usesOwnShell ? CurrentProcess.environment() : nil
@@ -215,6 +238,12 @@ final class Watch {
         let existing = Set(before.nodes.map(\.name))
         let new = added.names.filter { !existing.contains($0) && before.problem == nil }
         for line in news.restarts(of: added.names.filter { !new.contains($0) }) { console.note(line) }
+        for line in news.newVariables(of: added.names) { console.note(line) }
+        if added.names.isEmpty, before.build != nil, !saves.isEmpty {
+            console.note("built; no program of a running node has changed")
+        }
+        if !added.names.isEmpty { named = [] }
+        noteOtherSources(among: saves.subtracting(before.paths), after)
         if !new.isEmpty { console.note("added \(NodeName.text(of: new))") }
         if added.names.isEmpty, after.settings.isEmpty, let note = ChangeNews(comparison: before).appliedSettings {
             console.note(note)

@@ -59,6 +59,7 @@ enum Up {
             if let watch { return try watch.buildUntilRight(current) }
             try current()?.run(in: layout, invocation.console, until: invocation.deadline, interruption)
         }
+        let beginning = Timestamp.now()
         let start = DaemonStart(layout, invocation.console, DaemonWaiter(invocation, layout, interruption))
         let daemon = try start.findOrStart { () throws(Failure) in
             try build { (watch == nil ? plan : try? layout.loadPlan()).flatMap(Build.init) }
@@ -85,7 +86,7 @@ enum Up {
         var foreground: Foreground?
         do {
             if stays { foreground = try Foreground(ControlClient(layout, waiter), invocation, watch) }
-            try grow(daemon, to: count, before: before, watch, invocation)
+            try grow(daemon, to: count, before: before, plan, beganAt: beginning, watch, invocation)
             UI.mention(daemon.client, invocation)
             try foreground?.stay(until: interruption)
         } catch {
@@ -157,6 +158,8 @@ enum Up {
         _ daemon: DaemonStart.RunningDaemon,
         to count: Int?,
         before: Comparison?,
+        _ plan: ClusterPlan?,
+        beganAt beginning: Timestamp,
         _ watch: Watch?,
         _ invocation: Invocation
     ) throws(Failure) {
@@ -181,17 +184,28 @@ enum Up {
             let unapplied = news.unapplied(paused: status?.pausedNodes ?? [])
             var notes =
                 news.restarts(of: added.restarted) + news.renewals(of: Array(Set(names).subtracting(added.restarted)))
-            let oldLists = news.oldLists
-            if updatesOnce, names.isEmpty, unapplied.isEmpty, let before {
-                let applied = ChangeNews(comparison: before).appliedSettings
-                notes += applied.map { [$0] } ?? (oldLists.isEmpty ? [ChangeNews.noChange] : [])
+            notes += news.newVariables(of: names)
+            var remarks = news.oldLists
+            if updates(invocation) {
+                let others = OtherSources(comparison: after, layout: client.layout).search(
+                    buildStart: after.build == nil ? nil : beginning
+                )
+                remarks += others.notes + news.otherVariables
+                if updatesOnce, names.isEmpty, unapplied.isEmpty, let before {
+                    let isUnchanged = remarks.isEmpty && news.keptFiles(of: nil).isEmpty
+                    let result = isUnchanged ? "found no change\(others.doubt.map { ", but \($0)" } ?? "")" : nil
+                    notes += [ChangeNews(comparison: before).appliedSettings ?? result].compactMap(\.self)
+                }
             }
             let standing = news.keptFiles(of: updates(invocation) ? nil : names) + unapplied
             // Without a file, `nodes` is only a default.
             let hasCount = count != nil || (try? FileInfo(at: client.layout.path(of: after.file))) != nil
-            for note in notes + oldLists + standing + (hasCount ? news.surplus(over: count) : []) { console.note(note) }
+            for note in notes + remarks + standing + (hasCount ? news.surplus(over: count) : []) { console.note(note) }
             try watch?.follow(after)
             watch?.hasSaid(standing)
+        }
+        if plan?.guessesSources == true, !SourceRecord(client.layout).exists, before == nil {
+            OtherSources.record(in: client.layout)
         }
         for note in DotEnv.notes(about: names, in: client.layout) { console.note(note) }
         // Under --watch nobody waits for the mesh: a program with a mistake shows it in the logs, and may be mended.

@@ -90,7 +90,8 @@ struct NodeReport {
             let isBehind = status.unappliedConfiguration != nil || status.nodes.contains { !$0.outdated.isEmpty }
             return isBehind ? ["the nodes lack changes of their files. To apply them: supervisor up --update"] : []
         }
-        return news.keptFiles(of: done + failures.map(\.node)) + news.unapplied(paused: status.pausedNodes)
+        return news.newVariables(of: done + failures.map(\.node)) + news.keptFiles(of: done + failures.map(\.node))
+            + news.unapplied(paused: status.pausedNodes)
     }
 
     private var json: JSONValue {

@@ -1,6 +1,8 @@
 """The hook `build`."""
 
 import json
+import os
+import pty
 import signal
 import subprocess
 
@@ -76,3 +78,28 @@ def test_mistakes_in_the_hook_are_named(project):
     ]:
         project.configure(hooks={"build": build})
         assert words in project.say("up", code=code)
+
+
+def test_status_knows_of_a_failed_build_until_one_succeeds(built):
+    built.say("up")
+    built.write("server.py", "def (")
+    built.say("up", "--update", code=1)
+    assert "the latest build has failed (exit code 1)" in built.cluster.do("status")
+    built.write("server.py", program(1))
+    built.say("up", "--update")
+    assert "has failed" not in built.cluster.do("status")
+
+
+@pytest.mark.parametrize(("keys", "code"), [(b"secret\n", 0), (b"\x03", 130)])
+def test_a_build_can_ask_for_a_password(project, keys, code):
+    ask = 'exec < /dev/tty; stty -echo; echo Pass"word:"; read -r word; test "$word" = secret'
+    project.configure(hooks={"build": ["sh", "-c", ask]})
+    terminal, inner = pty.openpty()
+    with subprocess.Popen(["setsid", "--ctty", *project.cluster.command("up")], stdin=inner, stdout=inner, stderr=inner) as up:
+        os.close(inner)
+        seen = b""
+        while b"Password:" not in seen:
+            seen += os.read(terminal, 4096)
+        os.write(terminal, keys)
+        assert up.wait(timeout=60) == code
+    os.close(terminal)

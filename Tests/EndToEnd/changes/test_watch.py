@@ -12,7 +12,7 @@ def test_it_begins_with_what_is_out_of_date_and_applies_each_kind_of_save(runnin
     running.write("server.py", program(2))
     with running.watching() as output:
         output.expect("restarted node-1 to node-3: server.py has changed")
-        output.expect("watching cluster.yaml, templates/node, server.py and words.py")
+        output.expect(f"watching {running.cluster.directory};")
         output.expect("3 nodes ready")
         saves = {
             "words.py": lambda: running.write("words.py", "WORD = 'second'\n"),
@@ -116,7 +116,7 @@ def test_it_follows_the_project_to_another_place(project):
 def test_a_build_runs_for_sources_but_not_for_what_is_ignored_or_written(project):
     script = "echo >> builds.txt; cp server.py words.py dist; test ! -e broken.c"
     project.configure(hooks={"build": ["sh", "-c", script]})
-    project.worker(command=["sh", "-c", "date +%N > ../{{name}}.txt; exec python3 ../dist/server.py"])
+    project.worker(command=["sh", "-c", "exec 9> ../{{name}}.txt; exec python3 ../dist/server.py"])
     project.write("dist/.keep", "")
     project.write(".gitignore", "/notes/\n")
     project.write("broken.c", "")
@@ -162,22 +162,18 @@ func main() {
 
 
 def test_it_follows_go_run_through_a_checkout(project):
-    def git(*words):
-        identity = ["-c", "user.name=test", "-c", "user.email=test@localhost"]
-        subprocess.run(["git", *identity, *words], cwd=project.cluster.directory, check=True, capture_output=True)
-
     project.configure(nodes=1)
     project.worker(command=["go", "run", ".."])
     project.write("go.mod", "module example\n\ngo 1.18\n")
     project.write("main.go", GO)
-    git("init")
+    project.git("init")
     for version in (1, 2):
         project.write("version.go", f"package main\n\nconst version = {version}\n")
-        git("add", ".")
-        git("commit", "-m", "a version")
+        project.git("add", ".")
+        project.git("commit", "-m", "a version")
     with project.watching() as output:
         output.expect("version 2")
-        git("checkout", "HEAD~")
+        project.git("checkout", "HEAD~")
         output.expect("restarted node-1: version.go has changed")
         output.expect("version 1")
 
@@ -220,3 +216,40 @@ def test_it_says_why_the_cluster_has_ended(project, is_deleted):
         else:
             project.say("down")
         output.expect(".supervisor was deleted" if is_deleted else "the cluster was taken down")
+
+
+def test_it_begins_with_the_present_and_ends_with_the_last_words(running):
+    running.say("down", "--keep")
+    farewell = "import signal, sys\nsignal.signal(signal.SIGTERM, lambda *_: sys.exit(print('saved')))\n"
+    running.write("server.py", farewell + program(2))
+    with running.watching() as output:
+        output.expect("version 2", 3)
+    assert "version 1" not in output.text and output.text.count("| saved") == 3
+
+
+def test_a_healthy_node_is_heard_while_the_others_crash(project):
+    project.write("app.py", "import no_such_module\n")
+    project.configure(roles={"store": {}, "app": {"nodes": 2, "command": ["python3", "../app.py"]}})
+    with project.watching() as output:
+        output.expect("waiting for the next change")
+        output.expect("node-1 | version 1")
+        with project.path("node-1/node.log").open("a") as log:
+            log.write("a request\n")
+        output.expect("node-1 | a request")
+
+
+def test_it_tells_of_a_failed_hook_and_of_a_killed_daemon(project):
+    project.configure(hooks={"ready": ["false"]})
+    with project.watching() as output:
+        output.expect("the hook `ready` failed in node-1")
+        project.kill_daemon()
+        output.expect("has left the nodes running")
+
+
+def test_a_save_starts_a_node_that_has_ended_by_itself(project):
+    project.configure(nodes=1, restart={"policy": "on-failure"})
+    project.write("server.py", "")
+    with project.watching() as output:
+        output.expect("node-1 exited")
+        project.write("server.py", program(2))
+        output.expect("version 2")

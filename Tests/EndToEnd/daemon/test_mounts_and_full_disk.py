@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import subprocess
 from pathlib import Path
 
@@ -110,3 +111,22 @@ def test_down_clears_a_full_disk(tmp_path: Path) -> None:
     assert "make room on the disk, then start the node again" in up
     assert "make room on the disk, then try again" in more
     assert "exit code 0\ncluster.yaml\n" in down
+
+
+def test_a_log_says_how_much_a_full_disk_has_cost_it(tmp_path: Path) -> None:
+    # The program prints more than its pipe holds, so a part is lost by the time that it makes room.
+    output = run(
+        """
+        echo 'until test -e ../go; do sleep 0.01; done; seq 400000; rm ../filler; echo end; sleep 600' > count.sh
+        printf '%s\\n' 'worker: {command: [sh, ../count.sh]}' 'health: {check: none}' >> cluster.yaml
+        supervisor up 1
+        cat /dev/zero > filler; touch go
+        until grep -q '^end' node-1/node.log; do sleep 0.05; done
+        echo "=== $(grep -c '^[0-9]' node-1/node.log) $(grep supervisor: node-1/node.log)"
+        """,
+        tmp_path,
+        prologue='mount -t tmpfs -o size=8m none "$1"\n',
+    )
+    counts = re.search(r"=== (\d+) supervisor: this log has lost (\d+) lines .* No space left on device", output)
+    # Each edge of the gap may cut a line.
+    assert counts and abs(int(counts[1]) + int(counts[2]) - 400_000) <= 1, output

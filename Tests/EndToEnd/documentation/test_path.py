@@ -17,6 +17,7 @@ from plugin_path import PLUGIN_VARIABLES
 
 GUIDE = REPOSITORY / "docs/guide"
 MESH, PROGRAM, SEE, BREAK, FIND, TESTS = sorted(GUIDE.glob("[0-9]-*.md"))
+ROLES = GUIDE / "roles-and-ports.md"
 CLIENT = '#!/bin/bash -e\nexec 3<>"/dev/tcp/${1/://}"\necho "${@:2}" >&3\nhead -n 1 <&3\n'
 
 
@@ -41,7 +42,7 @@ def follow(type_command):
     return run
 
 
-@pytest.mark.parametrize("page", [REPOSITORY / "README.md", MESH, GUIDE / "deploying.md"], ids=lambda page: page.name)
+@pytest.mark.parametrize("page", [REPOSITORY / "README.md", MESH, ROLES, GUIDE / "deploying.md"], ids=lambda page: page.name)
 def test_a_page_that_begins_in_an_empty_folder(follow, page):
     follow(examples(page))
 
@@ -86,7 +87,8 @@ def test_each_fault_of_the_table_can_be_made(type_command):
 @pytest.mark.parametrize(("hosts", "form"), [("shared", "http"), ("shared", "line"), ("separate", "http"), ("separate", "command")])
 @pytest.mark.long
 def test_the_files_of_the_guide_show_a_bug_in_the_readers_program(cluster, type_command, hosts, form):
-    shared, _, separate, health = blocks(PROGRAM, "yaml")
+    shared, health = blocks(PROGRAM, "yaml")
+    _, separate = blocks(ROLES, "yaml")
     (requests,) = (text for text in blocks(FIND, "yaml") if text.startswith(f"write: {{{form}:"))
     files = {
         "cluster.yaml": {"shared": shared, "separate": separate}[hosts] + health,

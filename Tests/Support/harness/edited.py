@@ -33,6 +33,11 @@ def program(version: object) -> str:
     return PROGRAM.replace("VERSION", repr(version))
 
 
+def shell() -> dict[str, str]:
+    """The variables of a user's shell. pytest changes its own between a fixture and the test, which an update would report."""
+    return {name: value for name, value in os.environ.items() if name != "PYTEST_CURRENT_TEST"}
+
+
 class Project:
     def __init__(self, cluster: Cluster) -> None:
         self.cluster = cluster
@@ -65,9 +70,13 @@ class Project:
     def say(self, *words: object, code: int = 0, **variables: str) -> str:
         """Runs a verb with further variables, and returns what it says."""
         command = self.cluster.command(*words)
-        result = subprocess.run(command, env=os.environ | variables, capture_output=True, text=True, timeout=60)
+        result = subprocess.run(command, env=shell() | variables, capture_output=True, text=True, timeout=60)
         assert result.returncode == code, result.stderr + self.cluster.logs()
         return result.stderr
+
+    def git(self, *words: str) -> None:
+        identity = ["-c", "user.name=test", "-c", "user.email=test@localhost"]
+        subprocess.run(["git", *identity, *words], cwd=self.cluster.directory, check=True, capture_output=True)
 
     def seen(self, member: str) -> list:
         """What the present process of each node has found at its start."""
@@ -85,7 +94,7 @@ class Project:
     def watching(self) -> Iterator[Output]:
         output = Output(self.cluster.directory.parent / "watch.txt")
         with output.file.open("wb") as file:
-            process = subprocess.Popen(self.cluster.command("up", "--watch"), stdout=file, stderr=subprocess.STDOUT)
+            process = subprocess.Popen(self.cluster.command("up", "--watch"), env=shell(), stdout=file, stderr=subprocess.STDOUT)
         try:
             yield output
             process.send_signal(signal.SIGINT)

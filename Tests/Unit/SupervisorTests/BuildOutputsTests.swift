@@ -16,7 +16,7 @@ import Testing
 
     @Test func aSourceThatTheBuildFormatsCausesNoLoop() {
         var outputs = BuildOutputs()
-        _ = outputs.saves(in: change(["main.c"], to: 0))
+        outputs.noteSaves(in: change(["main.c"], to: 0))
         #expect((1...2).map { _ in outputs.missedSaves(in: change(["main.c"], to: 1)).count } == [1, 0])
     }
 
@@ -26,13 +26,10 @@ import Testing
         #expect(outputs.givenUp == ["main.c"])
     }
 
-    @Test func filesThatNodesGoOnWritingAreGivenUp() {
+    @Test func aTrackedFileIsNoOutputWhateverItsName() {
         var outputs = BuildOutputs()
-        let rounds = (1...11).map { round in
-            let saves = outputs.saves(in: change(["heartbeat", "nodes.conf", "main.c"], to: round))
-            outputs.built(for: saves, hadEffect: false)
-            return saves.count
-        }
-        #expect(rounds == [3, 3, 3, 2, 2, 2, 2, 2, 2, 2, 1])
+        var during = change(["page.tmpl", "count"], to: 0)
+        during.certain = ["page.tmpl"]
+        #expect(outputs.missedSaves(in: during) == ["page.tmpl"])
     }
 }

@@ -13,7 +13,7 @@ struct NodeSettingTests {
                 "number", "name", "role", "host", "port", "usualPort", "address", "usesWebSocket", "worker.port",
                 "worker.ports", "worker.portNumbers",
             ]
-        case .program: ["worker.command", "commandKey", "worker.environment"]
+        case .program: ["worker.command", "commandKey", "worker.environment", "sources"]
         case .template: ["template"]
         case .lists: ["lists"]
         case .hooks: ["hooks.commands", "hooks.timeout", "hooks.build", "hooks.buildTimeout"]

@@ -164,6 +164,15 @@ extension File {
         if isDurable { try file.synchronise() }
     }
 
+    /// Removes `.` and `..` from an absolute path, without following links.
+    package static func normalised(_ path: String) -> String {
+        var parts: [Substring.UTF8View] = []
+        for part in path[...].utf8.split(separator: UInt8(ascii: "/")) where !part.elementsEqual(".".utf8) {
+            if part.elementsEqual("..".utf8) { _ = parts.popLast() } else { parts.append(part) }
+        }
+        return "/" + String(decoding: Array(parts.joined(separator: "/".utf8)), as: UTF8.self)
+    }
+
     /// Splits a path into its folder and the name in it.
     package static func split(_ path: String) -> (folder: String, name: String) {
         guard let slash = path.lastIndex(of: "/") else { return (".", path) }
@@ -240,6 +249,14 @@ package struct FileInfo: Equatable, Sendable {
         } catch let error where error.code == ENOENT || error.code == ENOTDIR {
             return nil
         }
+    }
+
+    /// Returns when a file was last written, renamed or given another mode, in milliseconds since 1970; nil if it is gone.
+    /// Unlike the time of modification, `cp -p` and `tar` cannot set this one back.
+    package static func changeMilliseconds(of path: String) -> Int64? {
+        var status = stat()
+        guard stat(path, &status) == 0 else { return nil }
+        return Int64(status.st_ctim.tv_sec) * 1_000 + Int64(status.st_ctim.tv_nsec) / 1_000_000
     }
 
     /// Returns when a file was made, in milliseconds since 1970; nil if its file system does not tell.

@@ -45,6 +45,8 @@ extension NodeSettings {
         var keys = worker.members
         keys["port"] = .number(JSONNumber(port))
         keys["ports"] = .strings(namedPorts.map { "\($0.name) \($0.port)" })
+        // Nobody has recorded what the newly named files held when the process started.
+        keys["sources"] = sources.map(JSONValue.strings)
         keys["hosts"] = .string(host)
         keys["websocket"] = .bool(usesWebSocket)
         keys["public"] = .bool(isPublic)

@@ -39,6 +39,8 @@ package struct ClusterPlan: Equatable, Sendable {
     package var lifecycle = LifecyclePolicy()
     /// The command that succeeds once a node is ready; nil to look at its port instead.
     package var readiness: [String]?
+    /// The paths and patterns of the files that the nodes depend on; nil to derive them from the command.
+    package var sources: [String]?
     package var hooks = HookPlan()
     package var logs = LogPolicy()
     package var mesh = MeshPolicy()

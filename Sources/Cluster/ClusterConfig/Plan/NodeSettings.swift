@@ -149,6 +149,7 @@ package struct NodeSettings: Equatable, Sendable {
     package var lists: [String: NodeList]
     package var lifecycle: LifecyclePolicy
     package var readiness: [String]?
+    package var sources: [String]?
     package var hooks: HookPlan
     package var mesh: MeshPolicy
     package var maelstrom: MaelstromPlan?
@@ -233,6 +234,7 @@ extension ClusterPlan {
             lists: lists,
             lifecycle: kind.lifecycle,
             readiness: kind.readiness,
+            sources: kind.sources,
             hooks: kind.hooks,
             mesh: mesh,
             maelstrom: maelstrom

@@ -10,6 +10,7 @@ package struct RolePlan: Equatable, Sendable {
     package var worker: WorkerPlan
     package var lifecycle: LifecyclePolicy
     package var readiness: [String]?
+    package var sources: [String]?
     package var hooks: HookPlan
     /// The nodes' place in the network, unless `overrides` gives them another.
     package var network = NodeOverride()
@@ -77,6 +78,7 @@ extension ClusterPlan {
             worker: worker,
             lifecycle: lifecycle,
             readiness: readiness,
+            sources: sources,
             hooks: hooks
         )
     }
@@ -89,6 +91,11 @@ extension ClusterPlan {
 
     /// The folders from which nodes are made, each once.
     package var templates: [String] { Set(allRoles.map(\.template)).sorted() }
+
+    /// Whether any node may depend on the project's files, and cluster.yaml does not say on which.
+    package var guessesSources: Bool {
+        (runsOwnPrograms || hooks.build != nil) && allRoles.contains { $0.sources == nil }
+    }
 
     /// Returns nil if cluster.yaml does not have this role.
     package func role(named name: String?) -> RolePlan? { allRoles.first { $0.name == name } }

@@ -56,7 +56,7 @@ extension ClusterPlan {
         schema.read(samples: [
             "{ui: on, maelstrom: echo, lists: {a: {}}, overrides: {node-1: {env: {A: a}}}}",
             "{ui: {}, maelstrom: {}, network: {regions: []}, worker: {env: {A: a}, ports: {a: 1}}}",
-            "{roles: {a: {after: a}}}", "{roles: {a: {env: {A: a}, ports: {a: 1}}}}",
+            "{sources: a, roles: {a: {after: a, sources: a}}}", "{roles: {a: {env: {A: a}, ports: {a: 1}}}}",
         ]) { _ = ClusterPlan($0, defaults: ClusterPlan(), $1) }
         var defaults = ClusterPlan()
         defaults.maelstrom = MaelstromPlan(.echo)
@@ -96,6 +96,7 @@ extension ClusterPlan {
         ("base_port", "Node N listens on this port plus N."),
         ("hosts", "With separate, each node has an address of its own, so all may use the same ports."),
         ("template", "The folder that each node's folder is copied from, or node-1, or none."),
+        ("sources", "The files, folders and patterns that the nodes depend on. A pattern that begins with ! excludes."),
         ("worker", "What every node runs."),
         ("roles", "Several kinds of node, by their names. Each takes the keys of worker, and more."),
         ("lists", "Lists of the nodes, for placeholders such as {{list.members}}."),
@@ -121,6 +122,7 @@ extension ClusterPlan {
         basePort = file.value("base_port", as: .integer(ConfigLimits.basePort), default: basePort)
         hosts = file.value("hosts", as: .oneOf, default: hosts)
         template = file.value("template", as: .folder, default: template)
+        sources = file.sources()
         worker = WorkerPlan(in: file.section("worker", keys: WorkerPlan.keys), defaults: worker)
         wire = file.value("wire", as: .oneOf, default: wire)
         allowsPowerCuts = file.value("power_cuts", as: .boolean, default: allowsPowerCuts)

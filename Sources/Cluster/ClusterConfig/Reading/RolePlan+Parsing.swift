@@ -7,6 +7,10 @@ extension RolePlan {
             ("nodes", "How many nodes of this role `up` starts."),
             ("after", "The roles whose nodes have to be ready before this one first starts."),
             ("template", "The folder that each node's folder is copied from, or none."),
+            (
+                "sources",
+                "The files, folders and patterns that the nodes depend on. A pattern that begins with ! excludes."
+            ),
             ("restart", "What happens when a process ends by itself."),
             ("stop", "How a node is stopped."),
             ("health", "When a node is ready, and when it hangs."),
@@ -76,6 +80,7 @@ extension RolePlan {
         let role = ConfigValueKind.role(among: names)
         after = section.oneOrMore("after").compactMap { role.read($0, path: section.path(of: "after"), problems) }
         template = section.value("template", as: .folder, default: template)
+        sources = section.sources() ?? sources
         worker = WorkerPlan(in: section, defaults: worker)
         let health = section.section("health", keys: HealthPolicy.keys)
         lifecycle = LifecyclePolicy(in: section, health: health, defaults: lifecycle)

@@ -33,6 +33,7 @@ extension ClusterPlan {
             members["roles"] = .members(roles.map { ($0.name ?? "", $0.json(over: unnamedRole, keepingStrictness)) })
         }
         if network != NetworkPlan() { members["network"] = network.json }
+        members["sources"] = sources.map(JSONValue.strings)
         members["maelstrom"] = maelstrom?.json
         return .object(members)
     }
@@ -54,6 +55,7 @@ extension RolePlan {
         var members: JSONObject = ["nodes": .number(JSONNumber(nodes))]
         if !after.isEmpty { members["after"] = .strings(after) }
         if template != base.template { members["template"] = .string(template) }
+        if sources != base.sources { members["sources"] = sources.map(JSONValue.strings) }
         var own = worker
         own.environment = worker.environment.filter { base.worker.environment[$0.key] != $0.value }
         var inherited = base.worker

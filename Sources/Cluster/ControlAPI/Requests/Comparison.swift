@@ -34,6 +34,12 @@ package struct Comparison: Equatable, Sendable {
         package var kept: [String]
         /// The files in its folder whose lists were made before nodes were added or removed.
         package var oldLists: [String]
+        /// The inherited variables that a restart with `--update` would take away or change.
+        package var variables: [String] = []
+        /// Those that its latest requested start has taken away or changed.
+        package var changedVariables: [String] = []
+        /// When its process started, in milliseconds since 1970, if it may depend on files that ``Comparison/paths`` lacks.
+        package var guessedSince: Int?
 
         package init(
             name: String,
@@ -80,6 +86,11 @@ package struct Comparison: Equatable, Sendable {
     package var nodes: [Node] = []
     /// The daemon has found that the nodes' programs use these files and folders. It may miss some.
     package var paths: [String] = []
+    /// The nodes were seen to write to these files outside their folders.
+    package var written: [String] = []
+    /// The values of the key `sources`, and whether any node has none.
+    package var sources: [[String]] = []
+    package var guessesSources = false
 
     package init(file: String, configuredNodes: Int, template: String, build: [String]?, buildSeconds: Double) {
         self.file = file
@@ -99,11 +110,16 @@ package struct Comparison: Equatable, Sendable {
         build = try fields.optional("build", fields.strings)
         buildSeconds = try fields.double("build_seconds")
         paths = try fields.strings("paths")
+        written = try fields.optional("written", fields.strings) ?? []
+        sources = try (fields.optional("sources", fields.objects) ?? []).map { key throws(DocumentError) in
+            try key.strings("patterns")
+        }
+        guessesSources = try fields.optional("guesses_sources", fields.bool) ?? (build != nil)
         roles = try (fields.optional("roles", fields.objects) ?? []).map { role throws(DocumentError) in
             Role(name: try role.string("name"), nodes: try role.integer("nodes"), template: try role.string("template"))
         }
         nodes = try fields.objects("nodes").map { node throws(DocumentError) in
-            Node(
+            var compared = Node(
                 name: try node.string("name"),
                 role: try node.optional("role", node.string),
                 outOfDate: try node.strings("out_of_date"),
@@ -111,6 +127,10 @@ package struct Comparison: Equatable, Sendable {
                 kept: try node.strings("kept"),
                 oldLists: try node.optional("old_lists", node.strings) ?? []
             )
+            compared.variables = try node.optional("variables", node.strings) ?? []
+            compared.changedVariables = try node.optional("changed_variables", node.strings) ?? []
+            compared.guessedSince = try node.optionalInteger("guessed_since_ms", in: 0...Int.max)
+            return compared
         }
     }
 
@@ -121,6 +141,9 @@ package struct Comparison: Equatable, Sendable {
                 "kept": .strings(node.kept),
             ]
             if !node.oldLists.isEmpty { members["old_lists"] = .strings(node.oldLists) }
+            if !node.variables.isEmpty { members["variables"] = .strings(node.variables) }
+            if !node.changedVariables.isEmpty { members["changed_variables"] = .strings(node.changedVariables) }
+            members["guessed_since_ms"] = node.guessedSince.map(JSONValue.integer)
             members["role"] = node.role.map(JSONValue.string)
             return .object(members)
         }
@@ -129,6 +152,8 @@ package struct Comparison: Equatable, Sendable {
             "configured_nodes": .integer(configuredNodes), "template": .string(template),
             "build": .optional(build, JSONValue.strings), "build_seconds": .seconds(buildSeconds),
             "nodes": .array(nodes), "paths": .strings(paths),
+            "written": .strings(written), "guesses_sources": .bool(guessesSources),
+            "sources": .array(sources.map { ["patterns": .strings($0)] }),
         ]
         if !roles.isEmpty {
             members["roles"] = .array(

@@ -7,6 +7,8 @@ final class ChangeLedger {
         /// The files of the template that the node has got, and those that it has not.
         var updated: [String] = []
         var outdated: [String] = []
+        /// The inherited variables that it has taken from the node, or given a new value.
+        var variables: [String] = []
     }
 
     /// The template's changes that a node gets when its processes have ended.
@@ -21,6 +23,7 @@ final class ChangeLedger {
         /// What has changed since the node's start, according to the latest comparison.
         var outOfDate: [String] = []
         var renewal = Renewal()
+        var mapped = MappedFiles()
         var delivery: Delivery?
         /// Why the delivery has failed. The node must not start with half of it.
         var failure: String?
@@ -31,6 +34,12 @@ final class ChangeLedger {
     subscript(node: Int) -> Entry {
         get { entries[node] ?? Entry() }
         set { entries[node] = newValue }
+    }
+
+    /// Drops what was known of a node's earlier process.
+    func launched(_ node: Int) {
+        entries[node]?.outOfDate = []
+        entries[node]?.mapped = MappedFiles()
     }
 
     func forget(_ node: Int) { entries[node] = nil }

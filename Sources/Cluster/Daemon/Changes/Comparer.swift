@@ -18,13 +18,13 @@ struct Drift {
     var files = FileChanges()
     /// The node's program uses these files and folders.
     var paths: [String] = []
+    /// The inherited variables that a restart would change. The program may not read them, so they cause none.
+    var variables: [String] = []
 
     /// Lists the changes for a message. After a change of port, it omits the files that are filled from the roster.
     var reasons: [String] {
         let edited = files.edited.filter { $0.roster == nil || !keys.contains("port") }.map(\.path)
-        let names = inputs.filter { !files.deleted.contains($0) }.map {
-            $0.hasPrefix("../") ? String($0.dropFirst(3)) : $0
-        }
+        let names = inputs.filter { !files.deleted.contains($0) }
         return keys + Set(names + edited + files.deleted.map { "\($0) (deleted)" }).sorted()
     }
 }
@@ -100,6 +100,11 @@ final class Comparer {
 
     // MARK: Comparing
 
+    /// Finds the files that these nodes have mapped. That takes too long for every status.
+    func observe(_ some: [Node]) {
+        for node in some { platform.observe(&ledger[node.number].mapped, of: node) }
+    }
+
     /// Compares nodes with a configuration, and with the template as it was last read.
     ///
     /// - Parameters:
@@ -143,19 +148,39 @@ final class Comparer {
     }
 
     private func compareInputs(of drift: inout Drift, with start: Node.Start, in latest: Configuration) {
-        let now = platform.inputs(of: drift.wanted, environment: latest.environment)
-        drift.paths = now.values.compactMap(\.path)
-        let before = start.inputs
+        let mapped = ledger[drift.node.number].mapped
+        var now = platform.inputs(of: drift.wanted, environment: latest.environment)
+        var before = start.inputs
+        for (name, input) in now where input.mayBeData {
+            guard before?[name] ?? .output == .output || mapped.written.contains(input.path ?? "") else { continue }
+            now[name] = nil
+            before?[name] = nil
+        }
+        let followsMappings = drift.wanted.sources == nil || drift.wanted.hooks.build != nil
+        drift.paths = now.values.compactMap(\.path) + (followsMappings ? mapped.paths : [])
+        drift.variables = NodeEnvironment(inherited: drift.node.environment).names(
+            differingIn: latest.environment,
+            for: drift.wanted
+        )
+        .filter { now["$\($0)"] == nil && before?["$\($0)"] == nil }
         drift.missing = now.keys.sorted().filter { name in
             now[name]?.fingerprint == .missing
                 && (name == drift.wanted.worker.command.first || before?[name] ?? .missing != .missing)
         }
-        // Another command has other inputs, which need no mention.
-        guard let before, !drift.keys.contains("command") else { return }
-        let changed = Set(before.keys).union(now.keys).filter { before[$0] != now[$0]?.fingerprint }
+        // Another command, or other `sources`, have other inputs, which need no mention.
+        guard let before, !drift.keys.contains("command"), !drift.keys.contains("sources") else { return }
+        let changed = Set(before.keys).union(now.keys).filter {
+            before[$0] != .output && before[$0] != now[$0]?.fingerprint
+        }
         // An edit that imports a further file is named by the file that was edited.
         let edited = changed.filter { before[$0] != nil && now[$0] != nil }
-        drift.inputs = Array(edited.isEmpty ? changed : edited)
+        drift.inputs = (edited.isEmpty ? changed : edited).map { name in
+            name.hasPrefix("../") ? String(name.dropFirst(3)) : name.hasPrefix("/") ? layout.name(of: name) : name
+        }
+        guard followsMappings, !mapped.changed.isEmpty else { return }
+        // A file that the command names was compared above, with a fingerprint from the node's very start.
+        let named = Set(now.values.compactMap(\.path))
+        drift.inputs += mapped.changed.filter { !named.contains($0) }.map(layout.name)
     }
 
     /// Compares all nodes with the files, and notes in the ledger what is out of date.
@@ -176,6 +201,8 @@ final class Comparer {
             let exact = isExact ? try? read(in: shell, isExact: true) : nil
             latest = if let exact { exact } else { try read(in: shell, isExact: false) }
             try check(latest, for: nodes.all)
+            // A build may follow and write the same libraries again, so their present content has to be known.
+            if isExact, withNodes || latest.plan.hooks.build != nil { observe(nodes.all) }
             if withNodes {
                 try store.reloadTemplates(of: latest.plan, for: .sources)
                 drifts = try compare(nodes.all, with: latest, inDetail: withLists)
@@ -193,6 +220,9 @@ final class Comparer {
         )
         comparison.roles = latest.plan.roles.map { .init(name: $0.name ?? "", nodes: $0.nodes, template: $0.template) }
         comparison.problem = problem
+        comparison.sources = latest.plan.allRoles.compactMap(\.sources).distinct
+        comparison.guessesSources = latest.plan.guessesSources
+        comparison.written = Set(nodes.all.flatMap { ledger[$0.number].mapped.written }).sorted()
         comparison.settings = unappliedKeys(of: latest)
         comparison.paths = Set(drifts.flatMap(\.paths)).sorted()
         comparison.nodes = drifts.map { note($0, withLists: withLists) }
@@ -214,7 +244,7 @@ final class Comparer {
         }
         let reasons = lacking.reasons
         ledger[node.number].outOfDate = reasons
-        return Comparison.Node(
+        var compared = Comparison.Node(
             name: node.name,
             role: node.planned.role?.name,
             outOfDate: reasons,
@@ -223,6 +253,12 @@ final class Comparer {
             oldLists: withLists && !node.planned.traits.discoversPeers
                 ? lacking.files.rendered.incidental.map(\.path) : []
         )
+        compared.changedVariables = ledger[node.number].renewal.variables
+        guard keepsProcess(node) || node.state == .failed || node.hasFinished, !node.planned.traits.comesWithSupervisor
+        else { return compared }
+        compared.variables = drift.variables
+        if drift.wanted.sources == nil { compared.guessedSince = node.started?.time.map { Int($0.milliseconds) } }
+        return compared
     }
 
     private func keepsProcess(_ node: Node) -> Bool { nodes.activity(of: node) == .running }

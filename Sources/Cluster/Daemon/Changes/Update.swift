@@ -24,6 +24,7 @@ struct Update {
         let latest = try comparer.read(in: shell, isExact: true)
         try comparer.check(latest, for: chosen)
         try store.reloadTemplates(of: latest.plan, for: .edits)
+        comparer.observe(chosen)
         let own = try comparer.compare(chosen, with: latest)
         // `restart all` may send a request for each node, and only the first has to look at the others.
         let others = try comparer.compare(
@@ -158,6 +159,7 @@ struct Update {
             drift.reasons + files.incidental.filter { $0.kind == .regular && $0.roster == nil }.map(\.path)
         renewal.updated += files.written.filter { $0.kind == .regular }.map(\.path)
         renewal.outdated = outdated
+        renewal.variables = drift.variables
         ledger[node.number].renewal = renewal
         ledger[node.number].outOfDate = []
         if renewal.reasons.isEmpty { return }

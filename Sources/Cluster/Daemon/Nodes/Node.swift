@@ -50,6 +50,8 @@ final class Node {
         var configuration: Configuration
         /// The fingerprints of its ``ProgramInputs``; nil if they are unknown.
         var inputs: [String: Fingerprint]?
+        /// Nil for a process that had ended before this daemon came.
+        var time: Timestamp?
     }
 
     private static let healthGrain: Duration = .milliseconds(100)
@@ -262,15 +264,26 @@ final class Node {
 
     private func noteStart() {
         let inputs = services.platform.inputs(of: settings, environment: environment)
-        started = Start(settings: settings, configuration: configuration, inputs: inputs.mapValues(\.fingerprint))
+        var fingerprints = inputs.mapValues(\.fingerprint)
+        // An output stays one, although the next process finds it in place.
+        for (name, input) in inputs where input.mayBeData && started?.inputs?[name] == .output {
+            fingerprints[name] = .output
+        }
+        started = Start(settings: settings, configuration: configuration, inputs: fingerprints, time: .now())
     }
 
-    /// Treats files newer than the process as changed, because earlier releases did not record a process's files.
+    /// Completes the record of an adopted process, for which an earlier release may have found fewer files, or none. Of the
+    /// others, those that are newer than the process count as changed.
     private func guessInputs(ofStartAt start: Timestamp) {
         let inputs = services.platform.inputs(of: settings, environment: environment)
         let since = start.milliseconds + 1...max(start.milliseconds + 1, Timestamp.now().milliseconds)
         started = started ?? Start(settings: settings, configuration: configuration)
-        started?.inputs = inputs.mapValues { since.contains($0.modifiedMilliseconds) ? .replaced : $0.fingerprint }
+        let recorded = started?.inputs
+        let guessed = inputs.filter { recorded == nil || $1.path != nil }.mapValues { input -> Fingerprint in
+            since.contains(input.modifiedMilliseconds) ? (input.mayBeData ? .output : .replaced) : input.fingerprint
+        }
+        started?.inputs = guessed.merging(recorded ?? [:]) { _, known in known }
+        started?.time = start
     }
 
     // MARK: Processes
@@ -305,7 +318,7 @@ final class Node {
         hasRun = true
         let (now, isPaused) = (loop.now, recorded.intent == .paused && process != nil)
         if process != nil {
-            if started?.inputs == nil, services.mayStart { guessInputs(ofStartAt: survivor.startedAt) }
+            if services.mayStart { guessInputs(ofStartAt: survivor.startedAt) }
             report(.launched)
         }
         handle {

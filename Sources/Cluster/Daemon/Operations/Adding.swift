@@ -106,6 +106,7 @@ final class Adding {
         let founders = additions.create.map(\.settings).filter {
             $0.role.map { nodes.members(ofRole: $0.name).isEmpty } == true
         }
+        if updates { comparer.observe(compared) }
         let drifts = try comparer.compare(compared, with: latest, joinedBy: founders)
         if updates { try update.requirePrograms(of: drifts) }
         let outOfDate = Set(drifts.filter { updates && !$0.reasons.isEmpty }.map(\.node.number))

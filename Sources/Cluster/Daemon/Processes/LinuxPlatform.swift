@@ -80,6 +80,16 @@ final class LinuxPlatform: Platform {
         scan?.inputs(of: node, environment: environment) ?? [:]
     }
 
+    func observe(_ files: inout MappedFiles, of node: Node) {
+        guard !node.settings.traits.comesWithSupervisor, let start = node.started?.time else { return }
+        scan?.observe(
+            &files,
+            of: node,
+            pids: node.lifecycle.process == nil ? [] : census.processes(of: node),
+            since: start
+        )
+    }
+
     func follow(_ plan: ClusterPlan) { logRotator.policy = plan.logs }
 
     func killRemains(of record: ClusterRecord, withoutFolder: [String]) throws(SystemCallError) {

@@ -12,6 +12,19 @@ struct NodeEnvironment {
         ProcessMarker.variable, TemporaryRoot.clusterVariable,
     ]
 
+    /// The variables that differ between any two terminals of a user, and the beginnings of such names. Of PATH, only the
+    /// programs matter that a node finds there.
+    private static let sessionNames: Set<String> = [
+        "_", "PATH", "PWD", "OLDPWD", "SHLVL", "TERM", "COLORTERM", "COLUMNS", "LINES", "LS_COLORS", "PS1", "STY",
+        "WINDOW",
+        "WINDOWID", "GPG_TTY", "MAKEFLAGS", "MAKELEVEL", "MFLAGS",
+    ]
+    private static let sessionPrefixes = [
+        "TERM_", "TMUX", "SSH_", "XDG_SESSION_", "VSCODE_", "GNOME_TERMINAL_", "KONSOLE_", "KITTY_", "ALACRITTY_",
+        "WEZTERM_",
+        "WT_", "WSL_", "SUDO_",
+    ]
+
     /// What a node's driver contributes.
     struct Additions {
         /// Variables that everything else overrides.
@@ -24,6 +37,15 @@ struct NodeEnvironment {
 
     /// The environment of the command that has configured the node.
     let inherited: [String: String]
+
+    /// Returns the variables that a node would lose, or get with a new value, if it inherited those of another shell.
+    func names(differingIn shell: [String: String], for settings: NodeSettings) -> [String] {
+        if settings.traits.comesWithSupervisor || shell == inherited { return [] }
+        return Set(inherited.keys).union(shell.keys).filter { name in
+            inherited[name] != shell[name] && settings.environment[name] == nil && !Self.workerSettings.contains(name)
+                && !Self.sessionNames.contains(name) && !Self.sessionPrefixes.contains(where: name.hasPrefix)
+        }.sorted()
+    }
 
     /// - Parameters:
     ///   - settings: the node's settings, whose variables override those of `.env`.

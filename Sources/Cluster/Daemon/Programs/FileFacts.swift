@@ -20,18 +20,19 @@ final class FileFacts {
     private static let maxHashedBytes = 64 << 20
     private static let maxSourceBytes = 1 << 20
     private static let maxTreeEntries = 10_000
-    private static let maxCachedFiles = 50_000
+    private static let maxCachedFiles = 2 * ProjectSources.maxFiles
     private static let toolFolders = ["/usr", "/bin", "/sbin", "/opt", "/nix", "/snap"]
     /// The folders that hold other people's code, or a compiler's output.
     private static let skippedFolders: Set<String> = ["node_modules", "__pycache__", "vendor", "target", "venv"]
 
     private let loop: EventLoop
     private var nodeFolder = ""
-    /// The turn of the loop in which `infos`, `programs` and `trees` were filled.
+    /// The turn of the loop in which `infos`, `programs`, `trees` and `matches` were filled.
     private var turn: Instant?
     private var infos: [String: FileInfo?] = [:]
     private var programs: [[String]: String?] = [:]
     private var trees: [String: [String]] = [:]
+    private var matches: [[String]: [String]] = [:]
     private var fingerprints: [String: (FileInfo, Fingerprint)] = [:]
     private var sources: [String: (FileInfo, Source)] = [:]
 
@@ -45,17 +46,9 @@ final class FileFacts {
         infos = [:]
         programs = [:]
         trees = [:]
+        matches = [:]
         if fingerprints.count > Self.maxCachedFiles { fingerprints = [:] }
         if sources.count > Self.maxCachedFiles { sources = [:] }
-    }
-
-    /// Removes `.` and `..` from an absolute path, without following links.
-    static func normal(_ path: String) -> String {
-        var parts: [Substring.UTF8View] = []
-        for part in path[...].utf8.split(separator: UInt8(ascii: "/")) where !part.elementsEqual(".".utf8) {
-            if part.elementsEqual("..".utf8) { _ = parts.popLast() } else { parts.append(part) }
-        }
-        return "/" + String(decoding: Array(parts.joined(separator: "/".utf8)), as: UTF8.self)
     }
 
     func info(of path: String) -> FileInfo? {
@@ -127,12 +120,24 @@ final class FileFacts {
             let language = File.split(runner).name
             if path.hasSuffix(".sh") || ShellScript.shells.contains(language[...]) {
                 source.script = ScriptWords(text)
+            } else if path.hasSuffix(".go") {
+                source.imports = Imports(inGo: text)
             } else {
                 source.imports = Imports(in: text, isPython: path.hasSuffix(".py") || language.hasPrefix("python"))
             }
         }
         sources[path] = (info, source)
         return source
+    }
+
+    /// Returns the files that the key `sources` names.
+    func files(matching patterns: [String], in directory: String) -> [String] {
+        if let known = matches[patterns] { return known }
+        var tree = SourceTree()
+        tree.add(SourcePatterns(patterns, in: directory))
+        for (path, info) in tree.files { infos[path] = info }
+        matches[patterns] = Array(tree.files.keys)
+        return matches[patterns] ?? []
     }
 
     /// Returns the paths of the files below a folder, without hidden ones and those of nodes.

@@ -1,7 +1,9 @@
 import ClusterConfig
+import JSON
+import Posix
 
 /// The modules that a source file of Python, JavaScript, TypeScript, Ruby or PHP names. Those that are no files beside it,
-/// such as libraries, are left out when they are resolved.
+/// such as libraries, are left out when they are resolved. For Go, these are the embedded files.
 struct Imports {
     private static let endings = ["js", "mjs", "cjs", "ts", "mts", "cts", "jsx", "tsx", "rb", "php", "json"]
 
@@ -9,12 +11,24 @@ struct Imports {
     private var modules: [String] = []
     /// The quoted paths of the other languages.
     private var paths: [String] = []
+    /// The patterns of `//go:embed`.
+    private var embedded: [String] = []
 
     static func areRead(in path: String) -> Bool {
-        path.hasSuffix(".py") || !path.hasSuffix(".json") && endings.contains { path.hasSuffix(".\($0)") }
+        path.hasSuffix(".py") || path.hasSuffix(".go")
+            || !path.hasSuffix(".json") && endings.contains { path.hasSuffix(".\($0)") }
     }
 
     init() {}
+
+    init(inGo text: String) {
+        for line in text.utf8.split(separator: UInt8(ascii: "\n")) {
+            let start = line.drop { $0 == UInt8(ascii: " ") || $0 == UInt8(ascii: "\t") }
+            guard start.starts(with: "//go:embed ".utf8) else { continue }
+            let words = Substring(start).split { $0.isWhitespace || "\"`".contains($0) }
+            embedded += words.dropFirst().map { String($0.trimmingPrefix("all:")) }
+        }
+    }
 
     init(in text: String, isPython: Bool) {
         // The lines of an import whose parenthesis is still open.
@@ -59,12 +73,42 @@ struct Imports {
     ///   - home: the folder of the source file.
     ///   - roots: where Python looks for absolute names.
     func files(besides home: String, roots: [String], _ facts: FileFacts) -> [String] {
-        paths.compactMap { Self.file(at: FileFacts.normal("\(home)/\($0)"), facts) }
+        paths.compactMap {
+            Self.file(at: File.normalised("\(home)/\($0)"), facts) ?? Self.file(ofPackage: $0, from: home, facts)
+        }
+            + (embedded.isEmpty ? [] : facts.files(matching: embedded.map { "\(home)/\($0)" }, in: home))
             + modules.flatMap { module in
                 let dots = module.prefix { $0 == "." }.count
-                let above = FileFacts.normal(home + String(repeating: "/..", count: max(0, dots - 1)))
+                let above = File.normalised(home + String(repeating: "/..", count: max(0, dots - 1)))
                 return Self.files(ofModule: module, in: dots == 0 ? roots : [above], facts)
             }
+    }
+
+    /// Returns the folder of a package in an npm workspace. Unlike a library, it is a link that leads out of node_modules.
+    static func folder(ofPackage name: String, from home: String, _ facts: FileFacts) -> String? {
+        guard name.first?.isLetter == true || name.first == "@" else { return nil }
+        let places = sequence(first: home) { $0.count > 1 ? File.split($0).folder : nil }
+        let folder = places.lazy.map { "\($0)/node_modules/\(name)" }.first(where: facts.isFolder).map(
+            Directory.resolved
+        )
+        return folder?.split(separator: "/").contains("node_modules") == false ? folder : nil
+    }
+
+    /// Returns the file that an import such as `@shop/shared` or `shared/prices` leads to in a workspace.
+    private static func file(ofPackage name: String, from home: String, _ facts: FileFacts) -> String? {
+        let parts = name.split(separator: "/")
+        let length = name.hasPrefix("@") ? 2 : 1
+        guard let root = folder(ofPackage: parts.prefix(length).joined(separator: "/"), from: home, facts) else {
+            return nil
+        }
+        let inner = (["."] + parts.dropFirst(length)).joined(separator: "/")
+        // Node.js itself reports a package.json with an error.
+        let manifest = facts.text(of: "\(root)/package.json").flatMap { try? JSONValue(parsing: $0) }
+        var target = manifest?["exports"]?[inner] ?? (inner == "." ? manifest?["exports"] ?? manifest?["main"] : nil)
+        while let conditions = target?.object {
+            target = conditions.members.first { ["node", "import", "require", "default"].contains($0.key) }?.value
+        }
+        return file(at: File.normalised("\(root)/\(target?.string ?? inner)"), facts)
     }
 
     /// Returns the file that a path without its ending stands for, or the index of a folder.

@@ -9,7 +9,7 @@ import Testing
             let kept = ["a.c", "keep.gen", "src/build", "src/top.c", "docs/b.txt"]
             let left = [
                 "a.gen", "top.c", "build/x.c", "src/own.c", "docs/a/b/c.tex", "docs/c.tex", "a.log", "node-1/a.c",
-                ".hidden",
+                ".hidden/a.c",
                 "a.c~", "target/CACHEDIR.TAG", "target/a.rs", "node_modules/a.js",
             ]
             let rules = [
@@ -21,8 +21,30 @@ import Testing
                 try File.create(layout.path(of: path), with: Array((rules[path] ?? "").utf8))
             }
             var tree = SourceTree()
-            tree.addProject(at: layout.directory)
-            #expect(Set(tree.files.keys) == Set(kept.map(layout.path)))
+            tree.add(ProjectSources(around: layout.directory, within: .seconds(600)))
+            #expect(Set(tree.files.keys) == Set((kept + rules.keys).map(layout.path)))
+        }
+    }
+
+    @Test(arguments: [
+        (["../lib", "src/**", "!*.md"], ["../lib/c.py", "src/a.py", "src/deep/b.py"]),
+        (["src/*.py"], ["src/a.py"]), (["*.md"], ["src/a.md", "top.md"]), ([".", "!src"], ["top.md"]),
+        (["src/", "!src/deep", "!*.md", "top.md"], ["src/a.py", "top.md"]), ([], []),
+    ])
+    func theLastPatternThatMatchesDecides(patterns: [String], expected: [String]) throws {
+        try withTemporaryLayout { top in
+            let layout = Layout(directory: top.path(of: "dev"))
+            for name in [
+                "../lib/c.py", "../lib/c.md", "src/a.py", "src/a.md", "src/deep/b.py", "top.md", "node-1/d.md",
+            ] {
+                let path = File.normalised(layout.path(of: name))
+                try Directory.createParents(of: path)
+                try File.create(path, with: [])
+            }
+            try Directory.createLink(layout.path(of: "src/deep/circle"), to: "../..")
+            var tree = SourceTree()
+            tree.add(SourcePatterns(patterns, in: layout.directory))
+            #expect(tree.files.keys.map(layout.name).sorted() == expected)
         }
     }
 }

@@ -17,7 +17,9 @@ import Testing
             }
             let plan = try ClusterPlan.parse("worker: {command: \(command)}", file: "cluster.yaml", variables: [:])
             let scan = ProgramScan(layout, Templates([try .builtIn()], layout), try EventLoop(), original: nil)
-            names = scan.inputs(of: plan.node(1), environment: ["PATH": "/nonexistent", "A": "1"]).keys.sorted()
+            names = scan.inputs(of: plan.node(1), environment: ["PATH": "/nonexistent", "A": "1"]).filter {
+                $1.fingerprint != .output
+            }.keys.sorted()
         }
         return names.filter { !$0.hasSuffix("/") }
     }
@@ -32,6 +34,21 @@ import Testing
         let expected = ["../app.py", "../net/__init__.py", "../net/peer.py", "../net/wire.py", "../util.py"]
         #expect(try inputs("[python3, ../app.py]", files) == expected)
         #expect(try inputs("[sh, -c, 'cd .. && python3 -m app']", files) == expected)
+    }
+
+    @Test(arguments: [
+        "cd ..; uvicorn shop.main:app", "uvicorn --app-dir=.. shop.main:app", "cd ..; celery -A shop.main worker",
+    ])
+    func aLauncherNamesAModule(script: String) throws {
+        #expect(try inputs("[sh, -c, '\(script)']", ["shop/main.py": "", "worker.py": ""]) == ["../shop/main.py"])
+    }
+
+    @Test func goReadsReplacedModulesAndEmbeddedFiles() throws {
+        let files = [
+            "app/go.mod": "replace lib => ../lib", "app/main.go": "//go:embed web", "app/web/a.txt": "",
+            "lib/go.mod": "", "lib/a.go": "",
+        ]
+        #expect(try inputs("[go, run, ../app]", files) == files.keys.map { "../\($0)" }.sorted())
     }
 
     @Test func npmLeadsToTheScriptAndItsModulesButNotToData() throws {

@@ -2,7 +2,7 @@ import Basics
 import Glibc
 import Posix
 
-/// The patterns of the `.gitignore` files that hold in a folder (gitignore(5)). A project need not be a repository.
+/// The patterns of the `.gitignore` files that hold in a folder (gitignore(5)). They serve where git cannot be asked.
 package struct GitIgnore {
     private static let limitInBytes = 1 << 20
 
@@ -17,6 +17,8 @@ package struct GitIgnore {
     }
 
     private var patterns: [Pattern] = []
+
+    init() {}
 
     /// Reads the patterns that come from above a folder: those of the user, and of the repository that it lies in.
     package init(above folder: String) {
@@ -65,7 +67,8 @@ package struct GitIgnore {
         return last?.isNegated == false
     }
 
-    private static func matches(_ glob: ArraySlice<Substring>, _ parts: ArraySlice<Substring>) -> Bool {
+    /// Whether the parts of a path match those of a pattern, in which `**` stands for any number of folders.
+    static func matches(_ glob: ArraySlice<Substring>, _ parts: ArraySlice<Substring>) -> Bool {
         guard let first = glob.first, let part = parts.first else { return glob.isEmpty && parts.isEmpty }
         guard first == "**" else {
             return fnmatch(String(first), String(part), 0) == 0 && matches(glob.dropFirst(), parts.dropFirst())

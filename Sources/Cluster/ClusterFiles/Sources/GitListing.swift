@@ -1,0 +1,67 @@
+import Basics
+import Posix
+
+/// Asks git which files it tracks, and which others it does not ignore (git-ls-files(1)).
+enum GitListing {
+    /// The files of nodes and of package managers are no sources, and searching them would take most of the time.
+    private static let arguments = [
+        "-c", "core.fsmonitor=false", "ls-files", "-z", "-t", "--stage", "--others", "--exclude-standard",
+        "--exclude=node-[1-9]/", "--exclude=node-[1-9][0-9]/", "--exclude=node-[1-9][0-9][0-9]/",
+        "--exclude=node-1000/",
+        "--exclude=node_modules/", "--exclude=__pycache__/", "--exclude=\(Layout.failedRunsName)/",
+    ]
+    /// Git sets these for its hooks, and they would lead to the wrong repository.
+    private static let placeVariables: Set<String> = ["GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE"]
+    private static let limitInBytes = 64 << 20
+
+    struct Entry {
+        let path: String
+        let isTracked: Bool
+        /// Whether it is a submodule or another repository, whose files are not listed.
+        let isRepository: Bool
+    }
+
+    /// Returns nil if git is not installed, refuses the repository, or has not answered by the deadline.
+    static func entries(in top: String, until deadline: Instant) -> [Entry]? {
+        (try? output(in: top, until: deadline))?.split(separator: 0).map { line in
+            // A line is `? PATH`, or `TAG MODE OBJECT STAGE<tab>PATH` for a tracked file.
+            let isTracked = line.first != UInt8(ascii: "?")
+            let name = isTracked ? line.drop { $0 != UInt8(ascii: "\t") }.dropFirst() : line.dropFirst(2)
+            let isFolder = name.last == UInt8(ascii: "/")
+            return Entry(
+                path: Directory.path(of: String(decoding: name.dropLast(isFolder ? 1 : 0), as: UTF8.self), in: top),
+                isTracked: isTracked,
+                isRepository: isFolder || isTracked && line.dropFirst(2).starts(with: "160000".utf8)
+            )
+        }
+    }
+
+    private static func output(in top: String, until deadline: Instant) throws -> [UInt8]? {
+        let silence = try File.open("/dev/null", .reopening)
+        let request = SpawnRequest(
+            command: "git",
+            arguments: arguments,
+            environment: CurrentProcess.environment().filter { !placeVariables.contains($0.key) },
+            workingDirectory: top,
+            output: .descriptors(output: silence.rawValue, error: silence.rawValue)
+        )
+        var pipe: FileDescriptor?
+        let process = try request.spawn(includingErrors: false) { pipe = consume $0 }
+        _ = consume silence
+        var bytes: [UInt8]?
+        if let reader = pipe.take() { bytes = try? read(reader, until: deadline) }
+        if bytes == nil { try process.send(.kill) }
+        return try process.waitForEnd() == .ended(.code(0)) ? bytes : nil
+    }
+
+    private static func read(_ pipe: borrowing FileDescriptor, until deadline: Instant) throws -> [UInt8]? {
+        let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 64 << 10, alignment: 1)
+        defer { buffer.deallocate() }
+        var bytes: [UInt8] = []
+        while bytes.count < limitInBytes, try Readable.wait(for: [pipe.rawValue], until: deadline) {
+            guard case .bytes(let count) = try pipe.read(into: buffer) else { return bytes }
+            bytes += buffer[..<count]
+        }
+        return nil
+    }
+}

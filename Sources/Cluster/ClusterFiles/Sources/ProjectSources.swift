@@ -1,0 +1,90 @@
+import Basics
+import ClusterConfig
+import Posix
+
+// The files that a user edits.
+//
+//     ProjectSources   lists those of the whole project; it asks GitListing, or without git applies GitIgnore
+//     SourcePatterns   is the key `sources`, which names them outright
+//     SourceTree       holds the sizes and times of files at one moment
+//     SourceRecord     keeps the project's list from one command to the next, to notice deletions
+
+/// The project's sources: what git tracks, and the other files that git does not ignore and that are no output.
+package struct ProjectSources {
+    package static let maxFiles = 50_000
+    package static let timeout: Duration = .seconds(5)
+    /// The endings of what programs and compilers write.
+    private static let outputEndings: Set<Substring> = [
+        "log", "out", "pid", "sock", "tmp", "db", "sqlite", "sqlite3", "db-wal", "db-shm", "db-journal", "wal", "rdb",
+        "aof", "o", "a", "d", "so", "class", "jar", "pyc", "gcda", "tsbuildinfo",
+    ]
+
+    package let root: String
+    /// A tracked file may be missing on the disk. A symbolic link is one file, as for git.
+    package private(set) var paths: [String] = []
+    package private(set) var tracked: Set<String> = []
+    /// False if the project has too many files, or listing them took too long.
+    package private(set) var isComplete = true
+    private let deadline: Instant
+
+    /// Returns the top of the repository around the cluster's directory, or else that directory.
+    package static func root(around directory: String) -> String {
+        // A repository in the home folder holds the user's settings, and is not this project.
+        let home = CurrentProcess.environment()["HOME"]
+        return sequence(first: directory) { $0.count > 1 ? File.split($0).folder : nil }
+            .prefix { $0 != home }.first(where: isRepository) ?? directory
+    }
+
+    /// Whether a file's name says that a program or an editor has written it. That counts only for untracked files.
+    package static func isOutput(_ name: String) -> Bool {
+        NodeTemplate.isLitter(name) || NodeTemplate.isWrittenByNodes(name)
+            || name.utf8.lastIndex(of: UInt8(ascii: ".")).map { outputEndings.contains(name[$0...].dropFirst()) }
+                == true
+    }
+
+    package init(around directory: String, within timeout: Duration = timeout) {
+        root = Self.root(around: directory)
+        deadline = MonotonicClock.now() + timeout
+        list(root)
+        // The repository may ignore the cluster's directory as a whole.
+        if root != directory, !paths.contains(where: { $0.isBelow(directory) }) { walk(directory, GitIgnore()) }
+    }
+
+    private static func isRepository(_ folder: String) -> Bool { (try? FileInfo(at: "\(folder)/.git")) != nil }
+
+    private mutating func list(_ top: String) {
+        guard Self.isRepository(top), let entries = GitListing.entries(in: top, until: deadline) else {
+            return walk(top, GitIgnore(above: top))
+        }
+        tracked.reserveCapacity(min(entries.count, Self.maxFiles))
+        // Git lists the untracked files first, and they must not crowd out the others.
+        for entry in entries.reversed() where isComplete {
+            if entry.isRepository { list(entry.path) } else { add(entry.path, isTracked: entry.isTracked) }
+        }
+    }
+
+    private mutating func add(_ path: String, isTracked: Bool) {
+        // During a merge, git lists a file once for each of its versions.
+        let isWanted = isTracked ? tracked.insert(path).inserted : !Self.isOutput(File.split(path).name)
+        if isWanted { paths.append(path) }
+        if paths.count >= Self.maxFiles { isComplete = false }
+    }
+
+    private mutating func walk(_ folder: String, _ inherited: GitIgnore) {
+        if MonotonicClock.now() > deadline { isComplete = false }
+        // No node can use what cannot be read.
+        guard isComplete, let names = try? Directory.list(folder), folder == root || !SourceTree.isCache(names) else {
+            return
+        }
+        var ignore = inherited
+        if names.contains(".gitignore") { ignore.enter(folder) }
+        for name in names where isComplete {
+            let path = Directory.path(of: name, in: folder)
+            guard let kind = try? FileInfo(at: path).kind, !ignore.ignores(path, isFolder: kind == .folder) else {
+                continue
+            }
+            if kind == .regular || kind == .symbolicLink { add(path, isTracked: false) }
+            if kind == .folder, !name.hasPrefix("."), SourceTree.mayHoldSources(name) { walk(path, ignore) }
+        }
+    }
+}

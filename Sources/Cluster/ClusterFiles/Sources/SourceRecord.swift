@@ -1,0 +1,76 @@
+import Basics
+import Posix
+
+/// Finds out when each of the project's sources has last changed. A file tells that itself, unless it has been deleted. So
+/// the names are kept from one command to the next.
+package struct SourceRecord {
+    private static let limitInBytes = 64 << 20
+
+    private let layout: Layout
+    /// `down` deletes files with such names, in every release.
+    private var path: String { "\(layout.stateFolder)/.sources.tmp" }
+
+    package init(_ layout: Layout) {
+        self.layout = layout
+    }
+
+    /// False if no command has listed the sources yet, so that deletions cannot be found.
+    package var exists: Bool { (try? FileInfo(at: path)) != nil }
+
+    /// Records the names for a new cluster, unless the list is incomplete.
+    package func begin(with project: ProjectSources) throws(SystemCallError) {
+        if project.isComplete { try write(project, deletions: [:]) }
+    }
+
+    /// Returns the sources that have changed or gone after a time, each with its time in milliseconds since 1970. Records
+    /// the present names.
+    package func update(to project: ProjectSources, findingChangesAfter start: Int64) throws(SystemCallError)
+        -> [String: Int64]
+    {
+        let earlier = try read(below: project.root)
+        let listed = Set(project.paths)
+        var changes: [String: Int64] = [:]
+        var deletions: [String: Int64] = [:]
+        for path in listed.union(earlier.keys) {
+            if (try? FileInfo(at: path)) == nil {
+                let time = earlier[path].flatMap(\.self) ?? Self.latestTimeOfDeletion(of: path)
+                if time > start { changes[path] = time }
+                if time > start || listed.contains(path) { deletions[path] = time }
+            } else if listed.contains(path), let time = FileInfo.changeMilliseconds(of: path), time > start,
+                (try? FileInfo(at: path, followingLinks: true))?.kind == .regular
+            {
+                changes[path] = time
+            }
+        }
+        try write(project, deletions: deletions)
+        return changes
+    }
+
+    /// A deletion changes the nearest folder that is left.
+    private static func latestTimeOfDeletion(of path: String) -> Int64 {
+        sequence(first: path) { $0.count > 1 ? File.split($0).folder : nil }.lazy
+            .compactMap(FileInfo.changeMilliseconds).first { _ in true } ?? 0
+    }
+
+    /// Each entry is the time of the deletion, if any, then the path below the root with its leading slash, and a null byte.
+    private func write(_ project: ProjectSources, deletions: [String: Int64]) throws(SystemCallError) {
+        var bytes: [UInt8] = []
+        for name in project.paths + deletions.keys {
+            if let time = deletions[name] { bytes += String(time).utf8 }
+            bytes += name.utf8.dropFirst(project.root == "/" ? 0 : project.root.utf8.count)
+            bytes.append(0)
+        }
+        try File.replace(path, with: bytes, isDurable: false)
+    }
+
+    private func read(below root: String) throws(SystemCallError) -> [String: Int64?] {
+        var entries: [String: Int64?] = [:]
+        guard exists else { return entries }
+        for entry in try File.read(path, limitInBytes: Self.limitInBytes).split(separator: 0) {
+            let time = entry.prefix { $0 != UInt8(ascii: "/") }
+            let name = String(decoding: entry.dropFirst(time.count + 1), as: UTF8.self)
+            entries[Directory.path(of: name, in: root)] = .some(Int64(String(decoding: time, as: UTF8.self)))
+        }
+        return entries
+    }
+}

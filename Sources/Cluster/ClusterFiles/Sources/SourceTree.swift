@@ -1,0 +1,118 @@
+import ClusterConfig
+import Posix
+
+/// The files that a user edits, as they are at one moment. What cannot be read is left out.
+package struct SourceTree {
+    private static let maxDepth = 32
+    /// What builds read, besides code and settings.
+    private static let buildEndings: Set<Substring> = [
+        "cc", "cxx", "hh", "s", "zig", "erl", "nim", "scala", "proto", "sql", "html", "css", "mod", "sum", "gradle",
+        "kts",
+        "cmake", "mk", "Makefile",
+    ]
+
+    package private(set) var files: [String: FileInfo] = [:]
+    /// The folders in which a change of these files shows.
+    package private(set) var folders: Set<String> = []
+    /// The files that git tracks, or that `sources` names. They are never taken for output or data.
+    package private(set) var certain: Set<String> = []
+    private var isProjectCut = false
+
+    package init() {}
+
+    /// Whether files were left out, because there are too many.
+    package var isFull: Bool { isProjectCut || files.count >= ProjectSources.maxFiles }
+
+    /// Whether a file's name suggests that a person has written it.
+    package static func isHandWritten(_ path: String) -> Bool {
+        let ending = File.split(path).name.split(separator: ".").last ?? ""
+        return NodeTemplate.isCode(path) || NodeTemplate.isSettings(path) || buildEndings.contains(ending)
+    }
+
+    /// Whether a folder with these entries is a compiler's cache or a virtual environment.
+    static func isCache(_ names: [String]) -> Bool { names.contains("CACHEDIR.TAG") || names.contains("pyvenv.cfg") }
+
+    /// False for the folders of nodes, of the supervisor, and of tools.
+    static func mayHoldSources(_ folder: String) -> Bool {
+        ![".git", ".supervisor", "node_modules", "__pycache__", Layout.failedRunsName].contains(folder)
+            && NodeName.number(ofName: folder) == nil
+    }
+
+    /// Returns the paths that are new, changed or gone since an earlier moment.
+    package func changes(since earlier: SourceTree) -> Set<String> {
+        Set(files.filter { earlier.files[$0.key] != $0.value }.keys).union(
+            earlier.files.keys.filter { files[$0] == nil }
+        )
+    }
+
+    /// Whether any of these files differs on the disk from what it was at this moment.
+    package func hasChanged(again paths: Set<String>) -> Bool {
+        paths.contains { files[$0] != (try? FileInfo(at: $0, followingLinks: true)) }
+    }
+
+    /// Whether both moments have the same files, with the same sizes and times.
+    package func hasSameFiles(as other: SourceTree) -> Bool { files == other.files }
+
+    /// Adds one file, which need not exist, or the names in one folder.
+    ///
+    /// - Parameter directory: the top folder to watch. A build may replace any folder between it and the path.
+    package mutating func add(_ path: String, below directory: String) {
+        files[path] = try? FileInfo(at: path, followingLinks: true)
+        addFolders(from: files[path]?.kind == .folder ? path : File.split(path).folder, upTo: directory)
+    }
+
+    private mutating func addFolders(from lowest: String, upTo directory: String) {
+        var folder = lowest
+        while folders.insert(folder).inserted, folder.isBelow(directory) { folder = File.split(folder).folder }
+    }
+
+    /// - Parameter isNode: true if node-1 runs in the template's folder, and so may write its data there.
+    package mutating func addTemplate(at root: String, isNode: Bool, below directory: String) {
+        add(root, below: directory)
+        files[root] = nil
+        walk(root) { path, info in
+            !NodeTemplate.isWrittenByNodes(File.split(path).name)
+                && (info.kind == .folder || !isNode || Self.isHandWritten(path) || info.mode & 0o111 != 0)
+        }
+    }
+
+    package mutating func add(_ project: ProjectSources) {
+        files.reserveCapacity(project.paths.count)
+        for path in project.paths {
+            let info = try? FileInfo(at: path, followingLinks: true)
+            files[path] = info?.kind == .regular ? info : try? FileInfo(at: path)
+            addFolders(from: File.split(path).folder, upTo: project.root)
+        }
+        certain = project.tracked.union(certain)
+        isProjectCut = !project.isComplete
+    }
+
+    package mutating func add(_ patterns: SourcePatterns) {
+        var named = SourceTree()
+        for base in patterns.bases {
+            if (try? FileInfo(at: base, followingLinks: true))?.kind == .folder {
+                named.walk(base) { patterns.includes($0, foundIn: base) ?? ($1.kind == .folder) }
+            } else if patterns.includes(base, foundIn: File.split(base).folder) == true {
+                named.add(base, below: base)
+            }
+        }
+        files.merge(named.files) { _, new in new }
+        folders.formUnion(named.folders)
+        certain.formUnion(named.files.keys)
+    }
+
+    /// Follows symbolic links, except those that lead back to a folder above.
+    private mutating func walk(_ folder: String, above: [String] = [], isWanted: (_ path: String, FileInfo) -> Bool) {
+        guard above.count < Self.maxDepth, let real = try? Directory.canonicalPath(folder),
+            !above.contains(where: { $0.isWithin(real) }), let names = try? Directory.list(folder),
+            above.isEmpty || !Self.isCache(names)
+        else { return }
+        folders.insert(folder)
+        for name in names where !isFull && !NodeTemplate.isLitter(name) {
+            let path = Directory.path(of: name, in: folder)
+            guard let info = try? FileInfo(at: path, followingLinks: true), isWanted(path, info) else { continue }
+            if info.kind == .folder, Self.mayHoldSources(name) { walk(path, above: above + [real], isWanted: isWanted) }
+            if info.kind == .regular { files[path] = info }
+        }
+    }
+}

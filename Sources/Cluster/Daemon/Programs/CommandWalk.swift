@@ -1,0 +1,287 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import JSON
+import Posix
+
+/// Follows the names in one node's command to its programs, files and variables.
+struct CommandWalk {
+    private static let maxInputs = 5_000
+    private static let maxBases = 8
+    /// The longest chain of files that name each other, since each takes room on the stack.
+    private static let maxDepth = 500
+    /// The tools that find their sources themselves, with the file that marks a project and the ending of its sources.
+    private static let compilers = ["go": ("go.mod", ".go"), "cargo": ("Cargo.toml", ".rs")]
+    private static let packageManagers: Set<String> = ["npm", "yarn", "pnpm"]
+    /// A new version of the supervisor restarts no node.
+    static let ours: Set<String> = ["supervisor", NodeProgram.builtInName]
+    private static let kernelFolders = ["/proc", "/sys", "/dev"]
+    /// The variables that differ between any two shells.
+    private static let unrelated: Set<String> = ["PATH", "PWD", "OLDPWD", "SHLVL", "TERM", "_"]
+
+    let folder: String
+    private(set) var inputs: ProgramInputs = [:]
+    /// The words of the command and its variables in which placeholders were filled.
+    var ownWords: Set<String> = []
+    /// The paths whose existence a script tests.
+    private var optional: Set<String> = []
+    private var depth = 0
+    private let node: NodeSettings
+    private let environment: [String: String]
+    private let directory: String
+    private let templatePaths: Set<String>
+    private let facts: FileFacts
+
+    init(
+        _ node: NodeSettings,
+        _ environment: [String: String],
+        directory: String,
+        templatePaths: Set<String>,
+        _ facts: FileFacts
+    ) {
+        self.node = node
+        self.environment = environment
+        self.directory = directory
+        self.templatePaths = templatePaths
+        self.facts = facts
+        folder = "\(directory)/\(node.name)"
+    }
+
+    // MARK: Words
+
+    mutating func readCommand() {
+        read(ScriptWords(command: node.worker.command), in: [folder])
+        for (name, value) in node.environment where name != "PATH" { read(operand: value, in: [folder]) }
+    }
+
+    /// - Parameter bases: the folders in which a relative path may be meant. A script may change between them.
+    private mutating func read(_ script: ScriptWords, in bases: [String]) {
+        var bases = bases
+        for name in script.variables where !Self.unrelated.contains(name) && node.environment[name] == nil {
+            guard !NodeEnvironment.workerSettings.contains(name), let value = environment[name] else { continue }
+            inputs["$\(name)"] = ProgramInput(fingerprint: Fingerprint(of: Array(value.utf8)))
+            read(operand: value, in: bases)
+        }
+        for call in script.calls {
+            let tool = File.split(call.program).name
+            if tool == "cd" {
+                // The script is most likely in the last base.
+                guard let next = paths(of: call.operands.first ?? "", in: bases).last(where: facts.isFolder) else {
+                    continue
+                }
+                bases = bases.filter { $0 != next }.prefix(Self.maxBases - 1) + [next]
+                continue
+            }
+            // Libraries such as dotenv read the `.env` of the working directory.
+            if let base = bases.last, base != folder { add("\(base)/\(NodeTemplate.settingsFile)") }
+            if ["[", "[[", "test"].contains(tool) { optional.formUnion(call.operands) }
+            read(program: call.program, in: bases)
+            for operand in call.operands { read(operand: operand, in: bases) }
+            if call.operands.contains("run"), let (manifest, ending) = Self.compilers[tool] {
+                addProject(of: call, in: bases, marked: manifest, ending: ending)
+            } else if Self.packageManagers.contains(tool) {
+                readPackage(of: call, in: bases)
+            } else if tool == "node" {
+                let named = call.operands.flatMap { paths(of: $0, in: bases) }
+                for path in named.compactMap({ Imports.file(at: $0, facts) }) { add(path) }
+            } else {
+                addModules(of: call, in: bases)
+            }
+        }
+    }
+
+    /// Adds the modules of Python that a call names, as in `-m server`, `-A jobs`, `main:app` or `shop.wsgi`.
+    private mutating func addModules(of call: ScriptWords.Call, in bases: [String]) {
+        let words = call.operands.flatMap { $0.split(separator: "=") }.map(String.init)
+        let modules = zip([""] + words, words).compactMap { option, word -> Substring? in
+            let name = word.prefix { $0 != ":" }
+            guard name.first?.isLetter == true, name.allSatisfy({ $0.isLetter || $0.isNumber || "_.".contains($0) })
+            else { return nil }
+            return ["-m", "-A", "--app"].contains(option) || word.contains(":") || word.contains(".") ? name : nil
+        }
+        if modules.isEmpty { return }
+        // An option such as `--app-dir ..` names a further root.
+        let search = (node.environment["PYTHONPATH"] ?? environment["PYTHONPATH"] ?? "").split(separator: ":").map(
+            String.init
+        )
+        let roots = bases + (search + words).flatMap { paths(of: $0, in: bases) }.filter(facts.isFolder)
+        // For a package, Python runs its `__main__`, and Celery its `celery`.
+        let main = File.split(call.program).name == "celery" ? "celery" : "__main__"
+        for module in modules {
+            for path in Imports.files(ofModule: "\(module).\(main)", in: roots, facts) { add(path, root: roots) }
+        }
+    }
+
+    /// Puts the files that `sources` names in the place of those that were found. The executable and variables stay.
+    ///
+    /// After a build, the other files stay too, unless they are excluded. A node that has started between a save and its
+    /// build would otherwise count as up to date, with the old output.
+    mutating func replaceGuesses(by sources: [String]) {
+        let patterns = SourcePatterns(sources, in: directory)
+        let (program, hasBuild, top) = (node.worker.command.first, node.hooks.build != nil, directory)
+        inputs = inputs.filter { name, input in
+            guard let path = input.path, name != program else { return true }
+            let base = path.isWithin(top) ? top : File.split(path).folder
+            return hasBuild && !sources.isEmpty && !input.mayBeData && patterns.includes(path, foundIn: base) != false
+        }
+        for path in facts.files(matching: sources, in: directory) {
+            if let name = name(of: path) { inputs[name] = facts.input(at: path, byContent: true) }
+        }
+    }
+
+    private mutating func read(program: String, in bases: [String]) {
+        if program.contains("/") { return read(operand: program, in: bases, isProgram: true) }
+        guard !program.isEmpty, !Self.ours.contains(program), inputs[program] == nil,
+            let path = facts.path(of: program, in: WorkerProgram.searchPath(of: node, inheriting: environment)),
+            let input = facts.input(at: path, byContent: false)
+        else { return }
+        inputs[program] = input
+        follow(path, isInProject: path.isWithin(directory) && !facts.isTool(path, besides: directory))
+    }
+
+    /// Reads a word that may be a path, or contain some, as `--config=../a.toml` and `../lib:../classes` do.
+    private mutating func read(operand: String, in bases: [String], isProgram: Bool = false) {
+        for part in operand.split(whereSeparator: { "=:,".contains($0) }).map(String.init) {
+            let isCode = isProgram || NodeTemplate.isCode(part)
+            // JSON that each node has for itself is its data.
+            let isSource =
+                isCode || NodeTemplate.isSettings(part) || part.hasSuffix(".json") && !ownWords.contains(operand)
+            let mayBeRead = !part.hasSuffix(".json") && !ProjectSources.isOutput(File.split(part).name)
+            let found = paths(of: part, in: bases).compactMap { path in facts.info(of: path).map { (path, $0) } }
+            for (path, info) in found {
+                if info.kind == .regular, isSource || info.mode & 0o111 != 0 {
+                    add(path)
+                } else if info.kind == .regular, mayBeRead, !Self.kernelFolders.contains(where: path.isWithin),
+                    add(path), let name = name(of: path)
+                {
+                    inputs[name]?.mayBeData = true
+                }
+                // A folder such as a class path. The cluster's own is more likely meant as a place for data.
+                if info.kind == .folder, path.isBelow(directory), !isInANode(path) {
+                    addFiles(in: path, where: NodeTemplate.isCode)
+                }
+            }
+            if found.isEmpty, !isSource, mayBeRead, part.contains("/") || bases.count > 1, !optional.contains(part),
+                let name = paths(of: part, in: bases).last.flatMap(name)
+            {
+                inputs[name] = ProgramInput(fingerprint: .output, mayBeData: true)
+            }
+            if found.isEmpty, isSource, part.hasPrefix("../"), !part.contains("$"), !part.contains("*") {
+                let path = File.normalised("\(folder)/\(part)")
+                if let name = name(of: path) {
+                    inputs[name] = ProgramInput(
+                        fingerprint: isCode && !optional.contains(part) ? .missing : .none,
+                        path: path
+                    )
+                }
+            }
+        }
+    }
+
+    /// Returns the paths that a word may mean. In `$DIR/server.py`, the variable may be any of the bases.
+    private func paths(of word: String, in bases: [String]) -> [String] {
+        if word.hasPrefix("/") { return [File.normalised(word)] }
+        let rest = word.hasPrefix("$") ? word.drop { $0 != "/" } : word[...]
+        if rest.isEmpty || word.hasPrefix("-") { return [] }
+        return bases.map { File.normalised("\($0)/\(rest)") }
+    }
+
+    // MARK: Tools
+
+    private func nearest(_ name: String, above start: String) -> String? {
+        sequence(first: start) { $0 == "/" ? nil : File.normalised("\($0)/..") }
+            .first { facts.info(of: "\($0)/\(name)") != nil }
+    }
+
+    private mutating func addProject(
+        of call: ScriptWords.Call,
+        in bases: [String],
+        marked manifest: String,
+        ending: String
+    ) {
+        let named = call.operands.flatMap { paths(of: $0, in: bases) }.filter { facts.info(of: $0) != nil }
+        let start = named.first ?? bases.last ?? folder
+        guard let root = nearest(manifest, above: start) ?? (facts.isFolder(start) ? start : nil) else { return }
+        // Go's `replace … => ../lib` and Cargo's `path = "../lib"` name further projects.
+        let words = facts.text(of: "\(root)/\(manifest)")?.split { $0.isWhitespace || $0 == "\"" } ?? []
+        let others = words.filter { $0.hasPrefix("..") }.map { File.normalised("\(root)/\($0)") }
+        for project in [root] + others.filter({ facts.info(of: "\($0)/\(manifest)") != nil }) {
+            addFiles(in: project) { $0 == manifest || $0.hasSuffix(ending) && !$0.hasSuffix("_test.go") }
+        }
+    }
+
+    /// Follows `npm start` and its like to the script in package.json.
+    private mutating func readPackage(of call: ScriptWords.Call, in bases: [String]) {
+        let words = call.operands.flatMap { $0.split(separator: "=") }.map(String.init)
+        let named = words.flatMap { paths(of: $0, in: bases) }.filter(facts.isFolder)
+        let home = nearest("package.json", above: named.first ?? bases.last ?? folder)
+        let workspace = words.drop { !["-w", "--workspace", "workspace", "--filter"].contains($0) }.dropFirst().first
+            .flatMap { name in
+                home.flatMap {
+                    Imports.folder(ofPackage: name, from: $0, facts)
+                        ?? paths(of: name, in: [$0]).first(where: facts.isFolder)
+                }
+            }
+        guard let root = workspace ?? home,
+            add("\(root)/package.json"), let text = facts.text(of: "\(root)/package.json"),
+            let scripts = (try? JSONValue(parsing: text))?["scripts"]
+        else { return }
+        for script in call.operands.compactMap({ scripts[$0]?.string }) { read(ScriptWords(script), in: [root]) }
+    }
+
+    // MARK: Files
+
+    private func isInANode(_ path: String) -> Bool {
+        Layout(directory: directory).isInNodeFolder(path)
+    }
+
+    /// Returns the name of a file among the inputs; nil for one that a node has made, which is data.
+    private func name(of path: String) -> String? {
+        if path.isBelow(folder) {
+            let name = String(path.dropFirst(folder.count + 1))
+            // Many servers rewrite their settings.
+            let isProgram = NodeTemplate.isCode(name) || (facts.info(of: path)?.mode ?? 0) & 0o111 != 0
+            return templatePaths.contains(name) && (isProgram || isOriginal) ? name : nil
+        }
+        if isInANode(path) { return nil }
+        return path.isWithin(directory) ? ".." + Substring(path.utf8.dropFirst(directory.utf8.count)) : path
+    }
+
+    private var isOriginal: Bool { File.normalised("\(directory)/\(node.template)") == folder }
+
+    /// Adds a file and those that it names. Returns false if it was known already, or is no input.
+    ///
+    /// - Parameter root: where Python looks for modules, besides the file's own folder.
+    @discardableResult
+    mutating func add(_ path: String, root: [String] = []) -> Bool {
+        let isInProject = !facts.isTool(path, besides: directory)
+        guard inputs.count < Self.maxInputs, let name = name(of: path), inputs[name] == nil,
+            let input = facts.input(at: path, byContent: isInProject)
+        else { return false }
+        inputs[name] = input
+        follow(path, isInProject: isInProject, root: root)
+        return true
+    }
+
+    private mutating func follow(_ path: String, isInProject: Bool, root: [String] = []) {
+        guard depth < Self.maxDepth else { return }
+        depth += 1
+        defer { depth -= 1 }
+        let source = facts.source(at: path)
+        let home = File.split(path).folder
+        if let interpreter = source.interpreter { read(program: interpreter, in: [folder]) }
+        guard isInProject else { return }
+        if let script = source.script { read(script, in: [home, folder]) }
+        let roots = root.isEmpty ? [home] : root
+        for file in source.imports.files(besides: home, roots: roots, facts) { add(file, root: roots) }
+    }
+
+    private mutating func addFiles(in root: String, where isWanted: (String) -> Bool) {
+        let files = facts.files(below: root).filter { isWanted(File.split($0).name) }
+        for path in files { add(path) }
+        // A watch has to notice new files. A folder's fingerprint is constant, because data may come and go in it.
+        for path in Set(files.map { File.split($0).folder }) {
+            if let name = name(of: path) { inputs["\(name)/"] = ProgramInput(fingerprint: .none, path: path) }
+        }
+    }
+}

@@ -1,0 +1,61 @@
+import ClusterConfig
+import ClusterFiles
+import Posix
+
+/// What the processes of one start have mapped, such as shared libraries, and which files they write.
+struct MappedFiles {
+    /// An update of the system, or of an installed package, restarts no node.
+    private static let systemFolders = ["/usr", "/lib", "/lib64", "/bin", "/sbin", "/nix", "/snap", "/dev"]
+    private static let packageFolders: Set<Substring> = ["node_modules", "site-packages", "dist-packages"]
+
+    /// The content of each mapped file, as the processes have it.
+    private var loaded: [String: Fingerprint] = [:]
+    /// The files outside the nodes' folders that the processes were seen to have open for writing.
+    private(set) var written: Set<String> = []
+    /// The mapped files that had another content on the disk at the latest observation.
+    private(set) var changed: [String] = []
+
+    var paths: [String] { Array(loaded.keys) }
+
+    /// Adds the files that the processes use now, and compares all with the disk.
+    ///
+    /// - Parameters:
+    ///   - start: when the first process started, in milliseconds since 1970.
+    ///   - directory: the cluster's. Outside of it, only mapped code counts.
+    mutating func observe(
+        _ processes: [ProcessFiles],
+        since start: Int64,
+        besides directory: String,
+        _ facts: FileFacts
+    ) {
+        let layout = Layout(directory: directory)
+        // Hashing an interpreter with all its libraries would block the daemon.
+        let project = File.split(directory).folder
+        let input = { (path: String) in facts.input(at: path, byContent: path.isBelow(project) && !path.contains("/."))
+        }
+        written.formUnion(processes.flatMap(\.written).filter { !layout.isInNodeFolder($0) })
+        written = written.filter { facts.info(of: $0)?.kind == .regular }
+        for mapping in processes.flatMap(\.mapped) where loaded[mapping.path] == nil {
+            guard Self.counts(mapping, in: layout), let present = input(mapping.path) else { continue }
+            // A file that is younger than the process is one that the program has made for itself, as `go run` does.
+            let isOverwritten =
+                present.modifiedMilliseconds > start && FileInfo.changeMilliseconds(of: mapping.path) ?? 0 > start
+                && FileInfo.birthMilliseconds(of: mapping.path) ?? .max < start
+            loaded[mapping.path] = mapping.isDeleted || isOverwritten ? .replaced : present.fingerprint
+        }
+        for path in written { loaded[path] = nil }
+        // A file that is gone, as during a clean build, is no reason to end a process that works.
+        changed = loaded.filter { input($0)?.fingerprint ?? $1 != $1 }.map(\.key)
+    }
+
+    private static func counts(_ mapping: ProcessFiles.Mapping, in layout: Layout) -> Bool {
+        let path = mapping.path
+        let isOwn = path.isBelow(layout.directory)
+        guard isOwn || mapping.isExecutable && !systemFolders.contains(where: path.isWithin) else { return false }
+        let parts = path.split(separator: "/")
+        let name = String(parts.last ?? "")
+        return !layout.isInNodeFolder(path) && !parts.contains(where: packageFolders.contains)
+            && !CommandWalk.ours.contains(name)
+            && (mapping.isExecutable || NodeTemplate.isCode(name) || !ProjectSources.isOutput(name))
+    }
+}

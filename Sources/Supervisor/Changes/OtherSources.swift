@@ -1,0 +1,86 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import ControlAPI
+import Posix
+
+/// Names the sources that have changed, and that no node is known to use. The daemon's guess may have missed them.
+struct OtherSources {
+    /// How long the first `up` may spend on listing the sources, while its nodes start.
+    private static let firstListingTimeout: Duration = .milliseconds(30)
+
+    let comparison: Comparison
+    let layout: Layout
+
+    /// Records the sources of a cluster whose nodes have just been started.
+    static func record(in layout: Layout) {
+        // Without a record, an update says that it cannot find deleted files.
+        try? SourceRecord(layout).begin(with: ProjectSources(around: layout.directory, within: firstListingTimeout))
+    }
+
+    /// Searches the project. Returns what has changed since the nodes started, and what the search cannot know.
+    ///
+    /// - Parameter buildStart: when this command began to build; nil if it has not.
+    func search(buildStart: Timestamp?) -> (notes: [String], doubt: String?) {
+        guard let start = comparison.nodes.compactMap(\.guessedSince).min() else { return (notesOnPatterns, nil) }
+        let (project, record) = (ProjectSources(around: layout.directory), SourceRecord(layout))
+        var doubt = record.exists ? nil : "cannot tell this time whether a source was deleted"
+        if !project.isComplete {
+            doubt = "\(project.root) is too large to be searched; name the nodes' files under `sources`"
+        }
+        do {
+            let changes = try record.update(to: project, findingChangesAfter: Int64(start)).filter { path, time in
+                // The clock of the file system lags by up to a tick of the kernel.
+                let isBuilt = buildStart.map { time >= $0.milliseconds - 10 } == true && !SourceTree.isHandWritten(path)
+                return project.tracked.contains(path) || !isBuilt && !comparison.written.contains(path)
+            }
+            return (notesOnPatterns + notes(about: changes), doubt)
+        } catch {
+            return (notesOnPatterns, "cannot search the other sources: \(error)")
+        }
+    }
+
+    /// Returns a sentence about those of these files that are newer than a node; none if there is no such file.
+    ///
+    /// - Parameter changes: the time of each change, in milliseconds since 1970.
+    func notes(about changes: [String: Int64]) -> [String] {
+        guard let start = comparison.nodes.compactMap(\.guessedSince).min() else { return [] }
+        let known = Set(comparison.paths)
+        // A copy of the template is compared whole, but the user's node-1 is not.
+        let compared = ([comparison.file, "hunt.yaml"] + comparison.templates.filter { !ClusterPlan.isOriginal($0) })
+            .map { File.normalised(layout.path(of: $0)) }
+        let others = changes.filter { $1 > start && !known.contains($0) && !compared.contains(where: $0.isWithin) }
+        guard let latest = others.values.max() else { return [] }
+        let nodes = comparison.nodes.filter { $0.guessedSince ?? .max < latest }.map(\.name)
+        let names = others.keys.map { ReadableText.harmless(layout.name(of: $0)) }.sorted()
+        let (have, them) = names.count == 1 ? ("has", "it") : ("have", "them")
+        return [
+            "\(ReadableText.few(names)) \(have) changed; the supervisor cannot tell whether \(NodeName.text(of: nodes)) "
+                + "\(nodes.count == 1 ? "uses" : "use") \(them)\n"
+                + "List the nodes' files under `sources` in \(comparison.file), or type: supervisor restart \(comparison.operands(for: nodes))"
+        ]
+    }
+
+    /// Names the patterns without a match, which are probably misspelt.
+    private var notesOnPatterns: [String] {
+        if comparison.problem != nil { return [] }
+        return comparison.sources.flatMap { texts in
+            let patterns = SourcePatterns(texts, in: layout.directory)
+            var tree = SourceTree()
+            tree.add(patterns)
+            if tree.isFull {
+                return ["`sources` names over \(ProjectSources.maxFiles) files; changes of the others are not noticed"]
+            }
+            return patterns.unmatched(among: tree.files.keys).map {
+                "\"\(ReadableText.harmless($0))\" in `sources` matches no file; paths begin at \(layout.directory)"
+            }
+        }.distinct
+    }
+}
+
+extension Comparison {
+    var templates: [String] { roles.isEmpty ? [template] : Set(roles.map(\.template)).sorted() }
+
+    /// Returns nodes as the operands of a command.
+    func operands(for names: [String]) -> String { names.count == nodes.count ? "all" : NodeName.operands(for: names) }
+}

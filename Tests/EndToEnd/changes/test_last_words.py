@@ -1,0 +1,53 @@
+"""What a program does at its very end is neither cut short nor lost."""
+
+import subprocess
+
+import pytest
+
+pytestmark = pytest.mark.guards_data
+
+THREADED = """
+#include <pthread.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+static sigset_t stop;
+static pthread_t first;
+static void *serve(void *unused) {
+    int number, script = getppid();
+    pthread_join(first, 0);
+    fclose(fopen("serving", "w"));
+    sigwait(&stop, &number);
+    while (kill(script, 0) == 0) usleep(1000);
+    usleep(300000); // Saving takes a while.
+    fclose(fopen("saved", "w"));
+    exit(0);
+}
+int main(void) {
+    pthread_t thread;
+    first = pthread_self();
+    sigaddset(&stop, SIGTERM);
+    sigprocmask(SIG_BLOCK, &stop, 0);
+    pthread_create(&thread, 0, serve, 0);
+    pthread_exit(0);
+}
+"""
+
+
+@pytest.mark.parametrize("script", ["../server; echo ended", "setsid ../server; echo ended"])
+def test_stop_waits_for_a_server_whose_first_thread_has_exited(project, script):
+    subprocess.run(["cc", "-pthread", "-o", project.path("server"), "-x", "c", "-"], input=THREADED, text=True, check=True)
+    project.configure(health={"ready": ["test", "-e", "serving"]}, stop={"timeout": "20s"})
+    project.worker(command=["sh", "-c", script])
+    project.say("up", 1)
+    project.say("stop", 1)
+    assert project.path("node-1/saved").exists()
+
+
+def test_node_js_keeps_its_last_line_after_a_long_one(project):
+    project.write("dump.js", "console.error('x'.repeat(900_000)); console.error('the reason'); process.exit(1)")
+    project.configure(restart={"policy": "never"})
+    project.worker(command=["node", "../dump.js"])
+    project.say("up", 1, code=1)
+    assert project.path("node-1/node.log").read_text()[-13:] == "x\nthe reason\n"

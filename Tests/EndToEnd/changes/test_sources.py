@@ -1,0 +1,114 @@
+"""Which files a node depends on: those under `sources`, or a guess that names what it has left out."""
+
+import subprocess
+
+import pytest
+from edited import program
+
+
+@pytest.mark.parametrize("has_git", [False, True])
+def test_any_other_source_that_has_changed_is_named_until_a_restart(project, has_git):
+    if has_git:
+        project.git("init")
+    project.write(".gitignore", "/notes\n")
+    project.write("pages/old.txt", "")
+    project.say("up")
+    project.write("notes/idea.py", "")
+    assert "found no change" in project.say("up", "--update")
+    project.write("pages/new.txt", "")
+    project.path("pages/old.txt").unlink()
+    for _ in range(2):
+        said = project.say("up", "--update")
+        assert "pages/new.txt and pages/old.txt have changed" in said and "no change" not in said
+        assert "`sources`" in said and "supervisor restart all" in said
+    project.say("restart", "all")
+    assert "found no change\n" in project.say("up", "--update")
+
+
+def test_a_tracked_file_is_a_source_whatever_its_name_and_the_ignores(project):
+    project.git("init")
+    project.write("seed/first.db", "")
+    project.git("add", "seed")
+    project.write(".gitignore", "seed\n")
+    project.say("up")
+    project.write("seed/first.db", "edited")
+    assert "seed/first.db has changed" in project.say("up", "--update")
+
+
+def test_sources_replace_the_guess_for_the_cluster_or_a_role(project):
+    project.write("../lib/table.csv", "")
+    project.configure(sources=["../lib", "!*.md", "typo"], roles={"app": {}, "store": {"sources": []}})
+    project.say("up")
+    project.write("words.py", "WORD = 'second'\n")
+    project.write("../lib/README.md", "")
+    said = project.say("up", "--update")
+    assert "changed" not in said and '"typo" in `sources` matches no file' in said
+    with project.watching() as output:
+        output.expect("watching cluster.yaml, templates/node, ../lib and typo")
+        project.write("../lib/new/table.csv", "")
+        output.expect("restarted node-1: ../lib/new/table.csv has changed")
+
+
+@pytest.mark.parametrize(("sources", "words"), [(["!*.md"], "begins with an exclusion"), (["*.{c,h}"], "without { and }")])
+def test_a_pattern_that_cannot_work_is_refused(project, sources, words):
+    project.configure(sources=sources)
+    assert words in project.say("config", code=4)
+
+
+def test_a_file_in_the_command_counts_whatever_its_ending_unless_the_node_has_made_it(project):
+    project.write("Caddyfile", "one")
+    project.write("server.py", "import os\nopen('../state.bin', 'w').write(str(os.getpid()))\n" + program(1))
+    project.configure(nodes=1)
+    project.worker(command=["python3", "../server.py", "--config=../Caddyfile", "../state.bin"])
+    project.say("up")
+    project.write("Caddyfile", "two")
+    assert "restarted node-1: Caddyfile has changed" in project.say("up", "--update")
+    assert "restarted" not in project.say("up", "--update")
+
+
+def test_a_package_of_a_workspace_counts(project):
+    project.write("shared/package.json", '{"exports": {".": {"require": "./main.js"}}}')
+    project.write("shared/main.js", "")
+    project.path("node_modules/@shop").mkdir(parents=True)
+    project.path("node_modules/@shop/shared").symlink_to("../../shared")
+    project.write("api.js", "require('@shop/shared'); require('net').createServer().listen(process.env.PORT)")
+    project.worker(command=["node", "../api.js"])
+    project.say("up", 1)
+    project.write("shared/main.js", "// edited")
+    assert "restarted node-1: shared/main.js has changed" in project.say("up", 1, "--update")
+
+
+def test_a_loaded_library_counts_by_its_content(project):
+    project.write("version.c", "int version(void) { return 1; }")
+    project.write("words.py", "import ctypes\nWORD = ctypes.CDLL('../libversion.so').version()\n")
+    project.configure(nodes=1, hooks={"build": ["cc", "-shared", "-o", "libversion.so", "version.c"]})
+    project.say("up")
+    assert "found no change" in project.say("up", "--update")
+    project.write("version.c", "int version(void) { return 2; }")
+    assert "restarted node-1: libversion.so has changed" in project.say("up", "--update")
+    assert project.seen("word") == [2]
+
+
+def test_the_watch_covers_the_repository_around_the_cluster(project):
+    top = project.cluster.directory.parent
+    subprocess.run(["git", "init", "-q", top], check=True)
+    project.write("../.gitignore", "watch.txt\nwords.py\n")
+    project.write("../src/words.in", "WORD = 1\n")
+    (top / "src/circle").symlink_to("..")
+    project.configure(hooks={"build": ["cp", "../src/words.in", "words.py"]})
+    with project.watching() as output:
+        output.expect(f"watching {top};")
+        output.expect("3 nodes ready")
+        project.write("../src/words.in", "WORD = 22\n")
+        output.expect("restarted node-1 to node-3: words.py has changed")
+
+
+def test_an_inherited_variable_is_named_before_and_when_it_changes(project):
+    project.worker(env={})
+    project.say("up", LEVEL="one")
+    said = project.say("up", "--update", LEVEL="two", TMUX_PANE="%2")
+    assert "this shell has a new value for LEVEL;" in said and "restart all --update" in said and "no change" not in said
+    project.say("restart", "all", "--update", LEVEL="two")
+    assert project.seen("LEVEL") == ["two"] * 3
+    project.write("server.py", program(2))
+    assert "now have the variables of this shell, which lacks LEVEL" in project.say("up", "--update")

@@ -1,0 +1,16 @@
+import Basics
+import Testing
+
+@testable import Supervisor
+
+@Suite struct EchoLoopTests {
+    @Test(arguments: [(1, true, true), (10, false, true), (10, true, false)])
+    func onlyRoundsThatComeAtOnceOrChangeNothingAreALoop(pause: Int, hadEffect: Bool, isLoop: Bool) {
+        var loop = EchoLoop()
+        let announced = (1...8).flatMap { round in
+            let time = Instant.origin + .seconds(round * pause)
+            return loop.noteRound(causedBy: ["state.json"], during: time...time, hadEffect: hadEffect)
+        }
+        #expect(announced == (isLoop ? ["state.json"] : []))
+    }
+}

@@ -47,7 +47,7 @@ final class Cluster {
     private(set) lazy var shutdown = Shutdown(disposal, executor, parts.waiters) { [unowned self] in handle($0) }
     private var nodes: NodeRegistry { parts.nodes }
     private lazy var disposal = Disposal(parts, store, platform)
-    private var executor: Executor { Executor(nodes: nodes, gate: gate) }
+    private lazy var executor = Executor(nodes, gate, parts.loop)
 
     init(_ parts: SharedParts, _ platform: any Platform, _ store: any NodeStore & IDStore, bootID: String) {
         self.parts = parts

@@ -24,7 +24,8 @@ def builds(project):
     return project.path("builds.txt").read_text().count("\n")
 
 
-def test_up_and_restart_build_first_and_a_replaced_program_counts(built):
+def test_up_and_restart_build_first_and_a_replaced_program_counts(built, monkeypatch):
+    monkeypatch.delenv("PYTEST_CURRENT_TEST")
     result = built.cluster.run("up", "--json")
     assert "compiling\n" in result.stderr and len(json.loads(result.stdout)["nodes"]) == 3
     assert "found no change" in built.say("up", "--update"), "the build has written the same bytes again"

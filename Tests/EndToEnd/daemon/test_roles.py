@@ -370,6 +370,7 @@ class TestFirstAttempts:
     def test_an_update_names_the_files_that_lack_an_added_node(self, cluster):
         lists = {"shards": {"role": "shard", "each": "{{name}}", "join": ","}}
         configure(cluster, roles={"proxy": server(template="proxy"), "shard": server()}, lists=lists)
+        (cluster.directory / ".gitignore").write_text("notes\n")  # the nodes write this file
         (cluster.directory / "proxy").mkdir()
         (cluster.directory / "proxy/shards.template").write_text("{{list.shards}}")
         cluster.do("up")

@@ -44,7 +44,7 @@ struct Admission<Node: AdmissionCandidate> {
     /// Ordered by number.
     let nodes: [Node]
     var isSetUp = false
-    var agenda = Agenda()
+    var agenda = StepAgenda()
 
     var hasMembers: Bool { nodes.contains { $0.membership == .member } }
 

@@ -20,7 +20,7 @@ final class NodeRegistry {
     /// Whether the hook `setup` has succeeded for these nodes.
     var isSetUp = false
     /// The stops and starts that wait for other nodes.
-    var agenda = Agenda()
+    var agenda = StepAgenda()
     /// The ``Cluster`` sets these two before any node is added.
     var services: Node.Services?
     var report: (Node, Event) -> Void = { _, _ in }

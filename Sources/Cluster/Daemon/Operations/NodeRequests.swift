@@ -121,7 +121,10 @@ struct NodeRequests {
     /// Removes nodes one at a time, each before the roles that it comes after.
     func remove(_ chosen: [Node], keepingFolders: Bool, isForced: Bool, done: @escaping Answers) {
         if keepingFolders { for node in chosen { node.keepFolder() } }
-        let free = Set(executor.plan(.remove, for: chosen).filter(\.awaitedExits.isEmpty).map(\.node))
+        let numbers = Set(chosen.map(\.number))
+        let free = Set(
+            executor.plan(.remove, for: chosen).filter { $0.awaitedExits.isDisjoint(with: numbers) }.map(\.node)
+        )
         guard let next = chosen.first(where: { free.contains($0.number) }) ?? chosen.first else { return }
         remove(next, keepingFolder: keepingFolders, isForced: isForced) { result in
             done(next, result)

@@ -128,7 +128,7 @@ struct Reset: Operation {
 
     private func stop() -> Step {
         hooks.cancel(because: "the cluster is being reset")
-        parts.nodes.agenda = Agenda()
+        parts.nodes.agenda = StepAgenda()
         for node in nodes { node.holdForStop() }
         for node in nodes {
             // A node that gets its stop signal must not wait for the disk until it is killed.

@@ -1,7 +1,23 @@
+import Basics
+import EventLoop
+
 /// Carries out the steps of all requests, each when it is due.
-struct Executor {
-    let nodes: NodeRegistry
-    let gate: StartGate
+final class Executor {
+    /// For how long after its restart a store delays the stop of an app. A store with a mistake may never get ready.
+    private static let returnTimeout: Duration = .seconds(10)
+
+    private let nodes: NodeRegistry
+    private let gate: StartGate
+    private let loop: EventLoop
+    /// Until when others wait for each restarted node.
+    private var returns: [Int: Instant] = [:]
+    private lazy var timer = DeadlineTimer(loop) { [gate] in gate.reconsider() }
+
+    init(_ nodes: NodeRegistry, _ gate: StartGate, _ loop: EventLoop) {
+        self.nodes = nodes
+        self.gate = gate
+        self.loop = loop
+    }
 
     /// Plans and begins the same action for several nodes. A single node waits for no other.
     func begin(_ action: NodeStep.Action, for chosen: [Node]) { begin(plan(action, for: chosen)) }
@@ -24,7 +40,12 @@ struct Executor {
     func carryOutDueSteps() {
         guard nodes.agenda.hasSteps else { return }
         let ending = Set(nodes.all.lazy.filter(\.isEnding).map(\.number))
-        let due = nodes.agenda.takeDueSteps(ending: ending).compactMap { step in
+        returns = returns.filter { number, deadline in
+            guard let node = nodes[number: number], loop.now < deadline else { return false }
+            return node.lifecycle.isRestarting || node.state == .starting && (gate.isOpen || node.hasProcess)
+        }
+        if let deadline = returns.values.min() { timer.set(to: deadline) }
+        let due = nodes.agenda.takeDueSteps(ending: ending, returning: Set(returns.keys)).compactMap { step in
             nodes[number: step.node].map { (node: $0, action: step.action) }
         }
         let held = due.count > 1 ? due.filter { $0.action != .start && $0.node.holdForStop() } : []
@@ -32,7 +53,9 @@ struct Executor {
         for (node, action) in due {
             switch action {
             case .start: node.start()
-            case .restart: node.restart()
+            case .restart:
+                if node.planned.role != nil { returns[node.number] = loop.now + Self.returnTimeout }
+                node.restart()
             case .stop(let purpose): node.stop(for: purpose)
             case .remove: node.remove()
             }

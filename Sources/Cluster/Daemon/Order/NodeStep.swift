@@ -2,9 +2,9 @@ import ClusterConfig
 
 // Every request that stops or starts nodes is planned as a list of steps, which follow the order of `after`.
 //
-//     NodeStep   says what happens to one node, and which nodes that waits for; `plan` makes the steps of a request
-//     Agenda     holds the steps of all requests until they are due
-//     Executor   carries them out
+//     NodeStep     says what happens to one node, and which nodes that waits for; `plan` makes the steps of a request
+//     StepAgenda   holds the steps of all requests until they are due
+//     Executor     carries them out
 
 /// What a request does to one node. Nodes are named by their numbers.
 struct NodeStep: Equatable {
@@ -17,8 +17,10 @@ struct NodeStep: Equatable {
 
     let node: Int
     var action: Action
-    /// The node gets its stop signal when the processes of these nodes have ended.
+    /// The node gets its stop signal when none of these is stopping, or about to: they may still save to it.
     var awaitedExits: Set<Int> = []
+    /// The signal also waits for those of these nodes that an earlier request is restarting: the node may save to them.
+    var awaitedReturns: Set<Int> = []
     /// Its next process starts when these nodes are ready.
     var awaitedStarts: Set<Int> = []
 }
@@ -50,17 +52,18 @@ extension NodeStep {
     ///   app that an earlier request is still stopping.
     static func plan(_ requested: [Int: Action], among nodes: [Subject]) -> [NodeStep] {
         var actions = requested
-        var leavingUsers: [String: Set<Int>] = [:]
+        var users: [String: Set<Int>] = [:]
+        var members: [String: Set<Int>] = [:]
         var startingMembers: [String: Set<Int>] = [:]
         for node in nodes {
             if node.activity == .restarting, actions[node.number] == nil { actions[node.number] = .start }
-            let action = actions[node.number]
-            let staysRunning = node.activity == .running && action ?? .start == .start
-            if staysRunning { continue }
             for role in node.prerequisites.present where node.activity != .idle {
-                leavingUsers[role, default: []].insert(node.number)
+                users[role, default: []].insert(node.number)
             }
-            if let role = node.role, action?.startsProcess == true {
+            guard let role = node.role else { continue }
+            members[role, default: []].insert(node.number)
+            let action = actions[node.number]
+            if action == .restart || action == .start && node.activity != .running {
                 startingMembers[role, default: []].insert(node.number)
             }
         }
@@ -68,7 +71,10 @@ extension NodeStep {
             guard let action = actions[node.number] else { return nil }
             var step = NodeStep(node: node.number, action: action)
             if node.activity == .running, action == .start { return step }
-            if node.activity == .running, let role = node.role { step.awaitedExits = leavingUsers[role] ?? [] }
+            if node.activity == .running, let role = node.role {
+                step.awaitedExits = users[role] ?? []
+                for earlier in node.prerequisites.present { step.awaitedReturns.formUnion(members[earlier] ?? []) }
+            }
             for role in node.prerequisites.next where action.startsProcess {
                 step.awaitedStarts.formUnion(startingMembers[role] ?? [])
             }

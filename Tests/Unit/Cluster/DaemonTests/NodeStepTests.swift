@@ -33,20 +33,23 @@ import Testing
         #expect(plan(.start, for: [1, 2, 3], [2: .idle, 3: .idle]).map(\.awaitedStarts) == [[], [], [2]])
     }
 
-    @Test func nobodyWaitsForANodeThatKeepsRunning() {
-        #expect(plan(.restart, for: [2]) == [NodeStep(node: 2, action: .restart)])
+    @Test func aStopWaitsForAStoreThatIsComingBackButForNoNodeThatKeepsRunning() {
+        var agenda = StepAgenda()
+        agenda.add(plan(.restart, for: [2]))
+        #expect(agenda.takeDueSteps(ending: [], returning: [1]) == [])
+        #expect(agenda.takeDueSteps(ending: [7]).map(\.node) == [2])
     }
 
     @Test func anAppThatIsStillRestartingEndsBeforeTheStoreAndStartsAfterIt() {
         let steps = [
-            NodeStep(node: 1, action: .restart, awaitedExits: [2]),
+            NodeStep(node: 1, action: .restart, awaitedExits: [2, 3]),
             NodeStep(node: 2, action: .start, awaitedStarts: [1]),
         ]
         #expect(plan(.restart, for: [1], [2: .restarting]) == steps)
     }
 
     @Test func aLaterRequestChangesWhatFollowsButNotTheWait() {
-        var agenda = Agenda()
+        var agenda = StepAgenda()
         agenda.add(plan(.stop(.request), for: [1, 2]))
         #expect(agenda.takeDueSteps(ending: []).map(\.node) == [2])
         agenda.add([NodeStep(node: 1, action: .start)])
@@ -55,7 +58,7 @@ import Testing
     }
 
     @Test func nodesThatWaitForEachOtherStopTogether() {
-        var agenda = Agenda()
+        var agenda = StepAgenda()
         agenda.add([1, 2].map { NodeStep(node: $0, action: .restart, awaitedExits: [3 - $0]) })
         #expect(agenda.takeDueSteps(ending: []).map(\.node) == [1, 2])
     }

@@ -46,7 +46,7 @@ import Testing
         #expect(
             steps == [
                 NodeStep(node: 1, action: .restart, awaitedExits: [2]),
-                NodeStep(node: 2, action: .restart, awaitedStarts: [1]),
+                NodeStep(node: 2, action: .restart, awaitedReturns: [1], awaitedStarts: [1]),
             ]
         )
     }

@@ -1,5 +1,5 @@
 /// Holds the steps that are not due yet, and what the nodes' next processes wait for. Nodes are named by their numbers.
-struct Agenda {
+struct StepAgenda {
     private var steps: [Int: NodeStep] = [:]
     /// The keys of `steps`, in the order in which they were planned.
     private var order: [Int] = []
@@ -21,6 +21,7 @@ struct Agenda {
                 if earlier.action == .remove { continue }
                 if step.action == .start { step.action = .restart }
                 step.awaitedExits.formUnion(earlier.awaitedExits)
+                step.awaitedReturns.formUnion(earlier.awaitedReturns)
             } else {
                 order.append(step.node)
             }
@@ -30,12 +31,17 @@ struct Agenda {
 
     /// Removes and returns the steps that wait for nothing any more.
     ///
-    /// - Parameter ending: the nodes that have been told to stop, and still have processes.
-    mutating func takeDueSteps(ending: Set<Int>) -> [NodeStep] {
+    /// - Parameters:
+    ///   - ending: the nodes that have been told to stop, and still have processes.
+    ///   - returning: the nodes that have just been restarted, and are not ready yet.
+    mutating func takeDueSteps(ending: Set<Int>, returning: Set<Int> = []) -> [NodeStep] {
         let waiting = order.compactMap { steps[$0] }
-        var due = waiting.filter { !$0.awaitedExits.contains { steps[$0] != nil || ending.contains($0) } }
+        var due = waiting.filter { step in
+            step.awaitedReturns.isDisjoint(with: returning)
+                && !step.awaitedExits.contains { steps[$0] != nil || ending.contains($0) }
+        }
         // Nodes that were started with different versions of cluster.yaml may come after each other.
-        if due.isEmpty, ending.isEmpty { due = waiting }
+        if due.isEmpty, ending.isEmpty, returning.isEmpty { due = waiting }
         for step in due {
             steps[step.node] = nil
             awaitedStarts[step.node] = step.awaitedStarts.isEmpty ? nil : step.awaitedStarts

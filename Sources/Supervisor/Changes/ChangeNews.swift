@@ -80,7 +80,7 @@ struct ChangeNews {
         groups(of: names, by: \.kept).map { nodes, items in
             let (keep, folder) = nodes.count == 1 ? ("keeps its", "its folder") : ("keep their", "their folders")
             return "\(NodeName.text(of: nodes)) \(keep) own \(ReadableText.few(items)), changed in \(folder). "
-                + "To follow the template, delete the copy and type: supervisor up --update"
+                + "To give up those changes, delete the copy and any journal of it, then type: supervisor up --update"
         }
     }
 

@@ -4,7 +4,8 @@ import Basics
 ///
 /// The kernel does not say who has written a file, and a node may close it again at once.
 struct EchoLoop {
-    private static let maxRounds = 5
+    /// A file that git tracks has the higher limit, because an editor's autosave is the likelier cause.
+    private static let maxRounds = (untracked: 5, tracked: 20)
     /// A person mostly needs longer from one save to the next.
     private static let maxPause: Duration = .seconds(2)
 
@@ -13,15 +14,28 @@ struct EchoLoop {
     private var rounds: [String: Int] = [:]
     private var lastEnd: Instant?
 
+    /// Lets files count again that git has begun to track, unless the command names them.
+    mutating func takeBack(_ tracked: Set<String>, besides named: [String]) {
+        setAside = setAside.filter { !tracked.contains($0) || named.contains($0) }
+    }
+
     /// Records a round of building and updating. Returns the files that are set aside now, because they have caused too
     /// many rounds in a row that came at once or changed nothing.
-    mutating func noteRound(causedBy files: Set<String>, during time: ClosedRange<Instant>, hadEffect: Bool) -> Set<
+    mutating func noteRound(
+        causedBy files: Set<String>,
+        tracked: Set<String> = [],
+        during time: ClosedRange<Instant>,
+        hadEffect: Bool
+    ) -> Set<
         String
     > {
         let isEcho = !hadEffect || lastEnd.map { time.lowerBound - $0 < Self.maxPause } == true
         lastEnd = time.upperBound
-        for file in files { rounds[file] = isEcho ? rounds[file, default: 0] + 1 : 1 }
-        let new = files.filter { rounds[$0] == Self.maxRounds }
+        if !isEcho { rounds = [:] }
+        for file in files { rounds[file, default: 0] += 1 }
+        let new = files.filter {
+            rounds[$0] == (tracked.contains($0) ? Self.maxRounds.tracked : Self.maxRounds.untracked)
+        }
         setAside.formUnion(new)
         return new
     }

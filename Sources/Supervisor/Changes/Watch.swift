@@ -67,6 +67,7 @@ final class Watch {
         )
         // While a file is wrong, the daemon names no programs.
         scope.inputs = comparison.problem == nil ? comparison.paths : sources.scope.inputs
+        if scope.patterns != sources.scope.patterns { loop = EchoLoop() }
         try sources.follow(scope)
     }
 
@@ -117,7 +118,7 @@ final class Watch {
     private func takeSavesMadeDuringBuild() -> Set<String> {
         guard var change = duringBuild.take() else { return [] }
         // The programs' own files are the build's output, which the daemon compares itself.
-        change.sources = change.sources.subtracting(sources.scope.inputs).subtracting(data).union(change.certain)
+        change.sources = change.sources.subtracting(sources.scope.inputs).union(change.certain).subtracting(data)
         let saves = outputs.missedSaves(in: change)
         let names = exchange(&outputs.givenUp, with: []).map(layout.name).sorted()
         if !names.isEmpty {
@@ -139,8 +140,9 @@ final class Watch {
             try yieldToOtherShell(&before, client)
         }
         try follow(before)
-        let ignored = data.subtracting(sources.sources.certain)
-        change?.sources.subtract(ignored)
+        loop.takeBack(sources.sources.certain, besides: before.paths)
+        if let change { noteWrittenSources(in: change) }
+        change?.sources.subtract(data)
         if let change, before.build != nil { outputs.noteSaves(in: change) }
         saves.formUnion(change?.sources ?? [])
         // The daemon also finds changes in files that are not watched yet, such as a newly created module.
@@ -152,23 +154,23 @@ final class Watch {
         // A needless update could undo that of another shell.
         let mayMatter = change.map { !$0.sources.isEmpty || !stale.isEmpty || before.problem != nil } ?? false
         guard mayMatter || !saves.isEmpty || isNews else { return false }
-        if saves.isEmpty, !stale.isEmpty, stale.isSubset(of: ignored.map(layout.name)) { return false }
+        if saves.isEmpty, !stale.isEmpty, stale.isSubset(of: data.map(layout.name)) { return false }
         unbuilt.formUnion(saves)
-        var started: [String]?
-        defer {
-            noteRound(
-                causedBy: saves.union(change?.inputs ?? []),
-                since: start,
-                before,
-                hadEffect: started?.isEmpty == false
-            )
-        }
         if let build = Build(before), !unbuilt.isEmpty || build != lastBuild {
             // After a failed build, only a save is a reason to try again.
             guard !saves.isEmpty, try succeeds(build) else { return false }
         }
-        started = try update(client, before: before, for: exchange(&unbuilt, with: []))
-        return started?.isEmpty == false
+        guard let started = try update(client, before: before, for: exchange(&unbuilt, with: [])) else { return false }
+        noteRound(causedBy: saves.union(change?.inputs ?? []), since: start, before, hadEffect: !started.isEmpty)
+        return !started.isEmpty
+    }
+
+    /// Says once that a source causes no build, because a node has it open for writing.
+    private func noteWrittenSources(in change: SourceWatch.Change) {
+        for path in change.certain.intersection(written).subtracting(named).sorted() {
+            named.insert(path)
+            console.note("not acting on changes of \(layout.name(of: path)), which a node has open for writing")
+        }
     }
 
     /// The files that the nodes write, as far as that is known.
@@ -179,17 +181,25 @@ final class Watch {
     {
         guard hadEffect || comparison.build != nil else { return }
         let own = ([comparison.file] + comparison.templates.filter { !ClusterPlan.isOriginal($0) }).map(layout.path)
+        // That the node reads a file in its command is only a guess, even if git tracks the file.
+        let certain = sources.sources.certain
+        let isGuessed = { (path: String) in hadEffect && comparison.sources.isEmpty && comparison.paths.contains(path) }
         let suspects = files.filter { path in
             (!SourceTree.isHandWritten(path) || NodeTemplate.isSettings(path)) && !own.contains(where: path.isWithin)
-                && ((try? FileInfo(at: path))?.mode ?? 0) & 0o111 == 0 && !sources.sources.certain.contains(path)
+                && ((try? FileInfo(at: path))?.mode ?? 0) & 0o111 == 0 && (!certain.contains(path) || isGuessed(path))
         }
-        let names = loop.noteRound(causedBy: suspects, during: start...MonotonicClock.now(), hadEffect: hadEffect).map(
+        let names = loop.noteRound(
+            causedBy: suspects,
+            tracked: certain,
+            during: start...MonotonicClock.now(),
+            hadEffect: hadEffect
+        ).map(
             layout.name
         )
         if names.isEmpty { return }
         console.note(
             "no longer \(hadEffect ? "restarting" : "building") for \(ReadableText.few(names.sorted())), which the nodes seem to write. "
-                + "If that is wrong, use `git add`, or `sources` in \(comparison.file)"
+                + "If that is wrong, name it under `sources` in \(comparison.file)"
         )
     }
 

@@ -20,6 +20,8 @@ struct Foreground {
     private var held: (lines: [LogLine], until: Instant)?
     /// The nodes whose error was shown, and whose output only repeats it.
     private var muted: Set<String> = []
+    /// What was last said about nodes that cannot start.
+    private var blocked: [String] = []
 
     private static let maxHold: Duration = .seconds(3)
     private static let exitTimeout: Duration = .seconds(10)
@@ -41,9 +43,10 @@ struct Foreground {
         logs = try Self.followNewLines(in: client.layout)
     }
 
-    /// Prints what the nodes have written since ``stay(until:)`` has returned, as they stopped.
-    mutating func printLastLines() throws(Failure) {
+    /// Prints what the nodes write as they stop, until one of the descriptors is readable.
+    mutating func printLastLines(until ends: [Int32]) throws(Failure) {
         try release()
+        while let lines = try reporting(logs.next(orUntil: ends)) { try show(lines) }
         try printer.printRest(of: logs)
     }
 
@@ -69,7 +72,7 @@ struct Foreground {
             else { throw error }
         }
         if try reporting(Readable.wait(for: [interruption.rawValue], until: .origin)) { throw .interrupted }
-        try printLastLines()
+        try printLastLines(until: ends)
         _ = try news.take(besides: muted)
         let isDeleted = !news.hasSeenShutdown && (try? FileInfo(at: client.layout.daemonLogPath)) == nil
         let end = isDeleted ? "the cluster has stopped, because .supervisor was deleted" : "the cluster was taken down"
@@ -161,6 +164,10 @@ struct Foreground {
         let cluster = try FormedCluster(document: client.statusDocument(), duration: MonotonicClock.now() - start)
         muted.subtract(cluster.status.nodes.filter { $0.state == .ready }.map(\.name))
         let (progress, mesh) = (cluster.status.progress, cluster.status.mesh)
+        let waiting = cluster.status.nodes.filter { mesh.blocked > 0 && !$0.waitsFor.isEmpty }.map(\.stateText)
+        if exchange(&blocked, with: waiting) != waiting {
+            for note in waiting { invocation.console.note(note) }
+        }
         guard progress.nodes > 0, progress.isSettled(failed: 0), mesh.isAsFormedAsCanBe else { return }
         startedAt = nil
         muted = []

@@ -92,7 +92,10 @@ enum Up {
         } catch {
             // From here on a second Ctrl-C interrupts the cleanup.
             try reporting(interruption.clear())
-            try endEarly(error, &foreground, layout, waiter, startedDaemon: daemon.found == nil, invocation)
+            try endEarly(error, layout, waiter, startedDaemon: daemon.found == nil, invocation) { exit in
+                // Ctrl-C may have ended the reader of the logs, too.
+                try? foreground?.printLastLines(until: [exit, interruption.rawValue])
+            }
         }
     }
 
@@ -127,11 +130,11 @@ enum Up {
     /// - Throws: the failure, except for Ctrl-C in the foreground, which is the normal end.
     private static func endEarly(
         _ failure: Failure,
-        _ following: inout Foreground?,
         _ layout: Layout,
         _ waiter: DaemonWaiter,
         startedDaemon: Bool,
-        _ invocation: Invocation
+        _ invocation: Invocation,
+        whileStopping: (_ daemonExit: Int32) -> Void
     ) throws(Failure) {
         let isInterruption = failure.exitCode == .interrupted
         guard invocation.arguments.has(foreground) || invocation.arguments.has(watch) else {
@@ -145,9 +148,7 @@ enum Up {
         // There may be no daemon any more: it exits by itself if it cannot create its first nodes.
         let start = DaemonStart(layout, invocation.console, waiter)
         if isInterruption || startedDaemon, let daemon = try start.answeringDaemon() {
-            let result = try daemon.client.shutDown(keep: true)
-            // Ctrl-C may have ended the reader of the logs, too.
-            if isInterruption { try? following?.printLastLines() }
+            let result = try daemon.client.shutDown(keep: true) { if isInterruption { whileStopping($0) } }
             try Down.report(result, keep: true, invocation)
         }
         if !isInterruption { throw failure }

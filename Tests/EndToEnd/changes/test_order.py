@@ -1,6 +1,7 @@
 """Stopping and updating lose nothing that an app saves to its store, or that a node has written to its files."""
 
 import json
+import shutil
 import sqlite3
 from contextlib import closing
 
@@ -118,3 +119,57 @@ def test_a_kept_cluster_without_its_file_gets_no_built_in_nodes(shop):
     assert len(json.loads(shop.path(".supervisor/state.json").read_text())["nodes"]) == 2
     shop.configure()
     shop.say("up")
+
+
+def test_a_log_with_a_number_is_no_journal(project):
+    project.write("templates/node/app/index.html", "one")
+    project.say("up", 1)
+    project.write("node-1/app/4001.log", "a line")
+    project.write("templates/node/app/index.html", "two")
+    project.say("up", 1, "--update")
+    assert project.path("node-1/app/index.html").read_text() == "two"
+
+
+#: Notes each start in a file, and each stop in Redis.
+SAVING_APP = """\
+import os, signal, socket, sys
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
+with open("starts", "a") as file: print(os.getpid(), file=file)
+signal.sigwait([signal.SIGTERM])
+store = socket.create_connection(("127.0.0.1", int(sys.argv[1])))
+store.sendall(b"RPUSH stops pid%d\\r\\n" % os.getpid())
+assert store.recv(99).startswith(b":")
+"""
+
+
+@pytest.mark.long
+@pytest.mark.timeout(600)
+@pytest.mark.skipif(not shutil.which("redis-server"), reason="there is no Redis here")
+def test_redis_gets_every_last_write_through_a_hundred_saves_commits_and_checkouts(project):
+    store = {
+        "command": ["redis-server", "../store.conf", "--port", "{{port}}", "--appendonly", "yes"],
+        "health": {"ready": ["sh", "-c", "redis-cli -p $PORT ping | grep -q PONG"]},
+    }
+    app = {"command": ["python3", "../app.py", str(project.cluster.port(1))], "after": ["store"], "health": {"check": "none"}}
+    project.configure(roles={"store": store, "app": app})
+    texts = {"app.py": SAVING_APP, "store.conf": ""}
+    for name, text in texts.items():
+        project.write(name, text)
+    project.git("init")
+    with project.watching() as output:
+        output.expect("2 nodes ready")
+        for turn in range(100):
+            restarts = output.text.count("restarted")
+            if turn % 4 == 3:
+                project.git("checkout", "-b", f"branch-{turn}", "HEAD~")
+            else:
+                for name in [["store.conf"], ["app.py"], texts][turn % 4]:
+                    project.write(name, f"{texts[name]}# {turn}\n")
+                project.git("add", *texts)
+                project.git("commit", "-m", "a save")
+            eventually(lambda: output.text.count("restarted") > restarts or not any(project.out_of_date()), "the save has arrived")
+            if turn % 4:
+                project.say("wait", "--formed")
+    starts = project.path("node-2/starts").read_text().split()
+    stored = b"".join(file.read_bytes() for file in project.path("node-1").rglob("*.aof")).split()
+    assert starts and [pid for pid in starts if f"pid{pid}".encode() not in stored] == [], output.text

@@ -112,3 +112,16 @@ def test_an_inherited_variable_is_named_before_and_when_it_changes(project):
     assert project.seen("LEVEL") == ["two"] * 3
     project.write("server.py", program(2))
     assert "now have the variables of this shell, which lacks LEVEL" in project.say("up", "--update")
+
+
+def test_moved_and_linked_folders_count(project):
+    for name in ("../linked/a.txt", "../moved/b.txt"):
+        project.write(name, "")
+    project.path("lib").symlink_to("../linked")
+    project.git("init")
+    project.say("up")
+    assert "found no change" in project.say("up", "--update")
+    project.write("../linked/a.txt", "edited")
+    project.path("../moved").rename(project.path("pages"))
+    for _ in range(2):
+        assert "lib/a.txt and pages/b.txt have changed" in project.say("up", "--update")

@@ -253,3 +253,28 @@ def test_a_save_starts_a_node_that_has_ended_by_itself(project):
         output.expect("node-1 exited")
         project.write("server.py", program(2))
         output.expect("version 2")
+
+
+def test_the_mending_save_is_built_after_many_failures(project):
+    project.configure(nodes=1, hooks={"build": ["sh", "-c", "! grep -q wrong parser.y"]})
+    project.write("parser.y", "")
+    with project.watching() as output:
+        output.expect("1 node ready")
+        for attempt in range(1, 7):
+            project.write("parser.y", "wrong" * attempt)
+            output.expect("the build failed", attempt)
+        project.write("parser.y", "right")
+        output.expect("built; no program")
+
+
+def test_a_tracked_file_that_a_node_has_open_for_writing_causes_no_build(project):
+    project.configure(nodes=1, hooks={"build": ["true"]})
+    project.worker(command=["sh", "-c", "exec 9>> ../dev.db; exec python3 ../server.py"])
+    project.write("dev.db", "")
+    project.git("init")
+    project.git("add", "dev.db")
+    with project.watching() as output:
+        output.expect("1 node ready")
+        project.write("dev.db", "a row")
+        output.expect("not acting on changes of dev.db")
+    assert output.text.count("building") == 1

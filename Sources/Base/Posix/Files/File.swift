@@ -253,9 +253,9 @@ package struct FileInfo: Equatable, Sendable {
 
     /// Returns when a file was last written, renamed or given another mode, in milliseconds since 1970; nil if it is gone.
     /// Unlike the time of modification, `cp -p` and `tar` cannot set this one back.
-    package static func changeMilliseconds(of path: String) -> Int64? {
+    package static func changeMilliseconds(of path: String, followingLinks: Bool = true) -> Int64? {
         var status = stat()
-        guard stat(path, &status) == 0 else { return nil }
+        guard (followingLinks ? stat(path, &status) : lstat(path, &status)) == 0 else { return nil }
         return Int64(status.st_ctim.tv_sec) * 1_000 + Int64(status.st_ctim.tv_nsec) / 1_000_000
     }
 

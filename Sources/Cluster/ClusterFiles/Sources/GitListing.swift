@@ -19,6 +19,8 @@ enum GitListing {
         let isTracked: Bool
         /// Whether it is a submodule or another repository, whose files are not listed.
         let isRepository: Bool
+        /// Git tells that only of tracked files.
+        let mayBeLink: Bool
     }
 
     /// Returns nil if git is not installed, refuses the repository, or has not answered by the deadline.
@@ -31,7 +33,8 @@ enum GitListing {
             return Entry(
                 path: Directory.path(of: String(decoding: name.dropLast(isFolder ? 1 : 0), as: UTF8.self), in: top),
                 isTracked: isTracked,
-                isRepository: isFolder || isTracked && line.dropFirst(2).starts(with: "160000".utf8)
+                isRepository: isFolder || isTracked && line.dropFirst(2).starts(with: "160000".utf8),
+                mayBeLink: !isTracked || line.dropFirst(2).starts(with: "120000".utf8)
             )
         }
     }

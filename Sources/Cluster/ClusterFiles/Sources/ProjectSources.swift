@@ -20,12 +20,13 @@ package struct ProjectSources {
     ]
 
     package let root: String
-    /// A tracked file may be missing on the disk. A symbolic link is one file, as for git.
+    /// A tracked file may be missing on the disk.
     package private(set) var paths: [String] = []
     package private(set) var tracked: Set<String> = []
     /// False if the project has too many files, or listing them took too long.
     package private(set) var isComplete = true
     private let deadline: Instant
+    private var linkedFolders: [String] = []
 
     /// Returns the top of the repository around the cluster's directory, or else that directory.
     package static func root(around directory: String) -> String {
@@ -60,6 +61,7 @@ package struct ProjectSources {
         // Git lists the untracked files first, and they must not crowd out the others.
         for entry in entries.reversed() where isComplete {
             if entry.isRepository { list(entry.path) } else { add(entry.path, isTracked: entry.isTracked) }
+            if entry.mayBeLink { follow(entry.path) }
         }
     }
 
@@ -68,6 +70,17 @@ package struct ProjectSources {
         let isWanted = isTracked ? tracked.insert(path).inserted : !Self.isOutput(File.split(path).name)
         if isWanted { paths.append(path) }
         if paths.count >= Self.maxFiles { isComplete = false }
+    }
+
+    /// Adds the files behind a link that leads out of the project. Any other link is one file, as for git.
+    private mutating func follow(_ link: String) {
+        let name = File.split(link).name
+        guard (try? Directory.linkTarget(link)) != nil, !name.hasPrefix("."), SourceTree.mayHoldSources(name),
+            let target = try? Directory.canonicalPath(link),
+            !([root] + linkedFolders).contains(where: { $0.isWithin(target) || target.isWithin($0) })
+        else { return }
+        linkedFolders.append(target)
+        walk(link, GitIgnore())
     }
 
     private mutating func walk(_ folder: String, _ inherited: GitIgnore) {
@@ -84,6 +97,7 @@ package struct ProjectSources {
                 continue
             }
             if kind == .regular || kind == .symbolicLink { add(path, isTracked: false) }
+            if kind == .symbolicLink { follow(path) }
             if kind == .folder, !name.hasPrefix("."), SourceTree.mayHoldSources(name) { walk(path, ignore) }
         }
     }

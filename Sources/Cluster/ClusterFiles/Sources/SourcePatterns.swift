@@ -54,6 +54,11 @@ package struct SourcePatterns {
         patterns.last { $0.matches(path, below: base) }.map { !$0.isExclusion }
     }
 
+    /// Whether a folder need not be searched, because it is excluded and no later pattern includes anything.
+    func rulesOut(_ folder: String, foundIn base: String) -> Bool {
+        patterns.reversed().prefix(while: \.isExclusion).contains { $0.matches(folder, below: base) }
+    }
+
     /// Returns the patterns that were meant to include files, and match none of these.
     package func unmatched(among files: some Collection<String>) -> [String] {
         patterns.filter { pattern in !pattern.isExclusion && !files.contains { pattern.matches($0, below: "/") } }.map(

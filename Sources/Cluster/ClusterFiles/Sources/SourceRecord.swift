@@ -19,7 +19,7 @@ package struct SourceRecord {
 
     /// Records the names for a new cluster, unless the list is incomplete.
     package func begin(with project: ProjectSources) throws(SystemCallError) {
-        if project.isComplete { try write(project, deletions: [:]) }
+        if project.isComplete { try write(project.paths, below: project.root, deletions: [:]) }
     }
 
     /// Returns the sources that have changed or gone after a time, each with its time in milliseconds since 1970. Records
@@ -31,33 +31,53 @@ package struct SourceRecord {
         let listed = Set(project.paths)
         var changes: [String: Int64] = [:]
         var deletions: [String: Int64] = [:]
+        let knownFolders = Set(
+            Set(earlier.keys.map { File.split($0).folder }).flatMap { [$0] + Self.folders(above: $0) }
+        )
+        // These files have to count as new again at the next update.
+        var unrecorded: Set<String> = []
         for path in listed.union(earlier.keys) {
             if (try? FileInfo(at: path)) == nil {
                 let time = earlier[path].flatMap(\.self) ?? Self.latestTimeOfDeletion(of: path)
                 if time > start { changes[path] = time }
                 if time > start || listed.contains(path) { deletions[path] = time }
-            } else if listed.contains(path), let time = FileInfo.changeMilliseconds(of: path), time > start,
-                (try? FileInfo(at: path, followingLinks: true))?.kind == .regular
-            {
-                changes[path] = time
+            } else if listed.contains(path) {
+                // A file keeps its times when its folder is moved into the project.
+                let isNew = earlier[path] == nil && !earlier.isEmpty
+                let moved = isNew ? Self.folders(above: path).prefix { !knownFolders.contains($0) } : []
+                let time = ([path] + moved).compactMap(Self.timeOfChange).max() ?? 0
+                if time > start { changes[path] = time }
+                if time > start, !moved.isEmpty { unrecorded.insert(path) }
             }
         }
-        try write(project, deletions: deletions)
+        try write(listed.subtracting(unrecorded), below: project.root, deletions: deletions)
         return changes
+    }
+
+    private static func folders(above path: String) -> [String] {
+        Array(sequence(first: path) { $0.count > 1 ? File.split($0).folder : nil }.dropFirst())
+    }
+
+    /// A link changes when it is pointed elsewhere, and with the file that it leads to.
+    private static func timeOfChange(of path: String) -> Int64? {
+        let own = FileInfo.changeMilliseconds(of: path, followingLinks: false)
+        guard (try? FileInfo(at: path, followingLinks: true))?.kind == .regular else { return own }
+        return [own, FileInfo.changeMilliseconds(of: path)].compactMap(\.self).max()
     }
 
     /// A deletion changes the nearest folder that is left.
     private static func latestTimeOfDeletion(of path: String) -> Int64 {
-        sequence(first: path) { $0.count > 1 ? File.split($0).folder : nil }.lazy
-            .compactMap(FileInfo.changeMilliseconds).first { _ in true } ?? 0
+        folders(above: path).compactMap { FileInfo.changeMilliseconds(of: $0) }.first ?? 0
     }
 
     /// Each entry is the time of the deletion, if any, then the path below the root with its leading slash, and a null byte.
-    private func write(_ project: ProjectSources, deletions: [String: Int64]) throws(SystemCallError) {
+    private func write(_ names: some Sequence<String>, below root: String, deletions: [String: Int64])
+        throws(SystemCallError)
+    {
         var bytes: [UInt8] = []
-        for name in project.paths + deletions.keys {
+        for name in Array(names) + deletions.keys {
             if let time = deletions[name] { bytes += String(time).utf8 }
-            bytes += name.utf8.dropFirst(project.root == "/" ? 0 : project.root.utf8.count)
+            bytes += name.utf8.dropFirst(root == "/" ? 0 : root.utf8.count)
             bytes.append(0)
         }
         try File.replace(path, with: bytes, isDurable: false)

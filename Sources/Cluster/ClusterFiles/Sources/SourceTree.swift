@@ -91,7 +91,10 @@ package struct SourceTree {
         var named = SourceTree()
         for base in patterns.bases {
             if (try? FileInfo(at: base, followingLinks: true))?.kind == .folder {
-                named.walk(base) { patterns.includes($0, foundIn: base) ?? ($1.kind == .folder) }
+                named.walk(base) { path, info in
+                    info.kind == .folder
+                        ? !patterns.rulesOut(path, foundIn: base) : patterns.includes(path, foundIn: base) == true
+                }
             } else if patterns.includes(base, foundIn: File.split(base).folder) == true {
                 named.add(base, below: base)
             }

@@ -39,7 +39,7 @@ final class ChangeLedger {
     /// Drops what was known of a node's earlier process.
     func launched(_ node: Int) {
         entries[node]?.outOfDate = []
-        entries[node]?.mapped = MappedFiles()
+        entries[node]?.mapped.forgetProcesses()
     }
 
     func forget(_ node: Int) { entries[node] = nil }

@@ -51,11 +51,12 @@ final class Executor {
         let held = due.count > 1 ? due.filter { $0.action != .start && $0.node.holdForStop() } : []
         gate.awaitExits(of: held.filter { $0.action == .restart }.map(\.node))
         for (node, action) in due {
+            if node.hasRun, node.planned.role != nil, action.startsProcess {
+                returns[node.number] = loop.now + Self.returnTimeout
+            }
             switch action {
             case .start: node.start()
-            case .restart:
-                if node.planned.role != nil { returns[node.number] = loop.now + Self.returnTimeout }
-                node.restart()
+            case .restart: node.restart()
             case .stop(let purpose): node.stop(for: purpose)
             case .remove: node.remove()
             }

@@ -223,8 +223,8 @@ struct CommandWalk {
                 }
             }
         guard let root = workspace ?? home,
-            add("\(root)/package.json"), let text = facts.text(of: "\(root)/package.json"),
-            let scripts = (try? JSONValue(parsing: text))?["scripts"]
+            add("\(root)/package.json"),
+            let scripts = Imports.manifest(in: root, facts)?["scripts"]
         else { return }
         for script in call.operands.compactMap({ scripts[$0]?.string }) { read(ScriptWords(script), in: [root]) }
     }

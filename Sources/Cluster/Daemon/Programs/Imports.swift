@@ -102,24 +102,41 @@ struct Imports {
             return nil
         }
         let inner = (["."] + parts.dropFirst(length)).joined(separator: "/")
-        // Node.js itself reports a package.json with an error.
-        let manifest = facts.text(of: "\(root)/package.json").flatMap { try? JSONValue(parsing: $0) }
-        var target = manifest?["exports"]?[inner] ?? (inner == "." ? manifest?["exports"] ?? manifest?["main"] : nil)
+        let exports = manifest(in: root, facts)?["exports"]
+        var target = exports?[inner] ?? (inner == "." ? exports : nil)
+        // In an entry such as `"./*": "./src/*.js"`, both stars stand for the same text.
+        let pattern = exports?.object?.members.filter { $0.key.hasSuffix("*") && inner.hasPrefix($0.key.dropLast()) }
+            .max { $0.key.count < $1.key.count }
+        let star = inner.dropFirst(pattern?.key.dropLast().count ?? 0)
+        target = target ?? pattern?.value
         while let conditions = target?.object {
             target = conditions.members.first { ["node", "import", "require", "default"].contains($0.key) }?.value
         }
-        return file(at: File.normalised("\(root)/\(target?.string ?? inner)"), facts)
+        let path = target?.string?.split(separator: "*", omittingEmptySubsequences: false).joined(
+            separator: String(star)
+        )
+        return file(at: File.normalised("\(root)/\(path ?? inner)"), facts)
     }
 
-    /// Returns the file that a path without its ending stands for, or the index of a folder.
+    /// Returns the file that a path without its ending stands for, or the main file of a folder.
     static func file(at path: String, _ facts: FileFacts) -> String? {
         let isNamed = NodeTemplate.isCode(path) || path.hasSuffix(".json")
         // TypeScript names a module by the file that it is compiled to.
         let candidates =
             isNamed
             ? [path] + (path.hasSuffix(".js") ? [path.dropLast(2) + "ts"] : [])
-            : endings.map { "\(path).\($0)" } + ["\(path)/index.js", "\(path)/index.ts"]
+            : endings.map { "\(path).\($0)" } + mainFiles(in: path, facts) + ["\(path)/index.js", "\(path)/index.ts"]
         return candidates.first { facts.info(of: $0)?.kind == .regular }
+    }
+
+    private static func mainFiles(in folder: String, _ facts: FileFacts) -> [String] {
+        guard let main = manifest(in: folder, facts)?["main"]?.string else { return [] }
+        return [main, "\(main).js"].map { File.normalised("\(folder)/\($0)") }
+    }
+
+    /// Returns nil for a package.json with an error, which Node.js reports itself.
+    static func manifest(in folder: String, _ facts: FileFacts) -> JSONValue? {
+        facts.text(of: "\(folder)/package.json").flatMap { try? JSONValue(parsing: $0) }
     }
 
     /// Returns the files that Python loads for `import a.b`: the module's file, and each package's `__init__.py`.

@@ -10,12 +10,20 @@ struct MappedFiles {
 
     /// The content of each mapped file, as the processes have it.
     private var loaded: [String: Fingerprint] = [:]
+    /// The content of each on the disk at the latest observation, also of an earlier start.
+    private var onDisk: [String: Fingerprint] = [:]
     /// The files outside the nodes' folders that the processes were seen to have open for writing.
     private(set) var written: Set<String> = []
     /// The mapped files that had another content on the disk at the latest observation.
     private(set) var changed: [String] = []
 
     var paths: [String] { Array(loaded.keys) }
+
+    mutating func forgetProcesses() {
+        onDisk = onDisk.filter { loaded.isEmpty || loaded[$0.key] != nil }
+        loaded = [:]
+        changed = []
+    }
 
     /// Adds the files that the processes use now, and compares all with the disk.
     ///
@@ -29,9 +37,12 @@ struct MappedFiles {
         _ facts: FileFacts
     ) {
         let layout = Layout(directory: directory)
-        // Hashing an interpreter with all its libraries would block the daemon.
+        // Outside the project, only a file that was written since the start is hashed. An interpreter with all its libraries
+        // would block the daemon.
         let project = File.split(directory).folder
-        let input = { (path: String) in facts.input(at: path, byContent: path.isBelow(project) && !path.contains("/."))
+        let input = { (path: String) in
+            let isNew = facts.info(of: path)?.modifiedMilliseconds ?? 0 > start
+            return facts.input(at: path, byContent: isNew || path.isBelow(project) && !path.contains("/."))
         }
         written.formUnion(processes.flatMap(\.written).filter { !layout.isInNodeFolder($0) })
         written = written.filter { facts.info(of: $0)?.kind == .regular }
@@ -41,11 +52,14 @@ struct MappedFiles {
             let isOverwritten =
                 present.modifiedMilliseconds > start && FileInfo.changeMilliseconds(of: mapping.path) ?? 0 > start
                 && FileInfo.birthMilliseconds(of: mapping.path) ?? .max < start
-            loaded[mapping.path] = mapping.isDeleted || isOverwritten ? .replaced : present.fingerprint
+            // Some programs unpack the same library again at each start.
+            let isAsBefore = onDisk[mapping.path] == present.fingerprint
+            loaded[mapping.path] = (mapping.isDeleted || isOverwritten) && !isAsBefore ? .replaced : present.fingerprint
         }
         for path in written { loaded[path] = nil }
         // A file that is gone, as during a clean build, is no reason to end a process that works.
-        changed = loaded.filter { input($0)?.fingerprint ?? $1 != $1 }.map(\.key)
+        for path in loaded.keys { onDisk[path] = input(path)?.fingerprint }
+        changed = loaded.filter { onDisk[$0] ?? $1 != $1 }.map(\.key)
     }
 
     private static func counts(_ mapping: ProcessFiles.Mapping, in layout: Layout) -> Bool {

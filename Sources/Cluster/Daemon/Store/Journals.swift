@@ -31,7 +31,8 @@ struct Journals {
         {
             if try isWritten(relative) { return true }
         }
-        return try hasJournal(in: File.split(path).folder)
+        let isExecutable = ((try? FileInfo(at: "\(folder)/\(path)"))?.mode ?? 0) & 0o111 != 0
+        return isExecutable ? false : try hasJournal(in: File.split(path).folder)
     }
 
     /// The node's own folder does not count, because it holds much besides a database.
@@ -39,7 +40,8 @@ struct Journals {
         if let known = searched[place] { return known }
         var isFound = false
         if place != ".", try FileInfo.ifExists(at: "\(folder)/\(place)")?.kind == .folder {
-            for name in try Directory.list("\(folder)/\(place)") where !isFound && Self.isJournal(name) {
+            let names = try Directory.list("\(folder)/\(place)")
+            for name in names where !isFound && Self.isJournal(name, among: names) {
                 isFound = try isWritten("\(place)/\(name)")
             }
         }
@@ -47,10 +49,11 @@ struct Journals {
         return isFound
     }
 
-    /// LevelDB and RocksDB give their journals names such as `000003.log`.
-    private static func isJournal(_ name: String) -> Bool {
+    /// LevelDB and RocksDB give their journals names such as `000003.log`, and keep a file CURRENT beside them.
+    private static func isJournal(_ name: String, among names: [String]) -> Bool {
         let parts = name.split(separator: ".")
-        return endings.contains(parts.last ?? "") || parts.count == 2 && parts[1] == "log" && Int(parts[0]) != nil
+        return endings.contains(parts.last ?? "")
+            || parts.count == 2 && parts[1] == "log" && Int(parts[0]) != nil && names.contains("CURRENT")
     }
 
     private func isWritten(_ path: String) throws(SystemCallError) -> Bool {

@@ -144,10 +144,17 @@ package final class ControlClient {
     }
 
     /// Stops every node, then the daemon; returns when the daemon has exited.
-    package func shutDown(keep: Bool) throws(Failure) -> DownResult {
+    ///
+    /// - Parameter meanwhile: runs while the nodes stop, with a descriptor that gets readable when the daemon exits.
+    package func shutDown(keep: Bool, meanwhile: (Int32) -> Void = { _ in }) throws(Failure) -> DownResult {
         let daemon = try daemon()
         let call = APICall(.down, body: DownRequest(keep: keep).json.bytes())
-        let bytes = try request(call, lacking: "some nodes have not exited")
+        try send(call)
+        switch daemon {
+        case .some(let process): meanwhile(process.descriptor.rawValue)
+        case .none: break
+        }
+        let bytes = try answer(lacking: "some nodes have not exited")
         let result = try Self.read(DownResult(parsing: bytes))
         if let daemon { try waiter.wait(for: [daemon.descriptor.rawValue], of: daemon.pid) }
         // NFS and FUSE keep deleted files under other names while they are open, so the daemon could not do this.

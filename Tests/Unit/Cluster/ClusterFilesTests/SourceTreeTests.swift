@@ -30,6 +30,7 @@ import Testing
         (["../lib", "src/**", "!*.md"], ["../lib/c.py", "src/a.py", "src/deep/b.py"]),
         (["src/*.py"], ["src/a.py"]), (["*.md"], ["src/a.md", "top.md"]), ([".", "!src"], ["top.md"]),
         (["src/", "!src/deep", "!*.md", "top.md"], ["src/a.py", "top.md"]), ([], []),
+        (["src", "!src/deep", "!*.md", "src/**/*.py"], ["src/a.py", "src/deep/b.py"]),
     ])
     func theLastPatternThatMatchesDecides(patterns: [String], expected: [String]) throws {
         try withTemporaryLayout { top in

@@ -61,6 +61,10 @@ import Testing
         #expect(try inputs("[npm, start]", files) == expected)
     }
 
+    @Test func nodeRunsTheMainFileOfAFolder() throws {
+        #expect(try inputs("[node, ..]", ["package.json": #"{"main": "app"}"#, "app.js": ""]) == ["../app.js"])
+    }
+
     @Test func compilersThatRunReadTheirProject() throws {
         let files = ["go.mod": "", "cmd/node/main.go": "", "raft/log.go": "", "raft/log_test.go": "", "README.md": ""]
         #expect(try inputs("[go, run, ../cmd/node]", files) == ["../cmd/node/main.go", "../go.mod", "../raft/log.go"])

@@ -30,7 +30,8 @@ import Testing
                 reached
             )
         // A few dozen runs do not reach these rare outcomes.
-        let excused = isFullRun ? [] : order + ["remove fails", "the hook added fails", "the hook removed fails"]
+        let excused =
+            isFullRun ? [] : order + ["start fails", "remove fails", "the hook added fails", "the hook removed fails"]
         #expect(missed.subtracting(excused) == [])
     }
 }

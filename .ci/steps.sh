@@ -37,7 +37,15 @@ no_process_is_left() {
 
 # without_skipping COMMAND…: also fails if the command says that this machine cannot run a suite or one of its tests.
 without_skipping() {
-    "$@" 2>&1 | awk '{ print; fflush() } /^([a-z]+: )?skipped[:,]|^SKIPPED / { found = 1 } END { exit found }'
+    # Debian's awk waits for a full buffer of input, which would hide the progress of a slow step.
+    "$@" 2>&1 | {
+        local line found=0 pattern='^([a-z]+: )?skipped[:,]|^SKIPPED '
+        while IFS= read -r line || [[ $line ]]; do
+            printf '%s\n' "$line"
+            [[ ! $line =~ $pattern ]] || found=1
+        done
+        ((!found))
+    }
 }
 
 # Prints the time of each step, the unsteady tests, and the end of the output of each step that has failed.

@@ -28,7 +28,7 @@ final class Cluster {
     var ended: (_ keepsState: Bool) -> Void = { _ in }
 
     private let bootID: String
-    private lazy var queue = EventQueue<Event>(
+    private lazy var queue = SerialQueue<Event>(
         handle: { [unowned self] in route($0) },
         settle: { [unowned self] in settle() }
     )

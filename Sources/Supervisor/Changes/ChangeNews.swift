@@ -15,6 +15,9 @@ import Posix
 struct ChangeNews {
     static let option = CommandOption("update", "apply what has changed in cluster.yaml, the template and the program")
 
+    /// - Parameter doubt: what the search for changes could not find out.
+    static func noChange(doubt: String?) -> String { "found no change" + (doubt.map { ", but \($0)" } ?? "") }
+
     private typealias Group = (nodes: [String], items: [String])
 
     let comparison: Comparison

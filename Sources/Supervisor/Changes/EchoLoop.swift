@@ -11,12 +11,18 @@ struct EchoLoop {
 
     /// The files whose changes cause no further round.
     private(set) var setAside: Set<String> = []
+    /// The tracked ones among them that have changed since the latest round.
+    private var skipped: Set<String> = []
     private var rounds: [String: Int] = [:]
     private var lastEnd: Instant?
 
-    /// Lets files count again that git has begun to track, unless the command names them.
-    mutating func takeBack(_ tracked: Set<String>, besides named: [String]) {
-        setAside = setAside.filter { !tracked.contains($0) || named.contains($0) }
+    /// Takes a tracked file back if it changes twice without a round in between, because no start explains the second time.
+    mutating func noteChanges(ofTracked files: Set<String>) {
+        for file in files.intersection(skipped) {
+            setAside.remove(file)
+            rounds[file] = nil
+        }
+        skipped.formUnion(files.intersection(setAside))
     }
 
     /// Records a round of building and updating. Returns the files that are set aside now, because they have caused too
@@ -31,7 +37,9 @@ struct EchoLoop {
     > {
         let isEcho = !hadEffect || lastEnd.map { time.lowerBound - $0 < Self.maxPause } == true
         lastEnd = time.upperBound
-        if !isEcho { rounds = [:] }
+        skipped = []
+        // Nodes may write their untracked files in turns.
+        rounds = rounds.filter { isEcho && (files.contains($0.key) || !tracked.contains($0.key)) }
         for file in files { rounds[file, default: 0] += 1 }
         let new = files.filter {
             rounds[$0] == (tracked.contains($0) ? Self.maxRounds.tracked : Self.maxRounds.untracked)

@@ -20,8 +20,8 @@ struct OtherSources {
 
     /// Searches the project. Returns what has changed since the nodes started, and what the search cannot know.
     ///
-    /// - Parameter buildStart: when this command began to build; nil if it has not.
-    func search(buildStart: Timestamp?) -> (notes: [String], doubt: String?) {
+    /// - Parameter buildStart: when this command began to build, if there is a build.
+    func search(buildStart: Timestamp) -> (notes: [String], doubt: String?) {
         guard let start = comparison.nodes.compactMap(\.guessedSince).min() else { return (notesOnPatterns, nil) }
         let (project, record) = (ProjectSources(around: layout.directory), SourceRecord(layout))
         var doubt = record.exists ? nil : "cannot tell this time whether a source was deleted"
@@ -30,8 +30,8 @@ struct OtherSources {
         }
         do {
             let changes = try record.update(to: project, findingChangesAfter: Int64(start)).filter { path, time in
-                // The clock of the file system lags by up to a tick of the kernel.
-                let isBuilt = buildStart.map { time >= $0.milliseconds - 10 } == true && !SourceTree.isHandWritten(path)
+                let isBuilt =
+                    comparison.build != nil && time >= buildStart.milliseconds && !SourceTree.isHandWritten(path)
                 return project.tracked.contains(path) || !isBuilt && !comparison.written.contains(path)
             }
             return (notesOnPatterns + notes(about: changes), doubt)

@@ -23,8 +23,8 @@ final class Watch {
     private var lastStale: Set<String> = []
     /// The programs that were missing at the latest comparison.
     private var lastMissing: Set<String> = []
-    /// The files that the nodes were seen to write.
-    private var written: Set<String> = []
+    /// The files that the nodes were seen to write, and one that this command's output is redirected to.
+    private var written = ProcessFiles(of: CurrentProcess.pid).written
     /// The other sources that were named since the latest restart.
     private var named: Set<String> = []
     private var lastBuild: Build?
@@ -140,7 +140,7 @@ final class Watch {
             try yieldToOtherShell(&before, client)
         }
         try follow(before)
-        loop.takeBack(sources.sources.certain, besides: before.paths)
+        loop.noteChanges(ofTracked: change?.certain ?? [])
         if let change { noteWrittenSources(in: change) }
         change?.sources.subtract(data)
         if let change, before.build != nil { outputs.noteSaves(in: change) }
@@ -188,17 +188,16 @@ final class Watch {
             (!SourceTree.isHandWritten(path) || NodeTemplate.isSettings(path)) && !own.contains(where: path.isWithin)
                 && ((try? FileInfo(at: path))?.mode ?? 0) & 0o111 == 0 && (!certain.contains(path) || isGuessed(path))
         }
-        let names = loop.noteRound(
+        let setAside = loop.noteRound(
             causedBy: suspects,
             tracked: certain,
             during: start...MonotonicClock.now(),
             hadEffect: hadEffect
-        ).map(
-            layout.name
         )
-        if names.isEmpty { return }
+        if setAside.isEmpty { return }
+        let names = ReadableText.few(setAside.map(layout.name).sorted())
         console.note(
-            "no longer \(hadEffect ? "restarting" : "building") for \(ReadableText.few(names.sorted())), which the nodes seem to write. "
+            "no longer \(hadEffect ? "restarting" : "building") for \(names), which the nodes seem to write. "
                 + "If that is wrong, name it under `sources` in \(comparison.file)"
         )
     }
@@ -220,10 +219,10 @@ final class Watch {
     }
 
     /// Names the saves that have not reached all nodes, each once until the next restart.
-    private func noteOtherSources(among saves: Set<String>, _ comparison: Comparison) {
+    private func noteOtherSources(among saves: Set<String>, before time: Timestamp, _ comparison: Comparison) {
         let new = saves.subtracting(named).filter { !layout.isInNodeFolder($0) }
         named.formUnion(new)
-        let times = new.map { ($0, FileInfo.changeMilliseconds(of: $0) ?? Timestamp.now().milliseconds) }
+        let times = new.map { ($0, FileInfo.changeMilliseconds(of: $0) ?? time.milliseconds) }
         let others = OtherSources(comparison: comparison, layout: layout)
         for note in others.notes(about: Dictionary(uniqueKeysWithValues: times)) { console.note(note) }
     }
@@ -232,6 +231,7 @@ final class Watch {
     private func update(_ client: ControlClient, before: Comparison, for saves: Set<String>) throws(Failure)
         -> [String]?
     {
+        let start = Timestamp.now()
         let added: NodeNames
         do {
             let shell = usesOwnShell ? CurrentProcess.environment() : nil
@@ -253,7 +253,7 @@ final class Watch {
             console.note("built; no program of a running node has changed")
         }
         if !added.names.isEmpty { named = [] }
-        noteOtherSources(among: saves.subtracting(before.paths), after)
+        noteOtherSources(among: saves.subtracting(before.paths), before: start, after)
         if !new.isEmpty { console.note("added \(NodeName.text(of: new))") }
         if added.names.isEmpty, after.settings.isEmpty, let note = ChangeNews(comparison: before).appliedSettings {
             console.note(note)

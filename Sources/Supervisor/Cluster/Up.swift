@@ -186,19 +186,14 @@ enum Up {
             var notes =
                 news.restarts(of: added.restarted) + news.renewals(of: Array(Set(names).subtracting(added.restarted)))
             notes += news.newVariables(of: names)
-            var remarks = news.oldLists
-            if updates(invocation) {
-                let others = OtherSources(comparison: after, layout: client.layout).search(
-                    buildStart: after.build == nil ? nil : beginning
-                )
-                remarks += others.notes + news.otherVariables
-                if updatesOnce, names.isEmpty, unapplied.isEmpty, let before {
-                    let isUnchanged = remarks.isEmpty && news.keptFiles(of: nil).isEmpty
-                    let result = isUnchanged ? "found no change\(others.doubt.map { ", but \($0)" } ?? "")" : nil
-                    notes += [ChangeNews(comparison: before).appliedSettings ?? result].compactMap(\.self)
-                }
-            }
+            let others = OtherSources(comparison: after, layout: client.layout)
+            let search = updates(invocation) ? others.search(buildStart: beginning) : nil
+            let remarks = news.oldLists + (search.map { $0.notes + news.otherVariables } ?? [])
             let standing = news.keptFiles(of: updates(invocation) ? nil : names) + unapplied
+            if updatesOnce, names.isEmpty, unapplied.isEmpty, let before {
+                let noChange = (remarks + standing).isEmpty ? ChangeNews.noChange(doubt: search?.doubt) : nil
+                notes += [ChangeNews(comparison: before).appliedSettings ?? noChange].compactMap(\.self)
+            }
             // Without a file, `nodes` is only a default.
             let hasCount = count != nil || (try? FileInfo(at: client.layout.path(of: after.file))) != nil
             for note in notes + remarks + standing + (hasCount ? news.surplus(over: count) : []) { console.note(note) }

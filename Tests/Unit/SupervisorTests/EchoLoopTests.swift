@@ -13,4 +13,20 @@ import Testing
         }
         #expect(announced == (isLoop ? ["state.json"] : []))
     }
+
+    @Test func aTrackedFileCountsAgainWhenItChangesWithoutARestart() {
+        var loop = EchoLoop()
+        for _ in 1...20 {
+            _ = loop.noteRound(
+                causedBy: ["my.cnf"],
+                tracked: ["my.cnf"],
+                during: Instant.origin...Instant.origin,
+                hadEffect: true
+            )
+        }
+        loop.noteChanges(ofTracked: ["my.cnf"])
+        #expect(loop.setAside == ["my.cnf"])
+        loop.noteChanges(ofTracked: ["my.cnf"])
+        #expect(loop.setAside == [])
+    }
 }

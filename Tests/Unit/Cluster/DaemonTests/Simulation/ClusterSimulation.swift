@@ -183,7 +183,10 @@ final class ClusterSimulation {
         stopped = stopped.filter { stop in
             amount == .present && !nodes.contains { $0.number == stop.key && $0.state == .failed }
         }
-        if updates { machine.appliedSignals.insert(machine.plan.lifecycle.stop.signal) }
+        // A plain `up` gives the present settings to a node that waits for its stop, too.
+        if updates || cluster?.parts.nodes.agenda.hasSteps == true {
+            machine.appliedSignals.insert(machine.plan.lifecycle.stop.signal)
+        }
         let role = machine.plan.roleNames.randomElement(using: &random)
         let before = undisturbed
         cluster?.adding.begin(AddNodes(amount, role: amount.isMore ? role : nil), updates: updates) {

@@ -2,9 +2,9 @@ import Testing
 
 @testable import Daemon
 
-@Suite final class EventQueueTests {
+@Suite final class SerialQueueTests {
     private var steps: [String] = []
-    private lazy var queue: EventQueue<Int> = EventQueue(
+    private lazy var queue: SerialQueue<Int> = SerialQueue(
         handle: { [unowned self] number in
             steps.append("begin \(number)")
             if number == 1 { queue.post(2) }

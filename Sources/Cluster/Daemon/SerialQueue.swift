@@ -1,7 +1,7 @@
 /// Passes events to a handler one at a time, so that the handler is never entered while it runs.
 ///
 /// An event that the handler causes waits until the earlier ones are handled. Any other event is handled at once.
-final class EventQueue<Event> {
+final class SerialQueue<Event> {
     private let handle: (Event) -> Void
     private let settle: () -> Void
     private var waiting: ArraySlice<Event> = []

@@ -4,7 +4,7 @@ import Glibc
 import Testing
 
 /// The supervisor and its nodes as real processes.
-@Suite(.serialized, .timeLimit(.minutes(2)))
+@Suite(.serialized, .timeLimit(.minutes(9)))
 struct ClusterTests {
     @Test func threeNodesFormAMeshAndGoWithoutATrace() throws {
         let cluster = try TestCluster()

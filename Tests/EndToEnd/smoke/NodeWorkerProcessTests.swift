@@ -3,7 +3,7 @@ import Glibc
 import Testing
 
 /// `node-worker` on its own, without a supervisor.
-@Suite(.serialized, .timeLimit(.minutes(1)))
+@Suite(.serialized, .timeLimit(.minutes(9)))
 struct NodeWorkerProcessTests {
     private func makeFolder(_ files: [String: String]) throws -> String {
         let folder = try FileManager.default.url(

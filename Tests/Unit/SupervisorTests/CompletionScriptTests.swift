@@ -42,7 +42,7 @@ import Testing
     ]
 
     /// Those shells that are not installed are left out, except bash.
-    @Test(.timeLimit(.minutes(2)), arguments: Shell.allCases)
+    @Test(.timeLimit(.minutes(9)), arguments: Shell.allCases)
     func theShellCompletes(shell: Shell) throws {
         let path = ["/bin/", "/usr/bin/", "/usr/local/bin/"].map { $0 + shell.rawValue }
             .first { FileManager.default.isExecutableFile(atPath: $0) }

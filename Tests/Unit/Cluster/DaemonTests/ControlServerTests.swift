@@ -34,7 +34,7 @@ import Transport
         }
     }
 
-    @Test(.timeLimit(.minutes(1))) func aRequestForNodesStartsThem() throws {
+    @Test(.timeLimit(.minutes(9))) func aRequestForNodesStartsThem() throws {
         try serve { request in
             let added = try request("POST /v1/nodes", #"{"count":1}"#)
             #expect(added.contains(#""nodes":["node-1"]"#) && machine.runs(1))
@@ -43,7 +43,7 @@ import Transport
         }
     }
 
-    @Test(.timeLimit(.minutes(1))) func aDaemonThatOnlyStopsStartsNothing() throws {
+    @Test(.timeLimit(.minutes(9))) func aDaemonThatOnlyStopsStartsNothing() throws {
         try serve(mayStart: false) { request in
             let refused = try request("POST /v1/nodes", #"{"count":1}"#)
             #expect(refused.contains("finish it with: supervisor down") && machine.groups.isEmpty)

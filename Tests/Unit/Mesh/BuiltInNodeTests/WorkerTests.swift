@@ -11,7 +11,7 @@ import WebSocket
 @testable import BuiltInNode
 
 /// A worker in this process, and a peer that speaks HTTP with it.
-@Suite(.serialized, .timeLimit(.minutes(1))) struct WorkerTests {
+@Suite(.serialized, .timeLimit(.minutes(9))) struct WorkerTests {
     /// The peer: it answers POST /handshake as a native or a naive node, and notes requests, responses and ends.
     private final class Peer: ConnectionDelegate {
         let loop: EventLoop

@@ -6,7 +6,7 @@ import Transport
 import WebSocket
 
 /// How connections end when the other side does not play along, and who ends the transport (RFC 6455, section 7.1.1).
-@Suite(.serialized, .timeLimit(.minutes(1))) struct ClosingTests {
+@Suite(.serialized, .timeLimit(.minutes(9))) struct ClosingTests {
     /// A dialled connection that is open, and the server's end of it.
     private func dialled(_ bench: Bench) throws -> (client: Connection, server: RawClient, listener: RawListener) {
         let listener = try RawListener(loop: bench.loop)

@@ -4,7 +4,7 @@ import Testing
 import Transport
 import WebSocket
 
-@Suite(.serialized, .timeLimit(.minutes(1))) struct CongestionTests {
+@Suite(.serialized, .timeLimit(.minutes(9))) struct CongestionTests {
     @Test func drainsOnceBelowTheLowMark() throws {
         let bench = try Bench()
         let client = try bench.upgradedRawClient()

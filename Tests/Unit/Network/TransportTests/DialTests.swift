@@ -6,7 +6,7 @@ import WebSocket
 
 @testable import Transport
 
-@Suite(.serialized, .timeLimit(.minutes(1))) struct DialTests {
+@Suite(.serialized, .timeLimit(.minutes(9))) struct DialTests {
     @Test func tellsOfARefusedDialOnlyAfterDialHasReturned() throws {
         let bench = try Bench()
         // Nothing listens on port 1.

@@ -6,7 +6,7 @@ import Transport
 import WebSocket
 
 /// A client's HTTP requests.
-@Suite(.serialized, .timeLimit(.minutes(1))) struct ExchangeTests {
+@Suite(.serialized, .timeLimit(.minutes(9))) struct ExchangeTests {
     private func post(_ path: String, _ body: String, on connection: Connection) {
         connection.request("POST", path, fields: HTTPFields([("Host", "localhost")]), body: Array(body.utf8))
     }

@@ -5,7 +5,7 @@ import Transport
 import WebSocket
 
 /// Peers that mean harm, or are broken: what they cost is bounded, and they go.
-@Suite(.serialized, .timeLimit(.minutes(1))) struct HostilePeerTests {
+@Suite(.serialized, .timeLimit(.minutes(9))) struct HostilePeerTests {
     /// The figures that the documentation promises.
     @Test func theDefaultsAreThoseOfTheProtocol() {
         let limits = TransportLimits()

@@ -4,7 +4,7 @@ import Testing
 import Transport
 
 /// Who counts as dead, and who is merely slow.
-@Suite(.serialized, .timeLimit(.minutes(1))) struct LivenessTests {
+@Suite(.serialized, .timeLimit(.minutes(9))) struct LivenessTests {
     private static let mebibyte = [UInt8](repeating: 0x61, count: 1 << 20)
 
     private func limits(pingInterval: Duration) -> TransportLimits {

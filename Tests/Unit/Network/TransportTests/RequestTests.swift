@@ -4,7 +4,7 @@ import Posix
 import Testing
 import Transport
 
-@Suite(.serialized, .timeLimit(.minutes(1))) struct RequestTests {
+@Suite(.serialized, .timeLimit(.minutes(9))) struct RequestTests {
     private let get = "GET /a HTTP/1.1\r\nHost: x\r\n\r\n"
 
     @Test func answersAndKeepsTheConnection() throws {

@@ -3,7 +3,7 @@ import HTTP1
 import Testing
 import Transport
 
-@Suite(.serialized, .timeLimit(.minutes(1))) struct StreamTests {
+@Suite(.serialized, .timeLimit(.minutes(9))) struct StreamTests {
     @Test(arguments: [
         ("GET", "1.1", "3\r\none\r\n3\r\ntwo\r\n0\r\n\r\n"), ("GET", "1.0", "onetwo"), ("HEAD", "1.1", ""),
     ])

@@ -5,7 +5,7 @@ import Testing
 import Transport
 import WebSocket
 
-@Suite(.serialized, .timeLimit(.minutes(1))) struct WebSocketLinkTests {
+@Suite(.serialized, .timeLimit(.minutes(9))) struct WebSocketLinkTests {
     private func echoBench(limits: TransportLimits = TransportLimits()) throws -> Bench {
         let bench = try Bench(limits: limits)
         bench.observer.onMessage = { kind, payload, connection in

@@ -27,9 +27,12 @@ struct EchoLoop {
 
     /// Records a round of building and updating. Returns the files that are set aside now, because they have caused too
     /// many rounds in a row that came at once or changed nothing.
+    ///
+    /// - Parameter likelyData: these files count whatever the pause, because a node may write one at long intervals.
     mutating func noteRound(
         causedBy files: Set<String>,
         tracked: Set<String> = [],
+        likelyData: Set<String> = [],
         during time: ClosedRange<Instant>,
         hadEffect: Bool
     ) -> Set<
@@ -39,7 +42,9 @@ struct EchoLoop {
         lastEnd = time.upperBound
         skipped = []
         // Nodes may write their untracked files in turns.
-        rounds = rounds.filter { isEcho && (files.contains($0.key) || !tracked.contains($0.key)) }
+        rounds = rounds.filter {
+            likelyData.contains($0.key) || isEcho && (files.contains($0.key) || !tracked.contains($0.key))
+        }
         for file in files { rounds[file, default: 0] += 1 }
         let new = files.filter {
             rounds[$0] == (tracked.contains($0) ? Self.maxRounds.tracked : Self.maxRounds.untracked)

@@ -191,6 +191,9 @@ final class Watch {
         let setAside = loop.noteRound(
             causedBy: suspects,
             tracked: certain,
+            likelyData: suspects.subtracting(certain).filter {
+                isGuessed($0) && !NodeTemplate.isSettings($0) && !$0.hasSuffix(".json") && !$0.hasSuffix(".so")
+            },
             during: start...MonotonicClock.now(),
             hadEffect: hadEffect
         )

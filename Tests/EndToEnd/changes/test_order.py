@@ -103,13 +103,14 @@ def test_a_database_whose_rows_are_in_its_journal_stays(project):
     assert run("node-1/app.db", "select * from orders") == [(1,)]
 
 
-def test_a_folder_with_a_journal_stays_whole(project):
-    project.write("templates/node/data/CURRENT", "one")
+@pytest.mark.parametrize("folder", ["data/", ""])
+def test_the_files_of_leveldb_stay_with_their_journal(project, folder):
+    project.write(f"templates/node/{folder}CURRENT", "one")
     project.say("up")
-    project.write("node-1/data/000003.log", "a write")
-    project.write("templates/node/data/CURRENT", "two")
-    assert "node-1 keeps its own data/CURRENT" in project.say("up", "--update")
-    assert [project.path(f"node-{number}/data/CURRENT").read_text() for number in (1, 2)] == ["one", "two"]
+    project.write(f"node-1/{folder}000003.log", "a write")
+    project.write(f"templates/node/{folder}CURRENT", "two")
+    assert f"node-1 keeps its own {folder}CURRENT" in project.say("up", "--update")
+    assert [project.path(f"node-{number}/{folder}CURRENT").read_text() for number in (1, 2)] == ["one", "two"]
 
 
 def test_a_kept_cluster_without_its_file_gets_no_built_in_nodes(shop):

@@ -125,3 +125,9 @@ def test_moved_and_linked_folders_count(project):
     project.path("../moved").rename(project.path("pages"))
     for _ in range(2):
         assert "lib/a.txt and pages/b.txt have changed" in project.say("up", "--update")
+
+
+def test_a_file_that_the_first_node_creates_at_once_is_an_output_of_all(project):
+    project.worker(command=["sh", "-c", 'echo $$ > "$0"; exec python3 ../server.py', "../state.bin"])
+    project.say("up")
+    assert "restarted" not in project.say("up", "--update")

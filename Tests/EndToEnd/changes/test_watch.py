@@ -220,7 +220,7 @@ def test_it_says_why_the_cluster_has_ended(project, is_deleted):
 
 def test_it_begins_with_the_present_and_ends_with_the_last_words(running):
     running.say("down", "--keep")
-    farewell = "import signal, sys\nsignal.signal(signal.SIGTERM, lambda *_: sys.exit(print('saved')))\n"
+    farewell = "import os, signal\nsignal.signal(signal.SIGTERM, lambda *_: (os.write(1, b'saved\\n'), os._exit(0)))\n"
     running.write("server.py", farewell + program(2))
     with running.watching() as output:
         output.expect("version 2", 3)

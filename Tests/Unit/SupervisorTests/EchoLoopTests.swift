@@ -14,6 +14,15 @@ import Testing
         #expect(announced == (isLoop ? ["state.json"] : []))
     }
 
+    @Test func likelyDataIsSetAsideWhateverThePause() {
+        var loop = EchoLoop()
+        for minute in 1...5 {
+            let time = Instant.origin + .seconds(60 * minute)
+            _ = loop.noteRound(causedBy: ["state.bin"], likelyData: ["state.bin"], during: time...time, hadEffect: true)
+        }
+        #expect(loop.setAside == ["state.bin"])
+    }
+
     @Test func aTrackedFileCountsAgainWhenItChangesWithoutARestart() {
         var loop = EchoLoop()
         for _ in 1...20 {

@@ -152,7 +152,9 @@ final class Comparer {
         var now = platform.inputs(of: drift.wanted, environment: latest.environment)
         var before = start.inputs
         for (name, input) in now where input.mayBeData {
-            guard before?[name] ?? .output == .output || mapped.written.contains(input.path ?? "") else { continue }
+            // A node that has started later finds the output of the others in place.
+            let isOutput = before?[name] == nil || nodes.all.contains { $0.started?.inputs?[name] == .output }
+            guard isOutput || mapped.written.contains(input.path ?? "") else { continue }
             now[name] = nil
             before?[name] = nil
         }

@@ -290,13 +290,13 @@ final class Node {
 
     /// Creates the process that the node has asked for.
     func spawn(_ id: SpawnID) {
+        // The scan comes first, or it would take the files that the process creates for its inputs.
+        noteStart()
         do {
             try spawner.spawn(id)
         } catch {
-            noteStart()
             return spawnFailed(id, error)
         }
-        noteStart()
         hasRun = true
         report(.launched)
         handle { $0.spawned(id, at: loop.now) }

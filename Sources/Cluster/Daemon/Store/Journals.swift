@@ -32,17 +32,19 @@ struct Journals {
             if try isWritten(relative) { return true }
         }
         let isExecutable = ((try? FileInfo(at: "\(folder)/\(path)"))?.mode ?? 0) & 0o111 != 0
-        return isExecutable ? false : try hasJournal(in: File.split(path).folder)
+        // The node's own folder holds much besides a database, so only the names of LevelDB count there.
+        let isOfLevelDB =
+            path == "CURRENT" || path.hasPrefix("MANIFEST-") || [".ldb", ".sst"].contains(where: path.hasSuffix)
+        return isExecutable || !path.contains("/") && !isOfLevelDB ? false : try hasJournal(in: File.split(path).folder)
     }
 
-    /// The node's own folder does not count, because it holds much besides a database.
     private mutating func hasJournal(in place: String) throws(SystemCallError) -> Bool {
         if let known = searched[place] { return known }
         var isFound = false
-        if place != ".", try FileInfo.ifExists(at: "\(folder)/\(place)")?.kind == .folder {
+        if try FileInfo.ifExists(at: "\(folder)/\(place)")?.kind == .folder {
             let names = try Directory.list("\(folder)/\(place)")
             for name in names where !isFound && Self.isJournal(name, among: names) {
-                isFound = try isWritten("\(place)/\(name)")
+                isFound = try isWritten(place == "." ? name : "\(place)/\(name)")
             }
         }
         searched[place] = isFound

@@ -24,6 +24,9 @@ package final class EventLoop {
     /// The time at which the current turn began to handle events. The clock is read once a turn.
     package private(set) var now: Instant
 
+    /// The time between two turns from which the loop allows for a suspension of the process.
+    private static let longGap: Duration = .seconds(1)
+
     /// How long the current turn has taken so far. It reads the clock, unless the time is simulated.
     package var timeInTurn: Duration { isSimulated ? .zero : MonotonicClock.now() - now }
 
@@ -87,30 +90,35 @@ package final class EventLoop {
 
     /// Waits for the first event or timer, at most until `deadline`, and handles what is ready.
     package func turn(until deadline: Instant = .distantFuture) throws(SystemCallError) {
-        let count = try wait(until: min(deadline, timers.nextDeadline ?? .distantFuture))
+        let limit = min(deadline, timers.nextDeadline ?? .distantFuture)
+        let count = try wait(until: limit)
         let last = exchange(&now, with: MonotonicClock.now())
         quickTurns = busyPollTime > .zero && now < last + busyPollTime + busyPollTime ? quickTurns + 1 : 0
         for index in 0..<count {
             let event = events[index]
             sources.source(for: Registration(token: event.data.u64))?.ready(Readiness(rawValue: event.events))
         }
-        finishTurn()
+        // The process may have been suspended between the poll and the reading of the clock. After a long gap, a timer
+        // therefore fires only if it was due before the poll returned. Later ones wait for the next poll, so that no
+        // timeout overtakes the event that it was waiting for.
+        let polled = count == 0 ? max(last, min(now, limit)) : last
+        finishTurn(firingTimersDueAt: now < last + Self.longGap ? now : polled)
     }
 
     /// Makes a turn at a simulated time, without looking at descriptors: at the first timer, or else at `limit`.
     package func simulateTurn(until limit: Instant) {
         isSimulated = true
         now = max(now, min(limit, timers.nextDeadline ?? limit))
-        finishTurn()
+        finishTurn(firingTimersDueAt: now)
     }
 
     /// Ends a simulated process, so that the next one can use this loop.
     package func cancelAllTimers() { timers = TimerQueue() }
 
-    private func finishTurn() {
+    private func finishTurn(firingTimersDueAt time: Instant) {
         // Timers scheduled by these timers wait for the next turn, so that they cannot starve the events.
         let mark = timers.mark
-        while let action = timers.takeDue(at: now, before: mark) { action() }
+        while let action = timers.takeDue(at: time, before: mark) { action() }
         endOfTurn?()
     }
 

@@ -164,6 +164,11 @@ extension File {
         if isDurable { try file.synchronise() }
     }
 
+    /// Returns an absolute path and each folder above it, up to the root.
+    package static func ancestry(of path: String) -> [String] {
+        Array(sequence(first: path) { $0.count > 1 ? split($0).folder : nil })
+    }
+
     /// Removes `.` and `..` from an absolute path, without following links.
     package static func normalised(_ path: String) -> String {
         var parts: [Substring.UTF8View] = []

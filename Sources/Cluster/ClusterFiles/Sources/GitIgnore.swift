@@ -22,7 +22,7 @@ package struct GitIgnore {
 
     /// Reads the patterns that come from above a folder: those of the user, and of the repository that it lies in.
     package init(above folder: String) {
-        let chain = Array(sequence(first: folder) { $0.count > 1 ? File.split($0).folder : nil })
+        let chain = File.ancestry(of: folder)
         let top = chain.firstIndex { (try? FileInfo(at: "\($0)/.git")) != nil } ?? 0
         let environment = CurrentProcess.environment()
         if let settings = environment["XDG_CONFIG_HOME"] ?? environment["HOME"].map({ "\($0)/.config" }) {

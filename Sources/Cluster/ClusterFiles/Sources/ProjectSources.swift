@@ -32,7 +32,7 @@ package struct ProjectSources {
     package static func root(around directory: String) -> String {
         // A repository in the home folder holds the user's settings, and is not this project.
         let home = CurrentProcess.environment()["HOME"]
-        return sequence(first: directory) { $0.count > 1 ? File.split($0).folder : nil }
+        return File.ancestry(of: directory)
             .prefix { $0 != home }.first(where: isRepository) ?? directory
     }
 

@@ -55,7 +55,7 @@ package struct SourceRecord {
     }
 
     private static func folders(above path: String) -> [String] {
-        Array(sequence(first: path) { $0.count > 1 ? File.split($0).folder : nil }.dropFirst())
+        Array(File.ancestry(of: path).dropFirst())
     }
 
     /// A link changes when it is pointed elsewhere, and with the file that it leads to.

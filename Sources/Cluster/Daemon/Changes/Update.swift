@@ -137,7 +137,7 @@ struct Update {
             )
             try install(delivery.isComplete ? files : files.rendered, in: node)
             let written = files.kept.filter(delivery.expected.contains)
-            warn(node, keeps: written, "written by the node while it stopped")
+            warn(node, keeps: written, "changed in its folder while it stopped")
             ledger[node.number].renewal.updated.removeAll(where: written.contains)
             ledger[node.number].renewal.reasons.removeAll(where: written.contains)
         } catch {

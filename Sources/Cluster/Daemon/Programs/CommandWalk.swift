@@ -189,8 +189,7 @@ struct CommandWalk {
     // MARK: Tools
 
     private func nearest(_ name: String, above start: String) -> String? {
-        sequence(first: start) { $0 == "/" ? nil : File.normalised("\($0)/..") }
-            .first { facts.info(of: "\($0)/\(name)") != nil }
+        File.ancestry(of: start).first { facts.info(of: "\($0)/\(name)") != nil }
     }
 
     private mutating func addProject(

@@ -87,7 +87,7 @@ struct Imports {
     /// Returns the folder of a package in an npm workspace. Unlike a library, it is a link that leads out of node_modules.
     static func folder(ofPackage name: String, from home: String, _ facts: FileFacts) -> String? {
         guard name.first?.isLetter == true || name.first == "@" else { return nil }
-        let places = sequence(first: home) { $0.count > 1 ? File.split($0).folder : nil }
+        let places = File.ancestry(of: home)
         let folder = places.lazy.map { "\($0)/node_modules/\(name)" }.first(where: facts.isFolder).map(
             Directory.resolved
         )

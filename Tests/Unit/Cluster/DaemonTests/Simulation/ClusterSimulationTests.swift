@@ -8,7 +8,7 @@ import Testing
         let loop = try EventLoop()
         var reached: Set<String> = []
         var breaches: [String] = []
-        for run in 0..<amount(quick: 40, full: 500) {
+        for run in 0..<amount(quick: 100, full: 500) {
             let seed = UInt64(500 * block + run)
             let simulation = try ClusterSimulation(seed: seed, hasRoles: hasRoles, loop)
             if let breach = try simulation.run(steps: 60) { breaches.append("\(breach)\nseed \(seed)") }
@@ -31,7 +31,7 @@ import Testing
             )
         // A few dozen runs do not reach these rare outcomes.
         let excused =
-            isFullRun ? [] : order + ["start fails", "remove fails", "the hook added fails", "the hook removed fails"]
+            isFullRun ? [] : ["remove fails", "the hook added fails", "the hook removed fails"]
         #expect(missed.subtracting(excused) == [])
     }
 }

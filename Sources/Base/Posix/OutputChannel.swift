@@ -8,8 +8,8 @@ import Glibc
 /// Whoever moves bytes to the log holds a lock on the channel (fcntl(2)) from the read until the write. So the owner of
 /// the channel can ``flush(to:copier:)`` it at any time, and the lines keep their order.
 package final class OutputChannel {
-    /// The sizes of a pipe. Node.js drops what does not fit when it exits. The large size is the most that Linux grants
-    /// by default, and all pipes of a user share 64 MiB (pipe(7)).
+    /// The buffer sizes of an output pipe. A large buffer helps Node.js, which discards unwritten output at
+    /// `process.exit`. By default, Linux allows 1 MiB for one pipe and 64 MiB for all pipes of a user (pipe(7)).
     private static let capacityBytes = 256 << 10
     private static let largeCapacityBytes = 1 << 20
     /// How often a copier tries to mark a gap while the program is silent.

@@ -1,6 +1,7 @@
 /// Passes events to a handler one at a time, so that the handler is never entered while it runs.
 ///
-/// An event that the handler causes waits until the earlier ones are handled. Any other event is handled at once.
+/// If an event is posted while the handler is running, the queue stores it and delivers it later, in order. Otherwise
+/// `post` calls the handler synchronously.
 final class SerialQueue<Event> {
     private let handle: (Event) -> Void
     private let settle: () -> Void

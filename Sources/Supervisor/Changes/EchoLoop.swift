@@ -4,7 +4,8 @@ import Basics
 ///
 /// The kernel does not say who has written a file, and a node may close it again at once.
 struct EchoLoop {
-    /// A file that git tracks has the higher limit, because an editor's autosave is the likelier cause.
+    /// How many rounds a file may trigger before it is ignored. The limit is higher for a file that git tracks, because
+    /// frequent changes of such a file more likely come from an editor's autosave than from a node.
     private static let maxRounds = (untracked: 5, tracked: 20)
     /// A person mostly needs longer from one save to the next.
     private static let maxPause: Duration = .seconds(2)
@@ -25,10 +26,11 @@ struct EchoLoop {
         skipped.formUnion(files.intersection(setAside))
     }
 
-    /// Records a round of building and updating. Returns the files that are set aside now, because they have caused too
-    /// many rounds in a row that came at once or changed nothing.
+    /// Records one round, which is a build followed by an update. Returns the files that the watch should ignore from
+    /// now on, because they keep triggering rounds that follow each other quickly or restart no node.
     ///
-    /// - Parameter likelyData: these files count whatever the pause, because a node may write one at long intervals.
+    /// - Parameter likelyData: files that a node probably writes. Their rounds count towards the limit even if they are
+    ///   far apart, because a node may write a snapshot only once a minute.
     mutating func noteRound(
         causedBy files: Set<String>,
         tracked: Set<String> = [],

@@ -181,7 +181,8 @@ final class Watch {
     {
         guard hadEffect || comparison.build != nil else { return }
         let own = ([comparison.file] + comparison.templates.filter { !ClusterPlan.isOriginal($0) }).map(layout.path)
-        // That the node reads a file in its command is only a guess, even if git tracks the file.
+        // A file that appears as a command-line argument may be the node's output, even if git tracks it. So such a
+        // file can cause a restart loop, too.
         let certain = sources.sources.certain
         let isGuessed = { (path: String) in hadEffect && comparison.sources.isEmpty && comparison.paths.contains(path) }
         let suspects = files.filter { path in

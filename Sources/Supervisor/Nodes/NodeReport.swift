@@ -19,7 +19,8 @@ struct NodeReport {
         self.participle = participle
     }
 
-    /// Runs `body` and records its result for the node; rethrows only if there is no daemon any more.
+    /// Runs `body`, and records its success or failure for the node. Throws only if the daemon has exited, because the
+    /// requests for the remaining nodes would then fail too.
     mutating func note(_ node: String, _ body: () throws(Failure) -> Void) throws(Failure) {
         do {
             try body()

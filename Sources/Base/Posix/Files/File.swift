@@ -256,8 +256,8 @@ package struct FileInfo: Equatable, Sendable {
         }
     }
 
-    /// Returns when a file was last written, renamed or given another mode, in milliseconds since 1970; nil if it is gone.
-    /// Unlike the time of modification, `cp -p` and `tar` cannot set this one back.
+    /// Returns a file's ctime in milliseconds since 1970; nil if the file does not exist. A write, a rename and a chmod
+    /// all update the ctime. Unlike the mtime, `cp -p` and `tar` cannot set it to an earlier time.
     package static func changeMilliseconds(of path: String, followingLinks: Bool = true) -> Int64? {
         var status = stat()
         guard (followingLinks ? stat(path, &status) : lstat(path, &status)) == 0 else { return nil }

@@ -7,7 +7,8 @@ package enum ProcessEnvironment {
     /// The buffer size with which `File.read` reads a file in /proc. When `execve` truncates a read, the
     /// result's length is a multiple of this size.
     private static let pieceBytes = 4_096
-    /// The maximum number of retries. If `execve` takes longer, as on a hanging disk, the caller gets the last result.
+    /// How often to read the environment again while the process is in `execve`. If that call outlasts the retries, as
+    /// on a hanging disk, the caller gets an empty or truncated environment.
     private static let maxRetries = 200
     private static let pauseInMicroseconds: UInt32 = 500
 

@@ -1,4 +1,5 @@
-/// Lists the files that a running process uses; none if it has exited or may not be inspected.
+/// Lists the files that a process has mapped or has open for writing, from /proc. The lists are empty if the process
+/// has exited, or if permission to inspect it is denied.
 package struct ProcessFiles {
     package struct Mapping: Hashable {
         package let path: String

@@ -38,7 +38,7 @@ package struct ProcessStat: Equatable, Sendable {
     /// Returns the id under which /proc shows a process's memory, environment and descriptors. That is the id of another
     /// thread once the first has exited.
     package static func livingThread(of pid: Int32) -> Int32 {
-        // The caller's own read reports a process that is gone, or that may not be inspected.
+        // An error is ignored here, because the caller reads /proc next and gets the same error.
         guard let stat = try? read(pid: pid), stat.hasThreadEnded, !stat.hasEnded else { return pid }
         return (try? Directory.list("/proc/\(pid)/task"))?.compactMap { Int32($0) }.first { $0 != pid } ?? pid
     }

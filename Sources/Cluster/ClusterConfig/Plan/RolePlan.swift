@@ -92,7 +92,8 @@ extension ClusterPlan {
     /// The folders from which nodes are made, each once.
     package var templates: [String] { Set(allRoles.map(\.template)).sorted() }
 
-    /// Whether any node may depend on the project's files, and cluster.yaml does not say on which.
+    /// Whether the supervisor has to guess which files the nodes depend on: the cluster has a build hook or runs a
+    /// program of the user's, and at least one role has no `sources`.
     package var guessesSources: Bool {
         (runsOwnPrograms || hooks.build != nil) && allRoles.contains { $0.sources == nil }
     }

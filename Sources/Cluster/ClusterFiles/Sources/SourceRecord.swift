@@ -14,7 +14,8 @@ package struct SourceRecord {
         self.layout = layout
     }
 
-    /// False if no command has listed the sources yet, so that deletions cannot be found.
+    /// Whether an earlier command has saved the list of sources. Without that list, an update cannot detect deleted
+    /// files.
     package var exists: Bool { (try? FileInfo(at: path)) != nil }
 
     /// Records the names for a new cluster, unless the list is incomplete.

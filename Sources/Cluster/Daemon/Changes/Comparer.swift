@@ -152,7 +152,7 @@ final class Comparer {
         var now = platform.inputs(of: drift.wanted, environment: latest.environment)
         var before = start.inputs
         for (name, input) in now where input.mayBeData {
-            // A node that has started later finds the output of the others in place.
+            // One node may have created the file before this node started, so the records of all nodes count.
             let isOutput = before?[name] == nil || nodes.all.contains { $0.started?.inputs?[name] == .output }
             guard isOutput || mapped.written.contains(input.path ?? "") else { continue }
             now[name] = nil

@@ -104,7 +104,8 @@ struct Update {
         return drifts
     }
 
-    /// Installs the changed files in the nodes that have no process, and leaves the others to ``deliverFiles(to:)``.
+    /// Copies the template's changes into the folders of stopped nodes. For a running node it only records a pending
+    /// delivery, which ``deliverFiles(to:)`` carries out after the node's processes have exited.
     private func deliver(_ drifts: [Drift], isRequested: Bool) throws(APIError) {
         // Clones of the user's node-1 are there to run what it runs.
         let takesAll = isRequested || applied.current.plan.original != nil

@@ -9,7 +9,7 @@ extension Node {
     /// Whether the node is to have a process, now or after a stop or a backoff.
     var isWanted: Bool { lifecycle.record.intent == .running }
 
-    /// Whether its program has ended without an error, and no request has stopped the node.
+    /// Whether the node is stopped because its program exited with code 0 by itself, and not because a user stopped it.
     var hasFinished: Bool { state == .stopped && history.hasEndedByItself }
 
     func status() -> NodeStatus {

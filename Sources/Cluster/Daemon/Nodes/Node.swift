@@ -265,7 +265,7 @@ final class Node {
     private func noteStart() {
         let inputs = services.platform.inputs(of: settings, environment: environment)
         var fingerprints = inputs.mapValues(\.fingerprint)
-        // An output stays one, although the next process finds it in place.
+        // A file that an earlier process created is still the node's output, although it now exists at the start.
         for (name, input) in inputs where input.mayBeData && started?.inputs?[name] == .output {
             fingerprints[name] = .output
         }
@@ -290,7 +290,8 @@ final class Node {
 
     /// Creates the process that the node has asked for.
     func spawn(_ id: SpawnID) {
-        // The scan comes first, or it would take the files that the process creates for its inputs.
+        // The program's files are scanned before the spawn. Afterwards, a file that the new process has just created
+        // would be mistaken for one of its inputs.
         noteStart()
         do {
             try spawner.spawn(id)

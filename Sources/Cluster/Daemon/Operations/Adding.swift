@@ -91,7 +91,8 @@ final class Adding {
 
     // MARK: Deciding
 
-    /// Gathers the facts, has the ``Reconciler`` plan the request, and checks the plan. It changes nothing.
+    /// Reads cluster.yaml and the nodes' folders, asks the ``Reconciler`` for a plan, and runs the preflight checks on
+    /// that plan. It starts and stops no node, and writes no file.
     private func decide(_ request: AddNodes, updates: Bool) throws(APIError) -> Decision {
         try mode.check(.addNodes)
         try network.requireForNodes()
@@ -102,7 +103,8 @@ final class Adding {
         let additions = try reconciler.additions(for: request)
         // Nodes that have failed would only fail again with their old settings.
         if let obstacle, !additions.create.isEmpty || nodes.all.allSatisfy({ $0.state == .failed }) { throw obstacle }
-        // The first nodes of a role fill the lists of that role, which were empty so far.
+        // When a role gets its first nodes, the peer lists of that role stop being empty. The comparison has to include
+        // these new nodes, to find the existing nodes that use such a list.
         let founders = additions.create.map(\.settings).filter {
             $0.role.map { nodes.members(ofRole: $0.name).isEmpty } == true
         }

@@ -133,7 +133,8 @@ struct NodeRequests {
                 for node in rest { done(node, .failure(.goingDown)) }
                 return
             }
-            // This runs at the end of a turn, so the next removal needs a turn of its own to be noticed.
+            // The event loop has already checked its waiters in this iteration. The timer wakes it again, so that it
+            // also checks the waiter of the next removal.
             waiters.loop.schedule(at: waiters.loop.now) { waiters.hasChanged = true }
             remove(rest, keepingFolders: keepingFolders, isForced: isForced, done: done)
         }

@@ -17,9 +17,11 @@ struct NodeStep: Equatable {
 
     let node: Int
     var action: Action
-    /// The node gets its stop signal when none of these is stopping, or about to: they may still save to it.
+    /// The nodes that depend on this one. Its stop signal waits while any of them is stopping or about to stop, because
+    /// they may still save data to it.
     var awaitedExits: Set<Int> = []
-    /// The signal also waits for those of these nodes that an earlier request is restarting: the node may save to them.
+    /// The nodes that this one depends on. Its stop signal also waits while any of them is restarting, because it may
+    /// need to save data to them.
     var awaitedReturns: Set<Int> = []
     /// Its next process starts when these nodes are ready.
     var awaitedStarts: Set<Int> = []

@@ -54,7 +54,8 @@ struct CommandWalk {
         for (name, value) in node.environment where name != "PATH" { read(operand: value, in: [folder]) }
     }
 
-    /// - Parameter bases: the folders in which a relative path may be meant. A script may change between them.
+    /// - Parameter bases: the possible working directories, against which relative paths are resolved. There are
+    ///   several because a script may call `cd`.
     private mutating func read(_ script: ScriptWords, in bases: [String]) {
         var bases = bases
         for name in script.variables where !Self.unrelated.contains(name) && node.environment[name] == nil {

@@ -84,7 +84,8 @@ struct Imports {
             }
     }
 
-    /// Returns the folder of a package in an npm workspace. Unlike a library, it is a link that leads out of node_modules.
+    /// Returns the source folder of a package in an npm workspace; nil for an installed dependency. npm represents a
+    /// workspace package by a symbolic link in node_modules whose target lies outside node_modules.
     static func folder(ofPackage name: String, from home: String, _ facts: FileFacts) -> String? {
         guard name.first?.isLetter == true || name.first == "@" else { return nil }
         let places = File.ancestry(of: home)

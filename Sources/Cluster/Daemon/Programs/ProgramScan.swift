@@ -4,7 +4,8 @@ import ClusterFiles
 import EventLoop
 import Posix
 
-// No interface tells which files a program consists of, so without `sources` the daemon follows the names that lead to them.
+// Linux cannot list the files that a program depends on. Unless cluster.yaml has `sources`, the daemon guesses them
+// from the node's command, the scripts that the command runs, and their imports.
 //
 //     ProgramScan    collects a node's ProgramInputs; a CommandWalk does that for one command
 //     MappedFiles    finds the libraries that a running node has loaded
@@ -21,7 +22,8 @@ struct ProgramInput {
     /// Where to watch for a change; nil for a variable.
     var path: String?
     var modifiedMilliseconds: Int64 = 0
-    /// Whether nothing but a word of the command suggests that the program reads this file, and does not write it.
+    /// Whether the file is a command-line argument with an unknown ending. The program may read such a file as its
+    /// configuration, or write its data there.
     var mayBeData = false
 }
 

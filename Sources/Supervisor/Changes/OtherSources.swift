@@ -6,17 +6,8 @@ import Posix
 
 /// Names the sources that have changed, and that no node is known to use. The daemon's guess may have missed them.
 struct OtherSources {
-    /// How long the first `up` may spend on listing the sources, while its nodes start.
-    private static let firstListingTimeout: Duration = .milliseconds(30)
-
     let comparison: Comparison
     let layout: Layout
-
-    /// Records the sources of a cluster whose nodes have just been started.
-    static func record(in layout: Layout) {
-        // Without a record, an update says that it cannot find deleted files.
-        try? SourceRecord(layout).begin(with: ProjectSources(around: layout.directory, within: firstListingTimeout))
-    }
 
     /// Searches the project. Returns what has changed since the nodes started, and what the search cannot know.
     ///

@@ -86,7 +86,7 @@ enum Up {
         var foreground: Foreground?
         do {
             if stays { foreground = try Foreground(ControlClient(layout, waiter), invocation, watch) }
-            try grow(daemon, to: count, before: before, plan, beganAt: beginning, watch, invocation)
+            try grow(daemon, to: count, before: before, beganAt: beginning, watch, invocation)
             UI.mention(daemon.client, invocation)
             try foreground?.stay(until: interruption)
         } catch {
@@ -159,7 +159,6 @@ enum Up {
         _ daemon: DaemonStart.RunningDaemon,
         to count: Int?,
         before: Comparison?,
-        _ plan: ClusterPlan?,
         beganAt beginning: Timestamp,
         _ watch: Watch?,
         _ invocation: Invocation
@@ -199,9 +198,6 @@ enum Up {
             for note in notes + remarks + standing + (hasCount ? news.surplus(over: count) : []) { console.note(note) }
             try watch?.follow(after)
             watch?.hasSaid(standing)
-        }
-        if plan?.guessesSources == true, !SourceRecord(client.layout).exists, before == nil {
-            OtherSources.record(in: client.layout)
         }
         for note in DotEnv.notes(about: names, in: client.layout) { console.note(note) }
         // Under --watch nobody waits for the mesh: a program with a mistake shows it in the logs, and may be mended.

@@ -18,11 +18,6 @@ package struct SourceRecord {
     /// files.
     package var exists: Bool { (try? FileInfo(at: path)) != nil }
 
-    /// Records the names for a new cluster, unless the list is incomplete.
-    package func begin(with project: ProjectSources) throws(SystemCallError) {
-        if project.isComplete { try write(project.paths, below: project.root, deletions: [:]) }
-    }
-
     /// Returns the sources that have changed or gone after a time, each with its time in milliseconds since 1970. Records
     /// the present names.
     package func update(to project: ProjectSources, findingChangesAfter start: Int64) throws(SystemCallError)

@@ -12,14 +12,14 @@ from eventually import eventually
 
 pytestmark = pytest.mark.guards_data
 
-#: Notes its start and its stop. The app ends only once the file `hold` is gone.
+#: Notes its start and its stop. The app ends only once the file `hold` is gone, and the store `hold-store`.
 NODE = """\
 import os, signal, socket, sys, time, words
 def note(event):
     with open("../order.log", "a") as file: print(sys.argv[1], event, file=file)
 def stop(*_):
     note("stops")
-    while sys.argv[1] == "app" and os.path.exists("../hold"): time.sleep(0.01)
+    while os.path.exists("../hold" if sys.argv[1] == "app" else "../hold-store"): time.sleep(0.01)
     note("ends")
     os._exit(0)
 signal.signal(signal.SIGTERM, stop)
@@ -40,7 +40,8 @@ def shop(project):
     project.say("up")
     project.write("order.log", "")
     yield project
-    project.path("hold").unlink(missing_ok=True)
+    for name in ("hold", "hold-store"):
+        project.path(name).unlink(missing_ok=True)
 
 
 def order(shop):
@@ -66,6 +67,18 @@ def test_a_second_update_waits_for_the_app_that_the_first_is_stopping(shop):
     shop.path("hold").unlink()
     eventually(lambda: len(order(shop)) == 6, "both have started")
     assert order(shop) == STOPS + STARTS
+
+
+@pytest.mark.parametrize("verb", ["stop all", "down"])
+def test_a_store_that_is_exiting_for_a_restart_comes_back_for_the_last_write(shop, verb):
+    shop.write("hold-store", "")
+    shop.settings["roles"]["store"]["env"] = {"LEVEL": "debug"}
+    shop.configure()
+    shop.say("up", "--update", "--no-wait")
+    shop.say(*verb.split(), "--timeout", "2s", code=5)
+    shop.path("hold-store").unlink()
+    eventually(lambda: len(order(shop)) == 7, "both have ended")
+    assert order(shop) == ["store stops", "store ends", "store starts"] + STOPS
 
 
 def test_a_list_of_nodes_is_understood_whole_and_answered_for_each(shop):

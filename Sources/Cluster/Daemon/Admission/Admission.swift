@@ -77,6 +77,8 @@ struct Admission<Node: AdmissionCandidate> {
         return earlier.filter { other in
             // With settings from different versions of cluster.yaml, two nodes may come after each other.
             if holdsBack(other) || other.planned.comesAfter(node.planned) { return false }
+            // A node that comes back only for its users' last writes is stopped before the earlier roles.
+            if agenda.action(for: node.planned.number) != nil, other.state == .ready { return false }
             if companions.contains(other.planned.number) { return !staysReady(other) }
             return !node.hasRun && [.created, .starting, .backoff].contains(other.state)
         }

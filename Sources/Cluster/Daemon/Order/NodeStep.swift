@@ -45,6 +45,8 @@ extension NodeStep {
         let activity: Activity
         /// The roles that its present process comes after, and those that its next one will.
         let prerequisites: (present: Set<String>, next: Set<String>)
+        /// Whether an earlier request has restarted it, and it is not ready yet.
+        var isReturning = false
     }
 
     /// Returns the steps of a request, with the earlier roles first. Nodes stop before the roles that they come after, and
@@ -73,9 +75,12 @@ extension NodeStep {
             guard let action = actions[node.number] else { return nil }
             var step = NodeStep(node: node.number, action: action)
             if node.activity == .running, action == .start { return step }
-            if node.activity == .running, let role = node.role {
+            // A store in the middle of a restart has to come back for its users, so its stop waits too.
+            if let role = node.role, node.activity == .running || node.isReturning && !action.startsProcess {
                 step.awaitedExits = users[role] ?? []
-                for earlier in node.prerequisites.present { step.awaitedReturns.formUnion(members[earlier] ?? []) }
+            }
+            for earlier in node.prerequisites.present where node.activity == .running {
+                step.awaitedReturns.formUnion(members[earlier] ?? [])
             }
             for role in node.prerequisites.next where action.startsProcess {
                 step.awaitedStarts.formUnion(startingMembers[role] ?? [])

@@ -106,7 +106,8 @@ final class SimulatedMachine {
         require(folder != nil, "\(node.name) starts without a folder")
         require(stateFile?.nodes.contains { $0.number == node.number } == true, "\(node.name) starts unrecorded")
         require(!node.hooks.givesIDs || node.id == .known(folder?.id ?? ""), "\(node.name) starts without its id")
-        require(!isGoingDown, "\(node.name) starts while the cluster goes down")
+        let isNeeded = groups.values.contains { !$0.isEmpty && $0.settings.comesAfter(node) }
+        require(!isGoingDown || isNeeded, "\(node.name) starts while the cluster goes down")
         require(node.hooks.commands[.setup] == nil || hasRunSetup, "\(node.name) starts before the hook `setup`")
         require(folder?.role == node.role, "\(node.name) has changed its role")
         let holder = groups.values.first { !$0.isEmpty && $0.settings.port == node.port && !$0.isGuessed }

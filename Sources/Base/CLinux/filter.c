@@ -7,6 +7,7 @@
 #include <linux/audit.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
@@ -48,8 +49,9 @@ enum condition {
     IF_WRITING_AT = 18,
     IF_AWAITING_PAGES = 20,
     IF_SYNCHRONOUS = 22,
-    ALWAYS = 24,
-    NEVER = 25,
+    IF_UNBLOCKING_OUTPUT = 24,
+    ALWAYS = 29,
+    NEVER = 30,
 };
 
 static const struct rule {
@@ -101,6 +103,7 @@ static const struct rule {
     {__NR_io_setup, LINUX_CALL_FILE, ALWAYS},
     {__NR_pwrite64, LINUX_CALL_WRITE, ALWAYS},
     {__NR_pwritev, LINUX_CALL_WRITE, ALWAYS},
+    {__NR_ioctl, LINUX_CALL_OUTPUT_MODE, IF_UNBLOCKING_OUTPUT},
     // io_uring could connect and send without any of the calls above, so this call is suspended to be refused.
     {__NR_io_uring_setup, LINUX_CALL_RING_SETUP, ALWAYS},
 };
@@ -145,6 +148,12 @@ static const struct sock_filter conditions[] = {
 
     [IF_SYNCHRONOUS] = LOAD(args[5]),
     BRANCH(23, BPF_JSET, RWF_SYNC | RWF_DSYNC, ALWAYS, NEVER),
+
+    [IF_UNBLOCKING_OUTPUT] = LOAD(args[1]),
+    BRANCH(25, BPF_JEQ, FIONBIO, 26, NEVER),
+    LOAD(args[0]),
+    BRANCH(27, BPF_JEQ, STDOUT_FILENO, ALWAYS, 28),
+    BRANCH(28, BPF_JEQ, STDERR_FILENO, ALWAYS, NEVER),
 
     [ALWAYS] = BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_USER_NOTIF),
     [NEVER] = BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),

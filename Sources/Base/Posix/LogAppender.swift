@@ -28,6 +28,16 @@ struct LogAppender {
         lostLines = 0
     }
 
+    /// Marks a gap for the last time. If the disk is still full, the mark replaces the log's last bytes, which needs no room.
+    mutating func finish(_ log: borrowing FileDescriptor) {
+        markGap(in: log)
+        guard hasUnmarkedGap else { return }
+        let note = Array("\nsupervisor: this log has lost output here: \(reason)\n".utf8)
+        // The log's own descriptor can only append. If this fails too, there is no place left to report it.
+        guard let file = try? File.open("/proc/self/fd/\(log.rawValue)", .reopening) else { return }
+        if lseek(file.rawValue, -note.count, SEEK_END) >= 0 { _ = note.withUnsafeBytes { write($0, to: file) } }
+    }
+
     /// Returns how many bytes were written.
     private mutating func write(_ bytes: UnsafeRawBufferPointer, to log: borrowing FileDescriptor) -> Int {
         var written = 0

@@ -8,7 +8,7 @@ import Glibc
 /// Whoever moves bytes to the log holds a lock on the channel (fcntl(2)) from the read until the write. So the owner of
 /// the channel can ``flush(to:copier:)`` it at any time, and the lines keep their order.
 package final class OutputChannel {
-    /// The buffer sizes of an output pipe. A large buffer helps Node.js, which discards unwritten output at
+    /// The buffer sizes of an output pipe. Without the wire, Node.js discards what does not fit at
     /// `process.exit`. By default, Linux allows 1 MiB for one pipe and 64 MiB for all pipes of a user (pipe(7)).
     private static let capacityBytes = 256 << 10
     private static let largeCapacityBytes = 1 << 20
@@ -65,11 +65,13 @@ package final class OutputChannel {
     }
 
     private static func pathOfPipe(of pid: Int32) -> String? {
-        ["/proc/\(pid)/fd/2", "/proc/\(pid)/fd/1"].first { path in
-            // The process may have exited, or closed the descriptor.
-            (try? FileInfo(at: path, followingLinks: true))?.mode == mode
-                && (try? Directory.linkTarget(path))?.hasPrefix("pipe:") == true
-        }
+        ["/proc/\(pid)/fd/2", "/proc/\(pid)/fd/1"].first(where: isPipe)
+    }
+
+    /// Returns whether a descriptor in /proc is such a pipe; false if its process has exited or closed it.
+    static func isPipe(at path: String) -> Bool {
+        (try? FileInfo(at: path, followingLinks: true))?.mode == mode
+            && (try? Directory.linkTarget(path))?.hasPrefix("pipe:") == true
     }
 
     /// Opens a pipe for a program. The program counts as a reader, so it gets no SIGPIPE while there is no copier.
@@ -105,10 +107,12 @@ package final class OutputChannel {
         defer { buffer.deallocate() }
         // A terminal returns 4 KiB at a time, and a program may write for ever.
         var left = Self.largeCapacityBytes
+        var appender = LogAppender()
         while left > 0, case let count = read(descriptor.rawValue, buffer.baseAddress, buffer.count), count > 0 {
-            try log.writeAll(UnsafeRawBufferPointer(rebasing: buffer[..<count]))
+            appender.append(UnsafeRawBufferPointer(rebasing: buffer[..<count]), to: log)
             left -= count
         }
+        appender.finish(log)
     }
 
     /// Does the work of a copier. Returns when all writers have closed the channel.
@@ -123,7 +127,7 @@ package final class OutputChannel {
         defer { buffer.deallocate() }
         var waiting = pollfd(fd: number, events: Int16(POLLIN), revents: 0)
         var appender = LogAppender()
-        defer { appender.markGap(in: log) }
+        defer { appender.finish(log) }
         while true {
             if poll(&waiting, 1, appender.hasUnmarkedGap ? gapRetryMilliseconds : -1) == 0 {
                 appender.markGap(in: log)

@@ -45,9 +45,10 @@ def test_stop_waits_for_a_server_whose_first_thread_has_exited(project, script):
     assert project.path("node-1/saved").exists()
 
 
-def test_node_js_keeps_its_last_line_after_a_long_one(project):
-    project.write("dump.js", "console.error('x'.repeat(900_000)); console.error('the reason'); process.exit(1)")
-    project.configure(restart={"policy": "never"})
+@pytest.mark.parametrize("wire, size", [("on", 8_000_000), ("off", 900_000)])
+def test_node_js_keeps_its_last_line_after_a_long_one(project, wire, size):
+    project.write("dump.js", f"console.error('x'.repeat({size})); console.error('the reason'); process.exit(1)")
+    project.configure(restart={"policy": "never"}, wire=wire)
     project.worker(command=["node", "../dump.js"])
     project.say("up", 1, code=1)
     assert project.path("node-1/node.log").read_text()[-13:] == "x\nthe reason\n"

@@ -130,3 +130,21 @@ def test_a_log_says_how_much_a_full_disk_has_cost_it(tmp_path: Path) -> None:
     counts = re.search(r"=== (\d+) supervisor: this log has lost (\d+) lines .* No space left on device", output)
     # Each edge of the gap may cut a line.
     assert counts and abs(int(counts[1]) + int(counts[2]) - 400_000) <= 1, output
+
+
+def test_a_log_marks_its_gap_although_the_disk_stays_full(tmp_path: Path) -> None:
+    output = run(
+        """
+        echo 'echo begun; until test -e ../go; do sleep 0.01; done; seq 400000; rm ../go; sleep 600' > count.sh
+        printf '%s\\n' 'worker: {command: [sh, ../count.sh]}' 'health: {check: none}' >> cluster.yaml
+        supervisor up 1
+        until grep -q begun node-1/node.log; do sleep 0.05; done
+        cat /dev/zero > filler; touch go
+        while test -e go; do sleep 0.05; done
+        supervisor down --keep
+        echo "=== $(tail -n 1 node-1/node.log)"
+        """,
+        tmp_path,
+        prologue='mount -t tmpfs -o size=8m none "$1"\n',
+    )
+    assert "=== supervisor: this log has lost " in output

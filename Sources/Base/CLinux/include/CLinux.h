@@ -163,6 +163,7 @@ enum linux_call_kind {
     LINUX_CALL_FILE,
     LINUX_CALL_RING_SETUP,
     LINUX_CALL_WRITE,
+    LINUX_CALL_OUTPUT_MODE,
     LINUX_CALL_OTHER,
 };
 

@@ -28,6 +28,8 @@ package struct InterceptedCall {
         case ringSetup
         /// Writes to a descriptor that is not watched.
         case write
+        /// Makes standard output or standard error nonblocking, with `ioctl`.
+        case outputMode
         case other
     }
 
@@ -88,6 +90,9 @@ package struct InterceptedCall {
     package var mayNeedRing: Bool { executable.map { !["node", "nodejs"].contains(File.split($0).name) } ?? true }
 
     // MARK: Descriptors
+
+    /// Whether the descriptor is the pipe to a node's log.
+    package var isAboutLog: Bool { OutputChannel.isPipe(at: "/proc/\(thread)/fd/\(descriptor)") }
 
     /// The lowest number that a duplicate may have.
     package var lowestDuplicate: Int32 { withUnsafePointer(to: raw, linux_lowest_duplicate) }

@@ -54,7 +54,7 @@ final class InterceptedNodes {
     func spawn(_ request: SpawnRequest, for node: String, interceptingSyncs: Bool) throws(SpawnError) -> ProcessHandle {
         let kinds =
             book.loopback.interceptedCalls + (interceptingSyncs ? [.sync] : []) + (pageCache == nil ? [] : [.file])
-            + addedCalls
+            + addedCalls + [.outputMode]
         pageCache?.willSpawn(node)
         return try request.spawn(intercepting: kinds) { pid, intercepted in
             add(intercepted, of: node, pid: pid, isComplete: true)

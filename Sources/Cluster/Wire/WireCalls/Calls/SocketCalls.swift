@@ -83,6 +83,8 @@ package final class SocketCalls {
         case .ownAddress: try tellOwnAddress(call)
         case .peerAddress: try tellPeerAddress(call)
         case .ringSetup: calls.end(call.id, .unsupported)
+        // The log blocks as a file does. Otherwise Node.js would queue output, and discard it at `process.exit`.
+        case .outputMode: finish(call, call.isAboutLog ? .success : nil)
         case .sync, .file, .write, .other: calls.proceed(call.id)
         }
     }

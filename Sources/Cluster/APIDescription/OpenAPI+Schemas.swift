@@ -185,9 +185,9 @@ extension OpenAPI {
             [
                 "name": text, "role": text, "out_of_date": list(text), "changed": list(text), "kept": list(text),
                 "old_lists": list(text), "variables": list(text), "changed_variables": list(text),
-                "guessed_since_ms": count,
+                "guessed_since_ms": count, "variables_known": flag,
             ],
-            optional: ["role", "old_lists", "variables", "changed_variables", "guessed_since_ms"]
+            optional: ["role", "old_lists", "variables", "changed_variables", "guessed_since_ms", "variables_known"]
         )
         return object(
             [

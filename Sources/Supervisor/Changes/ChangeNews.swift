@@ -15,12 +15,17 @@ import Posix
 struct ChangeNews {
     static let option = CommandOption("update", "apply what has changed in cluster.yaml, the template and the program")
 
-    /// - Parameter doubt: what the search for changes could not find out.
-    static func noChange(doubt: String?) -> String { "found no change" + (doubt.map { ", but \($0)" } ?? "") }
-
     private typealias Group = (nodes: [String], items: [String])
 
     let comparison: Comparison
+
+    /// - Parameter doubt: what the search for changes could not find out.
+    func noChange(doubt: String?) -> String {
+        let adopted = NodeName.text(of: comparison.nodes.filter { !$0.areVariablesKnown }.map(\.name))
+        let variables = "cannot compare the variables of \(adopted), which an earlier daemon has started"
+        let doubts = [doubt, adopted.isEmpty ? nil : variables].compactMap(\.self)
+        return "found no change" + (doubts.isEmpty ? "" : ", but " + doubts.joined(separator: ", and "))
+    }
 
     /// Groups the named nodes by a list of theirs, and leaves out those whose list is empty.
     private func groups(of names: [String]?, by items: (Comparison.Node) -> [String]) -> [Group] {

@@ -190,7 +190,7 @@ enum Up {
             let remarks = news.oldLists + (search.map { $0.notes + news.otherVariables } ?? [])
             let standing = news.keptFiles(of: updates(invocation) ? nil : names) + unapplied
             if updatesOnce, names.isEmpty, unapplied.isEmpty, let before {
-                let noChange = (remarks + standing).isEmpty ? ChangeNews.noChange(doubt: search?.doubt) : nil
+                let noChange = (remarks + standing).isEmpty ? news.noChange(doubt: search?.doubt) : nil
                 notes += [ChangeNews(comparison: before).appliedSettings ?? noChange].compactMap(\.self)
             }
             // Without a file, `nodes` is only a default.

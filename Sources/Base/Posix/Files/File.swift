@@ -210,6 +210,10 @@ package struct FileInfo: Equatable, Sendable {
     /// The last change of the content, in milliseconds since 1970.
     package let modifiedMilliseconds: Int64
 
+    /// The last change of the content or the metadata. No program can set it back, so two values of this type also differ
+    /// after an edit that has kept the size and the time, as `cp -p` may.
+    private let changedNanoseconds: Int64
+
     /// Whether the file has no name any more, and is only open.
     package let isDeleted: Bool
 
@@ -292,6 +296,7 @@ package struct FileInfo: Equatable, Sendable {
         mode = status.st_mode & 0o7777
         sizeInBytes = Int64(status.st_size)
         modifiedMilliseconds = Int64(status.st_mtim.tv_sec) * 1_000 + Int64(status.st_mtim.tv_nsec) / 1_000_000
+        changedNanoseconds = Int64(status.st_ctim.tv_sec) &* 1_000_000_000 &+ Int64(status.st_ctim.tv_nsec)
         isDeleted = status.st_nlink == 0
         uid = status.st_uid
         identity = Identity(device: UInt64(status.st_dev), inode: UInt64(status.st_ino))

@@ -38,6 +38,8 @@ package struct Comparison: Equatable, Sendable {
         package var variables: [String] = []
         /// Those that its latest requested start has taken away or changed.
         package var changedVariables: [String] = []
+        /// False if an earlier daemon has started its process, so that nobody knows which variables it has inherited.
+        package var areVariablesKnown = true
         /// When its process started, in milliseconds since 1970, if it may depend on files that ``Comparison/paths`` lacks.
         package var guessedSince: Int?
 
@@ -129,6 +131,7 @@ package struct Comparison: Equatable, Sendable {
             )
             compared.variables = try node.optional("variables", node.strings) ?? []
             compared.changedVariables = try node.optional("changed_variables", node.strings) ?? []
+            compared.areVariablesKnown = try node.optional("variables_known", node.bool) ?? true
             compared.guessedSince = try node.optionalInteger("guessed_since_ms", in: 0...Int.max)
             return compared
         }
@@ -143,6 +146,7 @@ package struct Comparison: Equatable, Sendable {
             if !node.oldLists.isEmpty { members["old_lists"] = .strings(node.oldLists) }
             if !node.variables.isEmpty { members["variables"] = .strings(node.variables) }
             if !node.changedVariables.isEmpty { members["changed_variables"] = .strings(node.changedVariables) }
+            if !node.areVariablesKnown { members["variables_known"] = false }
             members["guessed_since_ms"] = node.guessedSince.map(JSONValue.integer)
             members["role"] = node.role.map(JSONValue.string)
             return .object(members)

@@ -259,6 +259,7 @@ final class Comparer {
         guard keepsProcess(node) || node.state == .failed || node.hasFinished, !node.planned.traits.comesWithSupervisor
         else { return compared }
         compared.variables = drift.variables
+        compared.areVariablesKnown = !node.hasProcess || node.started?.isOfEarlierDaemon == false
         if drift.wanted.sources == nil { compared.guessedSince = node.started?.time.map { Int($0.milliseconds) } }
         return compared
     }

@@ -52,6 +52,7 @@ final class Node {
         var inputs: [String: Fingerprint]?
         /// Nil for a process that had ended before this daemon came.
         var time: Timestamp?
+        var isOfEarlierDaemon = true
     }
 
     private static let healthGrain: Duration = .milliseconds(100)
@@ -270,6 +271,7 @@ final class Node {
             fingerprints[name] = .output
         }
         started = Start(settings: settings, configuration: configuration, inputs: fingerprints, time: .now())
+        started?.isOfEarlierDaemon = false
     }
 
     /// Completes the record of an adopted process, for which an earlier release may have found fewer files, or none. Of the

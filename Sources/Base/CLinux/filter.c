@@ -104,6 +104,7 @@ static const struct rule {
     {__NR_pwrite64, LINUX_CALL_WRITE, ALWAYS},
     {__NR_pwritev, LINUX_CALL_WRITE, ALWAYS},
     {__NR_ioctl, LINUX_CALL_OUTPUT_MODE, IF_UNBLOCKING_OUTPUT},
+    {__NR_uname, LINUX_CALL_HOST_NAME, ALWAYS},
     // io_uring could connect and send without any of the calls above, so this call is suspended to be refused.
     {__NR_io_uring_setup, LINUX_CALL_RING_SETUP, ALWAYS},
 };

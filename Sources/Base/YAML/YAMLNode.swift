@@ -55,9 +55,9 @@ extension YAMLNode {
     /// Parses a document.
     ///
     /// The parser accepts a strict subset of YAML 1.2.2: block and flow collections, plain, quoted and block scalars,
-    /// anchors and aliases of values, comments, `---` and `...` around the document, and all of JSON. It refuses tags,
-    /// merge keys, complex keys, directives and further documents, and names the feature in its error. An empty
-    /// document is an empty plain scalar.
+    /// anchors and aliases of values, comments, `---` and `...` around the document, and all of JSON. It also knows the
+    /// merge key of YAML 1.1. It refuses tags, complex keys, directives and further documents, and names the feature in its
+    /// error. An empty document is an empty plain scalar.
     ///
     /// - Parameters:
     ///   - bytes: the text in any form that `TextDecoder` knows.

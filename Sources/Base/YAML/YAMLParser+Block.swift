@@ -59,7 +59,7 @@ extension YAMLParser {
             try entries.reserve(key)
             try count(at: key.position)
             cursor.advance()
-            entries.append(key, try mappingValue(indent: indent))
+            try entries.append(key, mappingValue(indent: indent))
             guard try advanceToBlock(indent: indent) else { break }
             key = try blockKey(indent: indent)
         }

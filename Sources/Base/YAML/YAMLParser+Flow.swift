@@ -54,7 +54,7 @@ extension YAMLParser {
             if cursor.byte == UInt8(ascii: ",") || cursor.byte == UInt8(ascii: "}") {
                 throw error("a value is expected; write null for none")
             }
-            entries.append(key, try flowNode())
+            try entries.append(key, flowNode())
             try separate(before: "}", openedAt: start)
         }
         leave()

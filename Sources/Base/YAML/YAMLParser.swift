@@ -131,11 +131,14 @@ extension YAMLCursor {
 struct YAMLKey {
     var text: String
     var position: YAMLPosition
+    var isMerge = false
 }
 
 /// Collects the entries of a mapping, and refuses duplicate keys.
 struct YAMLEntries {
-    private(set) var list: [YAMLEntry] = []
+    private var own: [YAMLEntry] = []
+    /// The entries that a merge key brings (yaml.org/type/merge.html), and the number of own entries before that key.
+    private var merged: (entries: [YAMLEntry], index: Int) = ([], 0)
     /// The position of each key, by its bytes, because Swift's `==` ignores differences in Unicode normalisation and
     /// YAML does not.
     private var places: [[UInt8]: YAMLPosition] = [:]
@@ -147,8 +150,24 @@ struct YAMLEntries {
         }
     }
 
-    mutating func append(_ key: YAMLKey, _ value: YAMLNode) {
-        list.append(YAMLEntry(key: key.text, keyPosition: key.position, value: value))
+    mutating func append(_ key: YAMLKey, _ value: YAMLNode) throws(YAMLError) {
+        guard key.isMerge else { return own.append(YAMLEntry(key: key.text, keyPosition: key.position, value: value)) }
+        merged.index = own.count
+        let sources = if case .sequence(let items) = value.content { items } else { [value] }
+        for source in sources {
+            guard case .mapping(let entries) = source.content else {
+                throw YAMLError("merge keys (<<) take a mapping or a list of them, as in `<<: *name`", at: key.position)
+            }
+            merged.entries += entries
+        }
+    }
+
+    /// All entries. The mapping's own keys override merged ones, and an earlier merged mapping overrides a later one.
+    var list: [YAMLEntry] {
+        if merged.entries.isEmpty { return own }
+        var seen = Set(places.keys)
+        return own[..<merged.index] + merged.entries.filter { seen.insert(Array($0.key.utf8)).inserted }
+            + own[merged.index...]
     }
 }
 
@@ -159,9 +178,6 @@ extension YAMLParser {
         guard scalar.text.utf8.count <= limits.keyBytes else {
             throw YAMLError("a key is longer than \(limits.keyBytes) bytes", at: start)
         }
-        if scalar.style == .plain, scalar.text == "<<" {
-            throw YAMLError("merge keys (<<) are not supported", at: start)
-        }
-        return YAMLKey(text: scalar.text, position: start)
+        return YAMLKey(text: scalar.text, position: start, isMerge: scalar.style == .plain && scalar.text == "<<")
     }
 }

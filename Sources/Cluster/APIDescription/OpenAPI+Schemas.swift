@@ -90,9 +90,9 @@ extension OpenAPI {
     private static func mesh(with more: JSONObject) -> JSONValue {
         let common: JSONObject = [
             "formed": flag, "converged": optional("boolean"), "links": count, "links_expected": count,
-            "links_cut": count, "degree": count, "sparse": flag, "hook": text, "blocked": count,
+            "links_cut": count, "degree": count, "sparse": flag, "hook": text, "blocked": count, "idle": count,
         ]
-        return object(common.adding(more), optional: ["degree", "sparse", "hook", "blocked"])
+        return object(common.adding(more), optional: ["degree", "sparse", "hook", "blocked", "idle"])
     }
 
     private static var faults: JSONValue {
@@ -134,7 +134,7 @@ extension OpenAPI {
     private static let occasionalNodeMembers = [
         "maelstrom_id", "slow_start", "nat", "gateway", "region", "uplink_bytes_per_second",
         "downlink_bytes_per_second", "role", "index",
-        "waits_for",
+        "waits_for", "job", "done", "published",
     ]
 
     private static var node: JSONObject {
@@ -149,7 +149,8 @@ extension OpenAPI {
             "next_restart_seconds": optional("number"), "stored_nothing": flag, "slow_start": flag,
             "uptime_seconds": optional("number"), "cpu_seconds": optional("number"),
             "memory_bytes": optional("integer"), "directory": text, "maelstrom_id": text, "id": optional("string"),
-            "role": text, "index": count, "waits_for": list(text),
+            "role": text, "index": count, "waits_for": list(text), "job": flag, "done": flag,
+            "published": list(object(["port": count, "to": count])),
             "nat": text, "gateway": text, "region": text, "uplink_bytes_per_second": count,
             "downlink_bytes_per_second": count,
             "bytes_sent": optional("integer"), "bytes_received": optional("integer"),
@@ -207,9 +208,9 @@ extension OpenAPI {
                 "cursor": count, "time": time, "event": words(ClusterEvent.Kind.allCases.map(\.rawValue)),
                 "message": text, "node": text, "state": reference("NodeState"), "mesh": reference("MeshProgress"),
                 "partition": list(list(text)), "crash": text, "mistake": object(["problem": text, "advice": text]),
-                "wave": reference("Wave"),
+                "wave": reference("Wave"), "done": flag,
             ],
-            optional: ["node", "state", "mesh", "partition", "crash", "mistake", "wave"]
+            optional: ["node", "state", "mesh", "partition", "crash", "mistake", "wave", "done"]
         )
     }
 

@@ -11,6 +11,8 @@ package struct NamedPaths: Sendable {
     package private(set) var absolute: Set<String> = []
     /// The others, behind the folder that they begin in.
     package private(set) var relative: Set<String> = []
+    /// The canonical paths that `directory` names.
+    private(set) var workingFolders: Set<String> = []
 
     /// Looks at the nodes' commands, hooks and variables, at the template's configuration files, and at hunt.yaml.
     package init(of plan: ClusterPlan, in layout: Layout) {
@@ -24,6 +26,12 @@ package struct NamedPaths: Sendable {
         // user's.
         let nodeFolder = layout.nodePath("node-0")
         for text in Set(texts) { add(text, from: nodeFolder) }
+        for node in nodes where node.worker.directory != nil || !node.worker.environmentFiles.isEmpty {
+            let path = node.workingPath(in: layout)
+            if !layout.isInNodeFolder(path) { workingFolders.insert(Directory.resolved(path)) }
+            let ofFiles = (try? node.variablesOfFiles(in: layout, inheriting: CurrentProcess.environment())) ?? [:]
+            for text in node.program.command + node.environment.values + ofFiles.values { add(text, from: path) }
+        }
         for word in plan.hooks.commands[.setup] ?? [] { add(word, from: layout.directory) }
         for path in settings {
             for line in Self.lines(of: path) where line.contains("../") { add(line, from: nodeFolder) }

@@ -55,6 +55,7 @@ final class Cluster {
         self.store = store
         self.bootID = bootID
         gate.isOpen = parts.mode.current == .running
+        parts.network.opensPublishedPorts = gate.isOpen && parts.copy == nil
         nodes.services = Node.Services(
             loop: parts.loop,
             layout: parts.layout,
@@ -228,7 +229,7 @@ final class Cluster {
             DaemonLog.noting { try store.movePort(of: node.stored, from: old.port, to: node.settings.port) }
             nodes.name(node)
             parts.mesh.change { $0.add(node.settings) }
-            parts.network.add(node.settings)
+            parts.network.add(node.settings, node.aliases)
             // Nodes that apply faults themselves know their peers by address.
             if old.address != node.settings.address, !faults.current.isEmpty { handle(faults.current) }
             if parts.syncs.latest > 0 { node.driver.sync(request: parts.syncs.latest) }
@@ -237,6 +238,8 @@ final class Cluster {
             parts.network.update(node.name, state: node.state, pid: node.process?.pid)
             queue.requestSettling()
             saver.changed()
+            // If this daemon is killed now, the next one must not run the job again.
+            if node.isDone { saver.saveChanges() }
         case .answered: parts.waiters.hasChanged = true
         case .exited:
             parts.network.exited(node.number)

@@ -48,6 +48,11 @@ extension Network {
         )
     }
 
+    /// - Throws: if no wire process can forward the ports of `publish`.
+    package func requireForPublishing() throws(APIError) {
+        if opensPublishedPorts { try require(.aliases, for: "the ports of `publish`") }
+    }
+
     package func sync(request: Int) {
         syncs.requested = request
         wire.process.send(.sync(request: request))
@@ -81,6 +86,7 @@ extension Network {
         switch event {
         case .started:
             for calls in intercepted.all { calls.shareWithWire() }
+            publishPorts()
             wire.process.send(.faults(faults))
             wire.process.send(.sync(request: syncs.requested))
         // The nodes of an earlier daemon are known only in the next turn.
@@ -140,7 +146,7 @@ extension Network {
     private func apply(_ change: BookChange) {
         switch change {
         // This daemon's configuration decides about these.
-        case .loopback, .added, .placed: break
+        case .loopback, .added, .placed, .aliased: break
         case .crossed(let id, let crossing?): connector.guarded.opened(id, crossing)
         default: book.apply(change)
         }
@@ -157,8 +163,12 @@ extension Network {
         // A new wire process reports at once, when the first nodes are just starting and have nothing to repair.
         guard exchange(&wire.isTakingOver, with: false), hasWire else { return }
         wire.shareBook()
-        // The book names only unusual places, and the earlier daemon may have had other ones.
-        for node in endpoints.all { wire.share(.placed(node: node.settings.number, node.settings.place)) }
+        // The book names only unusual places and aliases, and the earlier daemon may have had other ones.
+        for node in endpoints.all.map(\.settings) {
+            wire.share(.placed(node: node.number, node.place))
+            wire.share(.aliased(node: node.number, book.aliases.byNode[node.number] ?? NodeAliases()))
+        }
+        publishPorts()
         // The wire process does not know of exits that no daemon has seen.
         for node in endpoints.all where node.pid == nil { exited(node.settings.number) }
         recovery.enterUnknownListeners()

@@ -31,6 +31,8 @@ package final class Network {
     /// Whether the latest reset has allowed slow disks. A signal can interrupt an intercepted `fsync`, so a hunt
     /// allows them only when it needs them.
     package var allowsSlowDisks = true
+    /// False in a copy, whose published ports exist only for the programs whose calls are translated.
+    package var opensPublishedPorts = true
     package private(set) lazy var traps = TrapRequests(wire.process)
     /// The bytes that the wire process has counted, by node.
     package internal(set) var traffic = TrafficPoll<[String: PeerTraffic]>()
@@ -95,7 +97,7 @@ package final class Network {
     private var keepsBook: Bool { wire.isNeeded || !book.loopback.isPlain }
 
     /// Adds a node, or replaces its settings.
-    package func add(_ node: NodeSettings) {
+    package func add(_ node: NodeSettings, _ aliases: NodeAliases = NodeAliases()) {
         if let known = endpoints[node.name] {
             known.settings = node
         } else {
@@ -106,7 +108,19 @@ package final class Network {
         if node.place != book.places[node.number] ?? NetworkPlace() {
             book.record(.placed(node: node.number, node.place))
         }
+        guard aliases != book.aliases.byNode[node.number] ?? NodeAliases() else { return }
+        book.record(.aliased(node: node.number, aliases))
+        publishPorts()
     }
+
+    /// Tells the wire process on which ports to listen.
+    func publishPorts() {
+        guard opensPublishedPorts, wire.sharesBook else { return }
+        wire.process.send(.publish(ports: book.aliases.published.keys.map(Int.init)))
+    }
+
+    /// The wire process, which holds the published ports.
+    package var publisher: Int32? { wire.process.pid }
 
     package func exited(_ number: Int) {
         if keepsBook { book.record(.exited(node: number)) }
@@ -116,6 +130,7 @@ package final class Network {
         update(node.name, state: .stopped, pid: nil)
         endpoints[node.name] = nil
         if keepsBook { book.record(.removed(node: node.number)) }
+        publishPorts()
         wire.process.send(.forgetTraffic(node: node.name))
     }
 

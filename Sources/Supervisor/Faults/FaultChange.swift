@@ -76,7 +76,7 @@ struct FaultChange {
 extension ClusterStatus {
     /// What a fault does not reach. Nodes without any link may talk in a way that the wire cannot see.
     var limitsOfFaults: [String] {
-        let isSilent = wirePID != nil && sample == nil && nodes.allSatisfy { $0.state == .ready && $0.peers == nil }
+        let isSilent = wirePID != nil && sample == nil && members.allSatisfy { $0.state == .ready && $0.peers == nil }
         guard isSilent, unreached.isEmpty, mesh.faults.isEmpty else { return unreached }
         return ["no TCP or UDP between the nodes has been seen so far; faults affect only TCP and UDP"]
     }

@@ -84,7 +84,7 @@ enum Link {
         }
         if let preparation = order.preparation { _ = try carryOut(preparation) }
         let (before, faults) = try carryOut(order)
-        let lines = LinkReport(faults, ends.pairs(in: before), among: before.nodes.count).lines
+        let lines = LinkReport(faults, ends.pairs(in: before), among: before.members.count).lines
         try change.show(
             faults,
             lines,
@@ -112,7 +112,7 @@ enum Link {
         let status = try ControlClient(invocation).status()
         try ends.check(in: status)
         if invocation.wantsJSON { return try invocation.console.print(status.mesh.faults.json) }
-        let report = LinkReport(status.mesh.faults, ends.pairs(in: status), among: status.nodes.count)
+        let report = LinkReport(status.mesh.faults, ends.pairs(in: status), among: status.members.count)
         for line in report.lines + distance(ends, status) { try invocation.console.print(line) }
     }
 
@@ -265,7 +265,7 @@ struct LinkEnds: Equatable {
 
     /// Throws if the cluster lacks one of the nodes.
     func check(in status: ClusterStatus) throws(Failure) {
-        let all = status.nodes.map(\.name)
+        let all = status.members.map(\.name)
         let members = status.members
         let missing = (from.names(outOf: all) + to.names(outOf: all)).filter { !members.contains($0) }
         if !missing.isEmpty { throw .noNodes(missing) }
@@ -273,7 +273,7 @@ struct LinkEnds: Equatable {
 
     /// Returns the pairs of different nodes, in the order of the operands.
     func pairs(in status: ClusterStatus) -> [(String, String)] {
-        let all = status.nodes.map(\.name)
+        let all = status.members.map(\.name)
         return from.names(outOf: all).flatMap { one in
             to.names(outOf: all).filter { $0 != one }.map { (one, $0) }
         }
@@ -285,6 +285,6 @@ extension ClusterStatus {
     func faultLines(between ends: LinkEnds) -> [String] {
         let faulty = Set(mesh.faults.faultyLinks)
         let pairs = ends.pairs(in: self).filter { faulty.contains(NodePair($0.0, $0.1)) }
-        return LinkReport(mesh.faults, pairs, among: nodes.count).lines
+        return LinkReport(mesh.faults, pairs, among: members.count).lines
     }
 }

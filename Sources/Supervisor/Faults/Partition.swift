@@ -33,14 +33,14 @@ enum Partition {
         let change = try FaultChange(invocation)
         let (before, faults) = try change.make { faults, status throws(FaultError) in
             // The other nodes form the second group, unless there are none.
-            let others = status.nodes.map(\.name).filter { !groups[0].contains($0) }
+            let others = status.members.map(\.name).filter { !groups[0].contains($0) }
             try faults.divide(
                 into: groups.count == 1 && !others.isEmpty ? groups + [others] : groups,
                 silently: invocation.arguments.has(silent)
             )
         }
         let members = Set(faults.partition.joined())
-        let bridges = before.nodes.map(\.name).filter { !members.contains($0) }
+        let bridges = before.members.map(\.name).filter { !members.contains($0) }
         var lines = [faults.partitionLine].compactMap(\.self)
         if !bridges.isEmpty {
             let verbs = bridges.count == 1 ? "is in no group and stays" : "are in no group and stay"

@@ -42,6 +42,13 @@ struct NodeAction: Sendable {
             let paused = try client.status().pausedNodes
             if !paused.isEmpty { names = paused }
         }
+        if case .all = selection, ![.stop, .restart].contains(operation) {
+            // A job gets no faults, and one that is done is started only by its name.
+            let spared = try client.status().nodes.filter {
+                operation == .start ? $0.isDone : $0.isJob && $0.state != .paused
+            }
+            names.removeAll(where: spared.map(\.name).contains)
+        }
         let action = try prepared(client, invocation)
         var report = try action.perform(on: names, client, invocation.console, until: invocation.deadlineForNodes())
         if startsNodes { try report.compare(client) }
@@ -172,7 +179,7 @@ extension NodeAction.Outcome {
         switch now.state {
         case .ready: .done
         case .failed: .failed(now.failureText)
-        case .stopped, .paused: .halted(now)
+        case .stopped, .paused: now.isDone ? .done : .halted(now)
         case .created, .starting, .unready, .stopping, .backoff: .waiting
         }
     }

@@ -1,5 +1,6 @@
 import Basics
 import ClusterConfig
+import ClusterFiles
 import CommandKit
 import ControlAPI
 import EventLoop
@@ -23,13 +24,14 @@ struct NodeView {
         guard let own = status.nodes.first(where: { $0.name == name }) else { return nil }
         node = own.number
         self.syncs = syncs
+        let aliases = RecordedAliases(of: Layout(directory: status.directory))
         guard let host = SocketAddress(literal: own.host, port: 0), !host.isLocalhost, case .ipv4(let address, _) = host
         else {
             if syncs == nil, copy == nil { return nil }
-            book = SocketBook(Loopback(copy: copy))
+            book = SocketBook(Loopback(copy: copy), aliases: aliases)
             return
         }
-        book = SocketBook(Loopback(hosts: HostBlock(base: address)))
+        book = SocketBook(Loopback(hosts: HostBlock(base: address)), aliases: aliases)
         for node in status.nodes {
             book.apply(.added(node: node.number, ports: [node.port] + node.ports.values))
             for binding in (node.listens ?? []).compactMap({ Self.binding($0, of: node.number) }) {

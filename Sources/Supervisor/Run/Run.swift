@@ -166,6 +166,7 @@ struct Run {
         let hasFailed = outcome.code != 0 && !outcome.wasInterrupted
         let findings = review.finish(hasFailed: hasFailed)
         for note in findings.logs + findings.notes { invocation.console.note(note) }
+        if hasFailed, let note = network.noteOnAddresses(status) { invocation.console.note(note) }
         let problems = findings.crashes + (hasFailed ? ["\(request.command) exited with \(outcome.code)"] : [])
         if !problems.isEmpty {
             invocation.console.report(Failure(.failed, problems.joined(separator: "\n"), advice: findings.evidence))
@@ -205,7 +206,9 @@ struct Run {
 
     func variables(_ status: ClusterStatus) -> [String: String] {
         func addresses(_ port: (NodeStatus) -> Int?) -> String {
-            status.nodes.compactMap { node in port(node).map { "\(node.host):\($0)" } }.joined(separator: ",")
+            status.nodes.filter { !$0.isJob }.compactMap { node in port(node).map { "\(node.host):\($0)" } }.joined(
+                separator: ","
+            )
         }
         var variables = [
             Self.nodesVariable: addresses(\.port),

@@ -52,7 +52,7 @@ final class TestNetwork {
     func testedCopy(_ status: ClusterStatus) -> TestedCopy? {
         let hasClient = mesh.enclosure.hasClient
         guard !arguments.has(Self.direct), mesh.obstacle == nil,
-            hasClient || plan.runsOwnPrograms || mesh.translatesPorts
+            hasClient || plan.runsOwnPrograms || mesh.translatesPorts || plan.publishesPorts
         else {
             return nil
         }
@@ -63,9 +63,29 @@ final class TestNetwork {
         {
             loopback = Loopback(hosts: HostBlock(base: address))
         }
-        var copy = TestedCopy(loopback, of: original.directory, translatesPorts: mesh.translatesPorts)
+        var copy = TestedCopy(
+            loopback,
+            in: mesh.layout.directory,
+            of: original.directory,
+            translatesPorts: mesh.translatesPorts
+        )
+        copy.movedPorts = movedPorts
         if hasClient { copy.clientOf = mesh.layout.directory }
         return copy
+    }
+
+    private var movedPorts: [Int: Int] {
+        let pairs = (1...mesh.plan.nodes).flatMap { zip(plan.node($0).listeningPorts, mesh.node($0).listeningPorts) }
+        // The free ports may overlap with the usual ones, and then mean what the copy's nodes say.
+        let own = Set(pairs.map(\.1))
+        return Dictionary(pairs.filter { !own.contains($0.0) }) { first, _ in first }
+    }
+
+    /// Returns what may explain a failed test that was not led to the copy; nil if it was, or if no program is the user's.
+    func noteOnAddresses(_ status: ClusterStatus) -> String? {
+        guard plan.runsOwnPrograms || plan.publishesPorts, testedCopy(status) == nil else { return nil }
+        return
+            "the addresses that the nodes have under `up` did not lead to the copy; SUPERVISOR_NODES has those that do"
     }
 
     /// Prepares this process to answer the calls of a command; nil if they are not to be intercepted.
@@ -126,7 +146,8 @@ final class TestNetwork {
 
     /// Returns nil if a test whose addresses are not translated may run all the same.
     func refusal(because obstacle: String) -> Failure? {
-        guard !arguments.has(Self.direct), plan.hosts == .shared, isOwnClusterRunning, let danger else { return nil }
+        guard !arguments.has(Self.direct), plan.hosts == .shared || plan.publishesPorts, isOwnClusterRunning, let danger
+        else { return nil }
         return Failure(
             .failed,
             "a test could change your running cluster in \(original.directory), because \(danger)\n"
@@ -136,7 +157,9 @@ final class TestNetwork {
         )
     }
 
-    private var ports: Set<Int> { Set((1...plan.nodes).flatMap { plan.node($0).listeningPorts }) }
+    private var ports: Set<Int> {
+        Set((1...plan.nodes).map(plan.node).flatMap { $0.listeningPorts + $0.published.keys })
+    }
 
     /// Nodes outlive a daemon that was killed.
     private var isOwnClusterRunning: Bool {
@@ -149,6 +172,7 @@ final class TestNetwork {
 
     /// How a test may learn of a port of the user's cluster; nil if nothing points to that.
     private var danger: String? {
+        if plan.publishesPorts { return "the ports of `publish` lead there" }
         if mesh.translatesPorts { return "the copy's nodes announce the same ports" }
         guard plan.runsOwnPrograms, !arguments.has(TemporaryMesh.freePorts) else { return nil }
         // A program may add its number to the base port.

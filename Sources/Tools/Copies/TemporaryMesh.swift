@@ -69,6 +69,7 @@ package struct TemporaryMesh {
         own.wire = plan.hosts == .separate ? .on : .off
         (own.basePort, own.hosts) = (plan.basePort, plan.hosts)
         own.worker = plan.worker
+        own.worker.publish = []
         own.lists = plan.lists
         own.hooks = plan.hooks
         own.hooks.commands = plan.hooks.commands.filter { $0.key == .initialise || $0.key == .setup }
@@ -117,7 +118,9 @@ package struct TemporaryMesh {
         throws(Failure)
     {
         // Built-in nodes read only their own folders, so a large project costs them nothing.
-        let needsFiles = plan.runsOwnPrograms || !plan.commands.isEmpty || !wholes.isEmpty
+        let needsFiles =
+            plan.runsOwnPrograms || !plan.commands.isEmpty || !wholes.isEmpty
+            || plan.allRoles.contains { !$0.worker.environmentFiles.isEmpty }
         let room = try Self.room(forCopies: 1)
         let contents =
             needsFiles
@@ -147,7 +150,7 @@ package struct TemporaryMesh {
         do throws(SystemCallError) {
             enclosure = try Enclosure(in: root.path, around: contents)
             layout = Layout(directory: enclosure.mirror)
-            try Directory.create(layout.directory)
+            try Directory.create(layout.directory, mode: 0o700)
             try File.create(layout.configFile, with: Array(own.yaml.utf8))
         } catch {
             try reporting(root.delete())
@@ -213,7 +216,7 @@ package struct TemporaryMesh {
             let listening = (1...own.nodes + spare).flatMap { own.node($0).listeningPorts }
             try reporting(moves ? loopback.keep(Set(listening)) : loopback.reserve(listening))
             try copyFiles(of: layout, like: snapshot)
-            try reporting(File.create(self.layout.configFile, with: Array(self.plan.yaml.utf8)))
+            try reporting(File.create(self.layout.configFile, with: Array(self.plan.yaml.utf8), mode: 0o600))
             var copied: Set<String> = []
             for (source, target) in zip(plan.allRoles, self.plan.allRoles) where !copied.contains(target.template) {
                 copied.insert(target.template)
@@ -299,6 +302,8 @@ package struct TemporaryMesh {
             if purpose != .run { try contents.takeSnapshot(in: enclosure.snapshot, like: snapshot) }
             try contents.write(to: enclosure.mirror, from: purpose == .run ? nil : enclosure.snapshot)
             try Directory.createParents(of: layout.configFile)
+            // Without the user's files, the folders have no original whose modes could protect them.
+            if contents.originals.isEmpty { try File.setMode(of: layout.directory, to: 0o700) }
         } catch {
             let advice = error.isDiskFull ? "Make room, or name a folder on another disk in TMPDIR" : nil
             throw Failure(.failed, "cannot copy \(user.directory): \(error)", advice: advice)
@@ -309,7 +314,7 @@ package struct TemporaryMesh {
     private mutating func copyTemplate(_ name: String, to target: String, of plan: ClusterPlan, in user: Layout)
         throws(Failure)
     {
-        try reporting(Directory.create(target))
+        try reporting(Directory.create(target, mode: 0o700))
         let source = user.path(of: name)
         var knownPeers: [UInt8]?
         // `check` starts the first node alone, for which a template would name no peers.

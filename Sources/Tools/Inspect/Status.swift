@@ -193,6 +193,8 @@ extension ClusterRecord {
             )
             status.role = node.role?.name
             status.index = node.role?.index
+            status.published = node.aliases.published
+            (status.isJob, status.isDone) = (node.isDone, node.isDone)
             status.host = hosts?.host(of: node.number) ?? status.host
             status.pid = pid.map { Int($0) }
             status.restarts = node.restarts

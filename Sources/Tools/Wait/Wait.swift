@@ -71,6 +71,7 @@ enum Wait {
         if condition.needsMesh, status.progress.isLinkless {
             invocation.console.note(Shortfall(status).noLinks.message)
         }
+        if condition.needsMesh, let note = status.noteOnIdleNodes { invocation.console.note(note) }
         if condition.needsConverged, !status.hasPools {
             invocation.console.note("no values were compared; for that, say in hunt.yaml how to write and read")
         }
@@ -229,7 +230,10 @@ struct WaitCondition: Equatable, Sendable {
     /// Returns a text for each node that has another state than the one waited for.
     private func mismatches(in status: ClusterStatus) -> [String] {
         guard let nodes else { return [] }
-        let states = Dictionary(status.nodes.map { ($0.name, $0.state) }) { first, _ in first }
+        let states = Dictionary(status.nodes.map { ($0.name, $0.isDone && state == .ready ? state : $0.state) }) {
+            first,
+            _ in first
+        }
         return nodes.names(outOf: status.nodes.map(\.name)).compactMap { name in
             guard let found = states[name] else { return "there is no \(name)" }
             return found == state ? nil : "\(name) is \(found.rawValue), not \(state.rawValue)"

@@ -2,6 +2,14 @@ import CLinux
 import Glibc
 
 extension File {
+    /// Whether copies get the owners of their originals, which only root can give. As with `cp -p`, a copy stays root's if
+    /// that fails, for example in a user namespace that lacks the owner.
+    private static var keepsOwners: Bool { geteuid() == 0 }
+
+    package static func setMode(of path: String, to mode: UInt32) throws(SystemCallError) {
+        _ = try systemCall("chmod", path) { chmod(path, mode) }
+    }
+
     /// Copies a regular file with its permissions and its time, by which compilers know that their caches are still valid.
     ///
     /// - Throws: EEXIST if the target's name is taken.
@@ -17,6 +25,7 @@ extension File {
             let count = try systemCall("copy", "\(path) to \(target)") { linux_send_file(input, output, rest) }
             rest = count == 0 ? 0 : rest - count
         }
+        if keepsOwners { _ = fchown(output, status.st_uid, status.st_gid) }
         _ = try systemCall("fchmod", target) { fchmod(output, status.st_mode & 0o777) }
         _ = try systemCall("futimens", target) { futimens(output, [status.st_atim, status.st_mtim]) }
         _ = consume source
@@ -32,7 +41,8 @@ extension File {
     package static func setMetadata(of path: String, like info: FileInfo) throws(SystemCallError) {
         let milliseconds = Int(max(0, info.modifiedMilliseconds))
         let time = timespec(tv_sec: milliseconds / 1_000, tv_nsec: milliseconds % 1_000 * 1_000_000)
-        _ = try systemCall("chmod", path) { chmod(path, info.mode) }
+        if keepsOwners { _ = lchown(path, info.uid, info.gid) }
+        try setMode(of: path, to: info.mode)
         _ = try systemCall("utimensat", path) { utimensat(AT_FDCWD, path, [time, time], 0) }
     }
 }

@@ -219,6 +219,7 @@ package struct FileInfo: Equatable, Sendable {
 
     /// The owner.
     package let uid: UInt32
+    let gid: UInt32
 
     /// Device and inode. Two paths with equal identities name the same file.
     package let identity: Identity
@@ -299,6 +300,7 @@ package struct FileInfo: Equatable, Sendable {
         changedNanoseconds = Int64(status.st_ctim.tv_sec) &* 1_000_000_000 &+ Int64(status.st_ctim.tv_nsec)
         isDeleted = status.st_nlink == 0
         uid = status.st_uid
+        gid = status.st_gid
         identity = Identity(device: UInt64(status.st_dev), inode: UInt64(status.st_ino))
     }
 }

@@ -30,6 +30,8 @@ package struct InterceptedCall {
         case write
         /// Makes standard output or standard error nonblocking, with `ioctl`.
         case outputMode
+        /// `uname`, on which `gethostname` rests.
+        case hostName
         case other
     }
 
@@ -136,6 +138,22 @@ package struct InterceptedCall {
             try withUnsafeBytes(of: length) { bytes throws(SystemCallError) in try write(bytes, at: raw.arguments.2) }
         }
     }
+
+    /// Stores the result of `uname` in the caller's memory, with another host name. Returns false if the caller has a
+    /// namespace of its own for that name, as a container has.
+    package func store(hostName: String) throws(SystemCallError) -> Bool {
+        guard (try? Directory.linkTarget("/proc/\(thread)/ns/uts")) == Self.hostNamespace else { return false }
+        var names = utsname()
+        _ = try systemCall("uname", "this machine") { uname(&names) }
+        withUnsafeMutableBytes(of: &names.nodename) { field in
+            field.initializeMemory(as: UInt8.self, repeating: 0)
+            field.copyBytes(from: hostName.utf8.prefix(field.count - 1))
+        }
+        try withUnsafeBytes(of: names) { bytes throws(SystemCallError) in try write(bytes, at: raw.arguments.0) }
+        return true
+    }
+
+    private static let hostNamespace = try? Directory.linkTarget("/proc/self/ns/uts")
 
     private func read(_ place: UInt64, into bytes: UnsafeMutableRawBufferPointer) throws(SystemCallError) {
         _ = try systemCall("process_vm_readv", "thread \(thread)") {

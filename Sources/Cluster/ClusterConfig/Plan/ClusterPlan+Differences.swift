@@ -23,7 +23,10 @@ extension ClusterPlan {
             ("whether node-1 is the template", .bool(original != nil)),
             ("whether any node runs a program of your own", .bool(runsOwnPrograms)),
             ("whether any node has a NAT", .bool(hasNAT)),
-            ("whether the cluster has a `network`", .bool(observesConnections)),
+            (
+                "whether the cluster has a `network`" + (publishesPorts ? " or `publish`" : ""),
+                .bool(observesConnections)
+            ),
         ]
     }
 }
@@ -43,6 +46,8 @@ extension NodeSettings {
     /// A change of these settings needs a restart: the process or its open connections keep the old values.
     private var processKeys: JSONValue {
         var keys = worker.members
+        keys["publish"] = nil
+        keys["job"] = .bool(isJob)
         keys["port"] = .number(JSONNumber(port))
         keys["ports"] = .strings(namedPorts.map { "\($0.name) \($0.port)" })
         // Nobody has recorded what the newly named files held when the process started.

@@ -95,6 +95,13 @@ package struct WorkerPlan: Equatable, Sendable {
     package var command = NodeProgram.builtIn
     /// Environment variables of every node. They override the supervisor's own and those in the node's `.env`.
     package var environment: [String: String] = [:]
+    /// The files with further variables, which ``environment`` overrides; absolute, or relative to the cluster's directory.
+    package var environmentFiles: [String] = []
+    /// The working directory, likewise; nil for the node's own folder.
+    package var directory: String?
+    /// The host name, which needs separate hosts; nil for the node's name.
+    package var hostName: String?
+    package var publish: [PublishedPort] = []
     /// The port of every node, which needs separate hosts; nil if each has its own.
     package var port: Int?
     /// The names of each node's additional ports.

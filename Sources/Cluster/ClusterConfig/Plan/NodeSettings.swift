@@ -130,6 +130,8 @@ package struct NodeSettings: Equatable, Sendable {
     package var role: NodeRole?
     /// The roles whose nodes start before this one, and stop after it.
     package var prerequisites: Set<String>
+    /// Whether the node runs to its end, and is no member of the mesh.
+    package var isJob = false
     /// `localhost`, or the node's own address with separate hosts.
     package var host = NodeSettings.sharedHost
     package var port: Int
@@ -161,11 +163,22 @@ package struct NodeSettings: Equatable, Sendable {
         set { (worker.command, commandKey) = (newValue.command, newValue.key) }
     }
 
-    package var driver: Driver { maelstrom.map(Driver.piped) ?? (isBuiltIn || worker.reports ? .reporting : .observed) }
+    package var driver: Driver {
+        maelstrom.map(Driver.piped) ?? (isBuiltIn || worker.reports && !isJob ? .reporting : .observed)
+    }
     package var isBuiltIn: Bool { worker.command == NodeProgram.builtIn }
     package var environment: [String: String] { worker.environment }
     package var isPublic: Bool { place.isPublic }
     package var awaitsID: Bool { id == .awaited }
+    /// `node-2 (web)`, or only the name in a cluster without roles.
+    package var nameWithRole: String { name + (role.map { " (\($0.name))" } ?? "") }
+    /// The working directory of its processes; absolute, or relative to the cluster's directory.
+    package var workingDirectory: String { worker.directory.map(filledAlone) ?? name }
+    /// The host name that cluster.yaml gives to the node.
+    package var configuredHostName: String? { worker.hostName.map(filledAlone) }
+
+    /// Fills the placeholders of a text that names no other node. The parser has checked them.
+    private func filledAlone(_ text: String) -> String { (try? values(among: []).fill(text, in: .list)) ?? text }
 
     package func comesAfter(_ other: NodeSettings) -> Bool {
         other.role.map { prerequisites.contains($0.name) } ?? false
@@ -179,7 +192,7 @@ package struct NodeSettings: Equatable, Sendable {
     }
 
     /// All ports on which the node may listen. Only the built-in node is known not to listen when it is private.
-    package var listeningPorts: [Int] { (isPublic || !isBuiltIn ? [port] : []) + namedPorts.map(\.port) }
+    package var listeningPorts: [Int] { isJob ? [] : (isPublic || !isBuiltIn ? [port] : []) + namedPorts.map(\.port) }
 }
 
 extension ClusterPlan {
@@ -220,6 +233,7 @@ extension ClusterPlan {
             name: name,
             role: role,
             prerequisites: kind.prerequisites,
+            isJob: kind.isJob,
             host: host,
             port: port,
             address: "\(usesWebSocket ? "ws" : "http")://\(host):\(port)",
@@ -272,13 +286,17 @@ extension ClusterPlan {
     /// rarely all link with each other.
     package var expectedLinks: MeshPolicy.Links {
         guard carrier.hasConnections else { return .none }
-        return !runsOwnPrograms ? .full : mesh.links == .auto && roles.count > 1 ? .connected : mesh.links
+        return !runsOwnPrograms ? .full : allowsIdleNodes ? .connected : mesh.links
     }
+
+    /// Whether the mesh may form although a node has no link, as a dashboard has that nobody calls.
+    package var allowsIdleNodes: Bool { runsOwnPrograms && mesh.links == .auto && memberRoles.count > 1 }
 
     /// Whether connections between nodes are to pass through the wire: a program of the user's own applies no faults.
     package var observesConnections: Bool {
         wire == .all
-            || (runsOwnPrograms && carrier.hasConnections || hosts == .separate || allowsPowerCuts || hasNetwork)
+            || (runsOwnPrograms && carrier.hasConnections || hosts == .separate || allowsPowerCuts || hasNetwork
+                || publishesPorts)
                 && wire == .on
     }
 
@@ -305,7 +323,7 @@ extension ClusterPlan {
     /// Returns the numbers of the nodes that a node knows when it starts.
     package func knownNumbers(of number: Int, existing: some Sequence<Int>) -> [Int] {
         let reachable = existing.filter {
-            roles.isEmpty ? overrides[$0]?.canBeDialled ?? true : node($0).place.canBeDialled
+            roles.isEmpty ? overrides[$0]?.canBeDialled ?? true : node($0).place.canBeDialled && !node($0).isJob
         }
         return mesh.knownNumbers(of: number, reachable: reachable)
     }

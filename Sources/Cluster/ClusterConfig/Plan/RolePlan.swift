@@ -14,6 +14,8 @@ package struct RolePlan: Equatable, Sendable {
     package var hooks: HookPlan
     /// The nodes' place in the network, unless `overrides` gives them another.
     package var network = NodeOverride()
+    /// Whether its nodes run to their end, instead of serving.
+    package var isJob = false
     /// The roles that `after` names.
     package var after: [String] = []
     /// Those roles, and all that they come after.
@@ -39,12 +41,17 @@ package struct NodeRole: Hashable, Sendable {
         self.name = name
         self.index = index
     }
+
+    /// The names under which other nodes find this one on separate hosts: `worker` and `worker-2`.
+    package var hostNames: [String] { [name, "\(name)-\(index)"] }
 }
 
 /// The rule for the names of roles. A name stands where commands and stories take nodes.
 package enum RoleName {
     static let expectation = "up to 32 letters a-z, digits, '-' and '_', beginning with a letter"
     static let pattern = "[a-z][a-z0-9_-]{0,31}"
+    package static let adviceOnSharedHosts =
+        "the name of a role resolves only with `hosts: separate`; add that to cluster.yaml, or use localhost"
     private static let reserved: Set<String> = [
         "all", "leader", "former-leader", "newcomer", "sender", "receiver", "for", "over", "by", "on",
     ]
@@ -86,8 +93,10 @@ extension ClusterPlan {
     /// The roles of cluster.yaml, or the unnamed one.
     package var allRoles: [RolePlan] { roles.isEmpty ? [unnamedRole] : roles }
     package var roleNames: [String] { roles.compactMap(\.name) }
-    /// The role with the most nodes; of several, the first.
-    package var largestRole: RolePlan { roles.max { $0.nodes < $1.nodes } ?? unnamedRole }
+    /// The roles whose nodes are members of the mesh: all but the jobs.
+    package var memberRoles: [RolePlan] { allRoles.filter { !$0.isJob } }
+    /// The role with the most members; of several, the first.
+    package var largestRole: RolePlan { memberRoles.max { $0.nodes < $1.nodes } ?? allRoles[0] }
 
     /// The folders from which nodes are made, each once.
     package var templates: [String] { Set(allRoles.map(\.template)).sorted() }
@@ -122,9 +131,9 @@ extension ClusterPlan {
         return true
     }
 
-    /// Changes the sections `restart`, `stop` and `health` of all nodes.
+    /// Changes the sections `restart`, `stop` and `health` of all nodes but the jobs.
     package mutating func changeLifecycles(_ change: (inout LifecyclePolicy) -> Void) {
         change(&lifecycle)
-        for index in roles.indices { change(&roles[index].lifecycle) }
+        for index in roles.indices where !roles[index].isJob { change(&roles[index].lifecycle) }
     }
 }

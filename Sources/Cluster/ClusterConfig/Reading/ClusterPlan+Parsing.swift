@@ -4,7 +4,8 @@ import YAML
 
 // `ClusterPlan.parse` has YAML build a tree, and then reads it with these parts.
 //
-//     Variables          replaces `${NAME}` in the values
+//     Shorthands         rewrites the forms of Compose, such as a command in one text
+//     Variables          replaces `${NAME}` in the values, from the shell and the EnvironmentFiles
 //     ConfigSection      reads one mapping, and checks each value against a ConfigValueKind
 //     ConfigProblems     collects all errors, so that the user sees them at once; NearestName suggests keys
 //     ConfigSchema       records what the sections are asked for, and makes a JSON Schema of it
@@ -18,12 +19,14 @@ extension ClusterPlan {
     ///   - file: the name of the file in error messages.
     ///   - variables: the environment, for values such as `${NAME}`.
     ///   - defaults: the values of the keys that the file omits.
+    ///   - read: reads the files of `env_file`; nil to leave them unchecked.
     /// - Throws: the first syntax error, all errors in variables, or all errors in the values.
     package static func parse(
         _ bytes: Span<UInt8>,
         file: String,
         variables: [String: String],
-        defaults: ClusterPlan = ClusterPlan()
+        defaults: ClusterPlan = ClusterPlan(),
+        read: EnvironmentFile.Reader? = nil
     ) throws(ConfigErrors) -> ClusterPlan {
         let root: YAMLNode
         do {
@@ -33,11 +36,17 @@ extension ClusterPlan {
             throw ConfigErrors(list: [error])
         }
         let problems = ConfigProblems(file: file)
-        let filled = Variables.replace(in: root, by: variables, problems)
+        let expanded = Shorthands(variables: variables, problems: problems).expand(root)
+        let files = EnvironmentFiles(root: expanded, shell: variables, read: read, problems: problems)
+        let filled = Variables.replace(in: expanded, problems) { role in
+            variables.merging(files.variables(of: role)) { ofShell, _ in ofShell }
+        }
         // Stop after errors in variables, because parsing would report each unfilled value a second time.
         try problems.check()
-        let plan = ClusterPlan(filled, defaults: defaults, problems)
+        var plan = ClusterPlan(filled, defaults: defaults, problems)
         try problems.check()
+        RoleHostCheck(plan: plan, files: files).run()
+        plan.warnings = problems.warnings
         return plan
     }
 
@@ -57,6 +66,7 @@ extension ClusterPlan {
             "{ui: on, maelstrom: echo, lists: {a: {}}, overrides: {node-1: {env: {A: a}}}}",
             "{ui: {}, maelstrom: {}, network: {regions: []}, worker: {env: {A: a}, ports: {a: 1}}}",
             "{sources: a, roles: {a: {after: a, sources: a}}}", "{roles: {a: {env: {A: a}, ports: {a: 1}}}}",
+            "{todo: a, worker: {env_file: a, publish: 1}, roles: {a: {todo: a, env_file: a, publish: 1}}}",
         ]) { _ = ClusterPlan($0, defaults: ClusterPlan(), $1) }
         var defaults = ClusterPlan()
         defaults.maelstrom = MaelstromPlan(.echo)
@@ -112,6 +122,7 @@ extension ClusterPlan {
         ("overrides", "Settings of single nodes, under names such as node-4."),
         ("power_cuts", "Allows `kill --power`, which loses what a node has not synchronised."),
         ("maelstrom", "The nodes speak Maelstrom's protocol on standard input and output."),
+        ConfigSection.gapKey,
     ]
 
     private init(_ root: YAMLNode, defaults: ClusterPlan, _ problems: ConfigProblems) {
@@ -152,15 +163,17 @@ extension ClusterPlan {
         for role in allRoles {
             checkHosts(of: role, file)
             checkInitHook(of: role, file)
+            checkSurroundings(of: role, file)
         }
         checkNetwork(file)
         checkOwnPorts(file)
+        checkPublishedPorts(file)
         checkKnownPeers(file)
         checkNodeID(file)
         checkBuildHook(file)
         var placeholders = PlaceholderCheck(self, file.problems)
         placeholders.check(file)
-        warnings = problems.warnings
+        file.reportGaps()
     }
 
     private func checkPorts(_ file: ConfigSection) {

@@ -40,7 +40,7 @@ package final class ConfigSchema {
     var repeatable: Set<String> = []
     private let allowsVariables: Bool
 
-    /// - Parameter allowsVariables: whether `${NAME}` may stand for any scalar.
+    /// - Parameter allowsVariables: whether `${NAME}` may stand for any scalar, and the ``Shorthands`` apply.
     package init(allowsVariables: Bool) {
         self.allowsVariables = allowsVariables
     }
@@ -77,7 +77,7 @@ package final class ConfigSchema {
         case .command:
             var list = Self.list(of: choices(for: .any))
             list["minItems"] = 1
-            return [list]
+            return [list] + (allowsVariables ? [["type": "string", "pattern": #"\S"#]] : [])
         case .mapping(let keys, let sample, let allowsNull):
             var mapping: JSONObject = ["type": allowsNull ? ["object", "null"] : "object"]
             mapping["propertyNames"] = .object(Self.string(matching: keys))
@@ -99,6 +99,9 @@ package final class ConfigSchema {
         var section: JSONObject = ["type": groups.isEmpty ? ["object", "null"] : "object"]
         section["properties"] = .object(properties)
         section["additionalProperties"] = false
+        if allowsVariables, path.isEmpty || properties["env"] != nil {
+            section["patternProperties"] = ["^\(Shorthands.extensionPrefix)": true]
+        }
         let rules: [JSONValue] = groups.map { ["oneOf": .array($0.map { ["required": [.string($0)]] })] }
         if !rules.isEmpty { section["allOf"] = .array(rules) }
         return section

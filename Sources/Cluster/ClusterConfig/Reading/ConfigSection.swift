@@ -61,7 +61,7 @@ package struct ConfigSection {
         }
         for entry in entries where !keys.contains(entry.key) {
             let place = path.isEmpty ? "" : " in \(path)"
-            let advice = NearestName.advice(entry.key, in: keys)
+            let advice = ComposeWords.advice(on: entry.key, among: keys) ?? NearestName.advice(entry.key, in: keys)
             problems.report("unknown key '\(entry.key.abridged)'\(place)\(advice)", at: entry.keyPosition)
         }
         values = Dictionary(entries.map { ($0.key, $0.value) }) { first, _ in first }

@@ -6,6 +6,7 @@ extension RolePlan {
         [
             ("nodes", "How many nodes of this role `up` starts."),
             ("after", "The roles whose nodes have to be ready before this one first starts."),
+            ("job", "The nodes run to their end, and later roles start when they have succeeded."),
             ("template", "The folder that each node's folder is copied from, or none."),
             (
                 "sources",
@@ -15,7 +16,7 @@ extension RolePlan {
             ("stop", "How a node is stopped."),
             ("health", "When a node is ready, and when it hangs."),
             ("hooks", "Commands that run in the nodes of this role."),
-        ] + WorkerPlan.keys + NodeOverride.networkKeys
+        ] + WorkerPlan.keys + NodeOverride.networkKeys + [ConfigSection.gapKey]
 
     /// Reads the section `roles`.
     ///
@@ -87,6 +88,34 @@ extension RolePlan {
         readiness = health.command("ready", example: "[etcdctl, endpoint, health]") ?? readiness
         hooks = HookPlan(inRole: section, defaults: hooks)
         network = NodeOverride(networkIn: section, default: true)
+        if section.value("job", as: .boolean) == true { becomeJob(section) }
+        section.reportGaps()
+    }
+
+    /// Drops the inherited settings that are meant for servers, and reports those that the role sets itself.
+    private mutating func becomeJob(_ section: ConfigSection) {
+        func refuse(_ problem: String, at node: YAMLNode?) {
+            if let node { section.problems.report("\(section.path) is a job, which \(problem)", at: node.position) }
+        }
+        isJob = true
+        if worker.command == NodeProgram.builtIn, section.node(ConfigSection.gapKey.key) == nil {
+            refuse("needs a `command`", at: section.node("job"))
+        }
+        if lifecycle.restart == .always {
+            refuse("is done once it succeeds; write never or on-failure", at: section.node("restart")?["policy"])
+            lifecycle.restart = .never
+        }
+        if lifecycle.health != nil || section.node("health")?["ready"] != nil {
+            refuse("is judged by its exit code; delete `health`", at: section.node("health"))
+        }
+        if !worker.publish.isEmpty { refuse("serves no port; delete `publish`", at: section.node("publish")) }
+        lifecycle.health = nil
+        readiness = nil
+        worker.publish = []
+        for name in [HookPlan.Name.initialise, .adding, .added, .removed] {
+            refuse("is no member of the mesh; delete this hook", at: section.node("hooks")?[name.key])
+            hooks.commands[name] = nil
+        }
     }
 }
 
@@ -103,6 +132,10 @@ extension ClusterPlan {
         if nodes != total {
             let message = "the roles have \(total) nodes together; expected 1 to \(ConfigLimits.nodes)"
             file.problems.report(message, at: file.position(of: "roles"))
+        }
+        if roles.contains(where: \.isJob), file.node("maelstrom") != nil {
+            let message = "a job cannot go with maelstrom, whose nodes are all members; use hooks.setup"
+            file.problems.report(message, at: file.position(of: "maelstrom"))
         }
         if ([template] + templates).contains(where: Self.isOriginal) {
             let message = "node-1 cannot be a template for roles; move it to a folder such as templates/node"

@@ -35,7 +35,11 @@ struct Variables {
     private let reader: Reader
 
     /// Returns the contents of the file with their variables replaced. Keys stay as they are.
-    static func replace(in root: YAMLNode, by values: [String: String], _ problems: ConfigProblems) -> YAMLNode {
+    ///
+    /// - Parameter values: returns the variables for a role, or for the keys outside of `roles`.
+    static func replace(in root: YAMLNode, _ problems: ConfigProblems, by values: (YAMLNode?) -> [String: String])
+        -> YAMLNode
+    {
         let workers = [root["worker"]] + (root["roles"]?.entries ?? []).map(\.value)
         let ports = workers.flatMap {
             $0?["ports"]?.items?.compactMap(\.text) ?? $0?["ports"]?.entries?.map(\.key) ?? []
@@ -43,19 +47,26 @@ struct Variables {
         func variables(of worker: YAMLNode?) -> Variables {
             let ownID = (worker?["env"]?["NODE_ID"] ?? root["worker"]?["env"]?["NODE_ID"])?.text
             return Variables(
-                values: values,
+                values: values(worker),
                 ofNode: placeholders(ownID: ownID, ports: ports),
                 problems: problems,
                 reader: .supervisor
             )
         }
-        guard case .mapping = root.content else { return variables(of: nil).replaced(in: root) }
+        let shared = variables(of: nil)
+        guard case .mapping = root.content else { return shared.replaced(in: root) }
         return root.mapValues { key, value in
             guard key == "roles", case .mapping = value.content else {
-                return variables(of: nil).replaced(in: value, under: key)
+                return shared.replaced(in: value, under: key)
             }
             return value.mapValues { _, role in variables(of: role).replaced(in: role) }
         }
+    }
+
+    /// Returns a text with its variables replaced; nil if that fails.
+    static func replace(in text: String, by values: [String: String]) -> String? {
+        try? Variables(values: values, ofNode: [:], problems: ConfigProblems(file: ""), reader: .supervisor)
+            .replaced(in: text[...], depth: 0)
     }
 
     /// Returns a command from another file with its variables replaced as in `worker.command`.
@@ -203,15 +214,16 @@ struct Variables {
 }
 
 extension YAMLNode {
-    /// Returns a mapping with other values.
-    fileprivate func mapValues(_ transform: (String, YAMLNode) -> YAMLNode) -> YAMLNode {
-        let new = (entries ?? []).map {
+    /// Returns a mapping with other values, and anything else unchanged.
+    func mapValues(_ transform: (String, YAMLNode) -> YAMLNode) -> YAMLNode {
+        guard case .mapping(let entries) = content else { return self }
+        let new = entries.map {
             YAMLEntry(key: $0.key, keyPosition: $0.keyPosition, value: transform($0.key, $0.value))
         }
         return YAMLNode(.mapping(new), at: position)
     }
 
-    fileprivate var text: String? {
+    var text: String? {
         if case .scalar(let scalar) = content { scalar.text } else { nil }
     }
 }

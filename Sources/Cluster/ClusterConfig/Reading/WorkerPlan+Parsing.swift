@@ -7,6 +7,10 @@ extension WorkerPlan {
     static let keys: ConfigKeys = [
         ("command", "The program and its arguments, which may contain placeholders such as {{port}}."),
         ("env", "Environment variables of every node."),
+        ("env_file", "Files with further variables, such as .env."),
+        ("directory", "The working directory, relative to cluster.yaml, instead of the node's folder."),
+        ("hostname", "The host name with separate hosts, instead of node-N."),
+        ("publish", "Ports of this machine that lead to the node, such as \"8004:8000\"."),
         ("port", "The port of every node, with separate hosts."),
         ("ports", "The names of further ports; with separate hosts also a mapping to their numbers."),
         ("tty", "Gives a terminal to a program that otherwise holds back its output."),
@@ -20,6 +24,11 @@ extension WorkerPlan {
         let path = section.path(of: "ports")
         command = section.command() ?? command
         environment.merge(section.environment()) { _, own in own }
+        environmentFiles += section.oneOrMore("env_file").compactMap {
+            ConfigValueKind.path.read($0, path: section.path(of: "env_file"), section.problems)
+        }
+        directory = section.value("directory", as: .path) ?? directory
+        hostName = section.value("hostname", as: .string("a host name such as db1") { !$0.isEmpty }) ?? hostName
         if section.node("ports") != nil { portNumbers = [:] }
         let number = ConfigValueKind.integer(1...ConfigLimits.port)
         port = section.value("port", as: number) ?? port
@@ -42,6 +51,7 @@ extension WorkerPlan {
         } else {
             ports = section.list("ports", of: .portName, example: "[client, admin]", default: ports)
         }
+        publish = PublishedPort.all(in: section, portNames: ports) ?? publish
         usesTerminal = section.value("tty", as: .boolean, default: usesTerminal)
         takesInput = section.value("stdin", as: .boolean, default: takesInput)
         reports = section.value("reports", as: .boolean, default: reports)
@@ -170,18 +180,19 @@ extension NodeOverride {
 
 extension ConfigSection {
     /// Variables that the supervisor sets itself, and what to write instead.
-    private static let reserved = [
+    static let reservedVariables = [
         "PORT": "it is base_port + N, unless worker.port or overrides.node-N.port names another",
         "PUBLIC": "write overrides: {node-N: {public: false}}",
         "WEBSOCKET": "write overrides: {node-N: {websocket: false}}",
     ]
 
     private static var variablePattern: String {
-        "(?!(\(reserved.keys.sorted().joined(separator: "|")))$)[A-Za-z_][A-Za-z0-9_]*"
+        "(?!(\(reservedVariables.keys.sorted().joined(separator: "|")))$)[A-Za-z_][A-Za-z0-9_]*"
     }
 
     /// Returns the environment variables under the key `env`.
     fileprivate func environment() -> [String: String] {
+        record(.list(of: .string(pattern: "\(Self.variablePattern)(=[\\s\\S]*)?")), of: "env")
         guard let entries = mapping("env", keys: Self.variablePattern, example: "{LOG_LEVEL: info}") else {
             return [:]
         }
@@ -190,7 +201,7 @@ extension ConfigSection {
         for entry in entries {
             let name = entry.key.abridged
             environment[entry.key] = ConfigValueKind.verbatim.read(entry.value, path: "\(path).\(name)", problems)
-            if let reason = Self.reserved[entry.key] {
+            if let reason = Self.reservedVariables[entry.key] {
                 problems.report("\(path).\(name) cannot be set: \(reason)", at: entry.keyPosition)
             } else if !EnvironmentName.isValid(entry.key) {
                 let expected = "expected letters, digits and '_', not beginning with a digit"
@@ -220,12 +231,18 @@ private enum PlaceholderName {
 
 extension ConfigValueKind<String> {
     fileprivate static var portName: Self {
-        string(
+        var kind = string(
             PlaceholderName.expectation,
             schema: .string(pattern: PlaceholderName.pattern),
             where: PlaceholderName.isValid
         )
+        kind.hint = { [usual = kind.hint] scalar in
+            scalar.text.contains(":") ? "to reach a node at a port of this machine, write `publish`" : usual(scalar)
+        }
+        return kind
     }
+
+    fileprivate static var path: Self { string("a path") { !$0.isEmpty && !$0.utf8.contains(0) } }
 
     /// Any text, which may be empty.
     fileprivate static var text: Self {

@@ -14,7 +14,7 @@ package struct NodeList: Equatable, Sendable {
     }
 
     package var members = Members.all
-    /// The role to which the list is limited; nil for all.
+    /// The role to which the list is limited; nil for all but the jobs.
     package var role: String?
     /// The text for one node, with placeholders for its name, number and ports.
     package var each = ""
@@ -23,7 +23,7 @@ package struct NodeList: Equatable, Sendable {
 
     package init() {}
 
-    func includes(_ node: NodeSettings) -> Bool { role == nil || role == node.role?.name }
+    func includes(_ node: NodeSettings) -> Bool { role == nil ? !node.isJob : role == node.role?.name }
 
     func joined(_ parts: [String]) -> String {
         if let separator { return parts.joined(separator: separator) }

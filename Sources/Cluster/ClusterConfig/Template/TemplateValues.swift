@@ -276,14 +276,16 @@ extension NodeSettings {
     ///
     /// - Parameter nodes: all nodes of the cluster by number, including this one.
     package func values(among nodes: [NodeSettings]) -> TemplateValues {
-        let reachable = nodes.indices.compactMap { nodes[$0].place.canBeDialled ? nodes[$0].number : nil }
+        let reachable = nodes.indices.compactMap {
+            nodes[$0].place.canBeDialled && !nodes[$0].isJob ? nodes[$0].number : nil
+        }
         return TemplateValues(node: self, nodes: nodes, known: mesh.knownNumbers(of: number, reachable: reachable))
     }
 }
 
 extension TemplateError {
     /// An error in a placeholder. ``TemplateRenderer`` adds the place.
-    init(_ message: String) {
+    package init(_ message: String) {
         self.init(file: "", message: message)
     }
 }

@@ -53,6 +53,7 @@ extension RolePlan {
     /// Returns the keys in which the role differs from the one that it inherits from.
     fileprivate func json(over base: RolePlan, _ keepsStrictness: Bool) -> JSONValue {
         var members: JSONObject = ["nodes": .number(JSONNumber(nodes))]
+        if isJob { members["job"] = true }
         if !after.isEmpty { members["after"] = .strings(after) }
         if template != base.template { members["template"] = .string(template) }
         if sources != base.sources { members["sources"] = sources.map(JSONValue.strings) }
@@ -60,9 +61,13 @@ extension RolePlan {
         own.environment = worker.environment.filter { base.worker.environment[$0.key] != $0.value }
         var inherited = base.worker
         inherited.environment = [:]
+        own.environmentFiles = Array(worker.environmentFiles.dropFirst(inherited.environmentFiles.count))
+        inherited.environmentFiles = []
+        if own.publish.isEmpty, !inherited.publish.isEmpty { members["publish"] = .strings([]) }
         members.add(own.members, unlessIn: inherited.members)
         let health = base.lifecycle.health
         members.add(sections(over: health, keepsStrictness), unlessIn: base.sections(over: health, keepsStrictness))
+        if isJob { members["health"] = nil }
         var ownHooks = JSONObject()
         ownHooks.add(hooks.members(HookPlan.Name.ofRole), unlessIn: base.hooks.members(HookPlan.Name.ofRole))
         if !ownHooks.members.isEmpty { members["hooks"] = .object(ownHooks) }
@@ -94,6 +99,10 @@ extension WorkerPlan {
     var members: JSONObject {
         var members: JSONObject = ["command": .strings(command), "env": .variables(environment)]
         members["port"] = port.map { .number(JSONNumber($0)) }
+        if !environmentFiles.isEmpty { members["env_file"] = .strings(environmentFiles) }
+        members["directory"] = directory.map(JSONValue.string)
+        members["hostname"] = hostName.map(JSONValue.string)
+        if !publish.isEmpty { members["publish"] = .strings(publish.map(\.description)) }
         let numbered = ports.compactMap { name in portNumbers[name].map { (name, JSONValue.number(JSONNumber($0))) } }
         members["ports"] = numbered.isEmpty ? .strings(ports) : .members(numbered)
         (members["tty"], members["stdin"], members["reports"]) = (

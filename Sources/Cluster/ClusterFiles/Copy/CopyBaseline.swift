@@ -33,6 +33,7 @@ package struct CopyBaseline {
         for file in top.flatMap(\.files) where file.info != before[file.path] {
             let source = sources[file.path] ?? "\(folder)/\(sources.count)"
             try Directory.createParents(of: source)
+            try File.setMode(of: folder, to: 0o700)
             try File.remove(source)
             try File.copy(file.path, to: source)
             sources[file.path] = source

@@ -47,14 +47,22 @@ extension CopyContents {
             }
         }
         // The folders get their modes last, because a read-only one could not be filled.
-        for case (let path, .folder(let info)) in items.reversed() where path != layout.directory {
+        for case (let path, .folder(let info)) in items.reversed() {
             try File.setMetadata(of: target + path, like: info)
+            if path == layout.directory { try File.setMode(of: target + path, to: info.mode | 0o700) }
         }
     }
 
     private func createAncestors(in target: String, linkingSiblings: Bool) throws(SystemCallError) {
         let around = PathSurroundings(of: originals, maxEntries: linkingSiblings ? Self.maxSiblings : 0)
-        for folder in around.ancestors { try Directory.create(target + folder) }
+        for folder in around.ancestors {
+            try Directory.create(target + folder, mode: 0o700)
+            guard linkingSiblings, TemporaryRoot.admitsOtherUsers else { continue }
+            // Whoever may enter the original may enter the copy, but the copy of /tmp takes no files from others.
+            let info = try FileInfo(at: folder + "/")
+            try File.setMetadata(of: target + folder, like: info)
+            try File.setMode(of: target + folder, to: info.mode & 0o755 | 0o700)
+        }
         for path in around.siblings { try Directory.createLink(target + path, to: path) }
     }
 }

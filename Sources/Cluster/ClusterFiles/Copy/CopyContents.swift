@@ -70,6 +70,9 @@ package struct CopyContents: Sendable {
         let named = NamedPaths(of: plan, in: layout)
         let own = named.absolute.filter { Self.entrance(of: $0, to: [layout.directory]) != nil }
         for path in named.relative.union(own).compactMap(data.topmost) { budgets[path] = bounded(.named) }
+        for path in named.workingFolders where path != "/" && !data.sharedFolders.contains(path) {
+            budgets[path] = budgets[path] ?? bounded(.usual)
+        }
         budgets[layout.directory] = bounded(.usual)
         for path in wholes { budgets[path] = .unlimited }
         addOriginals()

@@ -61,8 +61,9 @@ package struct Enclosure: Sendable {
             "barrier": .optional(barrier?.kind.rawValue, JSONValue.string),
             "loopback": .optional(loopbackPort, JSONValue.integer), "client": .bool(hasClient),
         ]
-        try File.create("\(root)/\(Self.fileName)", with: description.bytes())
+        try File.create("\(root)/\(Self.fileName)", with: description.bytes(), mode: 0o600)
         try Directory.create(temporaryFolder)
+        if TemporaryRoot.admitsOtherUsers { try File.setMode(of: temporaryFolder, to: 0o1777) }
     }
 
     /// Makes the same barrier as the command has made.
@@ -103,6 +104,7 @@ package struct Enclosure: Sendable {
         request.barrier = barrier
         request.endsWithParent = true
         request.command = redirected(request.command)
+        request.workingDirectory = redirected(request.workingDirectory)
         request.arguments = request.arguments.map(redirected)
         request.environment = request.environment.mapValues(redirected)
         // coverage.py passes its settings on as JSON in base64, with absolute paths.

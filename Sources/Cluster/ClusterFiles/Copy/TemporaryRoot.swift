@@ -18,6 +18,10 @@ package struct TemporaryRoot {
         CurrentProcess.environment()["TMPDIR"].flatMap { $0.hasPrefix("/") ? $0 : nil } ?? "/tmp"
     }
 
+    /// Whether other users may pass through such a folder. Only root's servers can change their user, as PostgreSQL has to.
+    /// The copied files then have the owners and modes of their originals, and all else in the folder is private.
+    static var admitsOtherUsers: Bool { CurrentProcess.uid == 0 }
+
     package let path: String
 
     /// Whether the cluster is that of `run`, whose clients are the user's programs.
@@ -36,6 +40,7 @@ package struct TemporaryRoot {
         let owner = try ProcessIdentity.of(pid: CurrentProcess.pid).map { "\($0.pid) \($0.startTicks) \($0.bootID)" }
         try Directory.create(path, mode: 0o700)
         do {
+            if Self.admitsOtherUsers { try File.setMode(of: path, to: 0o711) }
             if let owner { try File.create("\(path)/\(Self.ownerFile)", with: Array(owner.utf8)) }
             if let namespace = Self.namespace {
                 try Directory.createLink("\(path)/\(Self.unwatchedLink)", to: namespace)

@@ -17,14 +17,14 @@ extension ClusterPlan {
             return OriginalNode(layout).flatMap { $0.command == nil ? nil : $0.plan } ?? ClusterPlan()
         }
         let file = layout.file ?? "cluster.yaml"
-        let plan = try parse(bytes, file, variables, ClusterPlan())
+        let plan = try parse(bytes, layout, variables, ClusterPlan())
         guard plan.roles.isEmpty, let node = OriginalNode(layout) else { return plan }
         // A file that only sets something else, such as `ui`, does not turn the user's node off.
         let namesNoOther =
             plan.template == ClusterPlan().template && (try? FileInfo(at: layout.path(of: plan.template))) == nil
         guard plan.original != nil || namesNoOther && node.command != nil else { return plan }
         // The keys that the file omits follow from the node.
-        let own = try parse(bytes, file, variables, node.plan)
+        let own = try parse(bytes, layout, variables, node.plan)
         try node.check(own, file: file)
         return own
     }
@@ -39,11 +39,23 @@ extension ClusterPlan {
         }
     }
 
-    private static func parse(_ bytes: [UInt8], _ file: String, _ variables: [String: String], _ defaults: ClusterPlan)
+    private static func parse(
+        _ bytes: [UInt8],
+        _ layout: Layout,
+        _ variables: [String: String],
+        _ defaults: ClusterPlan
+    )
         throws(APIError) -> ClusterPlan
     {
         do {
-            return try ClusterPlan.parse(bytes.span, file: file, variables: variables, defaults: defaults)
+            return try ClusterPlan.parse(
+                bytes.span,
+                file: layout.file ?? "cluster.yaml",
+                variables: variables,
+                defaults: defaults
+            ) { path in
+                Result { try File.read(layout.path(of: path), limitInBytes: DotEnv.limitInBytes) }
+            }
         } catch {
             throw APIError(.configuration, "\(error.explained(by: bytes))")
         }

@@ -16,11 +16,21 @@ package enum FolderIdentity: Equatable, Sendable {
     private static let limitInBytes = 1_024
     private static let explanation = "`supervisor down` deletes this folder, which it knows by the line above.\n"
 
+    /// The host name that the node has had since its folder was made; nil if that is the machine's.
+    ///
+    /// Programs such as RabbitMQ store their data under that name. So it is the end of the id, and stays with the folder.
+    package var hostName: String? {
+        guard case .id(let id) = self else { return nil }
+        return id.split(separator: "@").dropFirst().first.map(String.init)
+    }
+
     /// Gives a folder a new id.
     ///
     /// - Parameter isInUse: whether the folder holds a node's data. Then the id is on the disk when this returns.
-    package static func mark(_ folder: String, isInUse: Bool = false) throws(SystemCallError) -> FolderIdentity {
-        let id = String(UInt128.random(in: .min ... .max), radix: 36)
+    package static func mark(_ folder: String, hostName: String? = nil, isInUse: Bool = false) throws(SystemCallError)
+        -> FolderIdentity
+    {
+        let id = String(UInt128.random(in: .min ... .max), radix: 36) + (hostName.map { "@\($0)" } ?? "")
         let (path, contents) = ("\(folder)/\(fileName)", Array("\(id)\n\(explanation)".utf8))
         if isInUse { try File.replace(path, with: contents) } else { try File.create(path, with: contents) }
         return .id(id)

@@ -36,18 +36,20 @@ extension NodeRecord {
     fileprivate var sharedInputs: [String: Fingerprint]? { inputs?.filter { $0.key != NodeTemplate.settingsFile } }
 
     fileprivate func json(among configurations: [String], _ shared: [[String: Fingerprint]]) -> JSONValue {
-        [
+        var members: JSONObject = [
             "name": .string(name), "number": .integer(number), "port": .integer(port),
             "private": .bool(isPrivateByRequest), "folder": folder.json, "process": process?.json ?? .null,
             "intent": .string(intent.word), "reason": intent.reason?.json ?? .null,
             "last_spawn": .integer(lastSpawn.rawValue), "restarts": .integer(restarts),
             "last_exit": lastExit?.json ?? .null, "keeps_folder": .bool(keepsFolder),
-            "membership": .string(membership.rawValue), "role": .optional(role?.name, JSONValue.string),
-            "index": .optional(role?.index, JSONValue.integer),
+            "membership": .string(membership.rawValue),
             "configuration": .optional(configuration.flatMap(configurations.firstIndex), JSONValue.integer),
             "inputs": .optional(sharedInputs.flatMap(shared.firstIndex), JSONValue.integer),
             "dot_env": .optional(inputs?[NodeTemplate.settingsFile]?.text, JSONValue.string),
         ]
+        members["working_directory"] = workingDirectory.map(JSONValue.string)
+        if isDone { members["done"] = true }
+        return aliases.json(addedTo: members)
     }
 }
 
@@ -153,10 +155,9 @@ extension NodeRecord {
         number = try reader.integer("number", in: 1...1_000)
         name = try reader.string("name")
         guard name == "node-\(number)" else { throw reader.bad("name", "node-\(number)") }
-        if let name = try reader.optional("role", reader.string) {
-            guard RoleName.isValid(name) else { throw reader.bad("role", "the name of a role") }
-            role = NodeRole(name, index: try reader.integer("index", in: 1...1_000))
-        }
+        aliases = try NodeAliases(reader)
+        workingDirectory = try reader.optional("working_directory", reader.string)
+        isDone = try reader.optional("done", reader.bool) ?? false
         port = try reader.integer("port", in: 1...65_535)
         isPrivateByRequest = try reader.bool("private")
         folder = try FolderIdentity(ofNode: reader)

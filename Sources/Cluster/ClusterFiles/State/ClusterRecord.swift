@@ -50,10 +50,16 @@ package struct ClusterRecord: Equatable, Sendable {
     /// The directory may be a copy of a running cluster. So if it differs from the recorded one, the process counts
     /// only if it works in the node's folder: then the cluster was moved, not copied.
     package func identity(of node: NodeRecord, in layout: Layout) -> ProcessIdentity? {
-        guard let process = node.process, isFrom(layout) || process.worksIn(layout.nodePath(node.name)) else {
+        guard let process = node.process, isFrom(layout) || hasMoved(process, of: node, to: layout) else {
             return nil
         }
         return ProcessIdentity(pid: process.pid, startTicks: process.startTicks, bootID: bootID)
+    }
+
+    private func hasMoved(_ process: NodeRecord.Process, of node: NodeRecord, to layout: Layout) -> Bool {
+        guard let own = node.workingDirectory else { return process.worksIn(layout.nodePath(node.name)) }
+        // A cluster and its copy may share a directory such as `..`.
+        return process.worksIn(Directory.resolved(layout.path(of: own))) && !Layout(directory: directory).hasRecord
     }
 
     /// Whether the node's recorded process still runs.
@@ -115,7 +121,15 @@ package struct NodeRecord: Equatable, Sendable {
 
     package var number: Int
     package var name: String
-    package var role: NodeRole?
+    package var aliases = NodeAliases()
+    package var role: NodeRole? {
+        get { aliases.role }
+        set { aliases.role = newValue }
+    }
+    /// The value of `directory`; nil if the node works in its own folder.
+    package var workingDirectory: String?
+    /// Whether the node is a job whose latest run has succeeded.
+    package var isDone = false
     package var port: Int
     /// Whether the node was added with `--private`, whatever the configuration says.
     package var isPrivateByRequest: Bool

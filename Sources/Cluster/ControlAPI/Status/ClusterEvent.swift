@@ -35,6 +35,8 @@ package struct ClusterEvent: Equatable, Sendable {
     package var node: String?
     package var message: String
     package var state: NodeState?
+    /// Whether the node is a job that has succeeded.
+    package var isDone = false
     /// Only with ``Kind/mesh``.
     package var mesh: MeshProgress?
     /// The groups of the partition that now holds, empty without one. Only with ``Kind/faults``.
@@ -64,6 +66,7 @@ package struct ClusterEvent: Equatable, Sendable {
         node: String? = nil,
         message: String,
         state: NodeState? = nil,
+        isDone: Bool = false,
         mesh: MeshProgress? = nil,
         partition: [[String]]? = nil,
         crash: String? = nil,
@@ -76,6 +79,7 @@ package struct ClusterEvent: Equatable, Sendable {
         self.node = node
         self.message = message
         self.state = state
+        self.isDone = isDone
         self.mesh = mesh
         self.partition = partition
         self.crash = crash
@@ -94,6 +98,7 @@ package struct ClusterEvent: Equatable, Sendable {
         state = try fields.optional("state", fields.string).flatMap(NodeState.init)
         mesh = fields.has("mesh") ? try MeshProgress(try fields.object("mesh")) : nil
         partition = try fields.optional("partition", fields.lists)
+        isDone = try fields.optional("done", fields.bool) ?? false
         crash = try fields.optional("crash", fields.string)
         wave = try fields.optional("wave", fields.object).map(Wave.init)
         if let found = try fields.optional("mistake", fields.object) {
@@ -110,6 +115,7 @@ package struct ClusterEvent: Equatable, Sendable {
         if let state { members["state"] = .string(state.rawValue) }
         if let mesh { members["mesh"] = mesh.json }
         if let partition { members["partition"] = .array(partition.map { .array($0.map(JSONValue.string)) }) }
+        if isDone { members["done"] = true }
         if let crash { members["crash"] = .string(crash) }
         if let wave { members["wave"] = wave.json }
         if let mistake {
@@ -159,6 +165,7 @@ package struct MeshProgress: Equatable, Sendable {
         ]
         document["degree"] = mesh.degree.map(JSONValue.integer)
         if mesh.isSparse { document["sparse"] = true }
+        if mesh.idle > 0 { document["idle"] = .integer(mesh.idle) }
         if mesh.blocked > 0 { document["blocked"] = .integer(mesh.blocked) }
         document["hook"] = mesh.hook.map(JSONValue.string)
         return .object(document)
@@ -175,7 +182,7 @@ extension MeshProgress {
     /// `3 of 3 nodes ready, 3 of 3 links, formed and converged`.
     package var sentence: String {
         let formed = mesh.isSparse ? ", connected" : ", formed"
-        let isMesh = ready > 1 && mesh.isFormed && !isLinkless
+        let isMesh = ready > 1 && mesh.isFormed && !isLinkless && mesh.idle == 0
         let state = !isMesh ? "" : formed + (mesh.isConverged == true ? " and converged" : "")
         return "\(ready) of \(ReadableText.count(nodes, "node")) ready, \(linksText)" + state
     }

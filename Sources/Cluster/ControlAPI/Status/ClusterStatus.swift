@@ -47,6 +47,8 @@ package struct ClusterStatus: Equatable, Sendable {
     /// Whether anything suggests that the nodes understand `supervisor send`.
     package var takesSubmissions = true
 
+    /// The nodes of the mesh: all but the jobs.
+    package var members: [NodeStatus] { nodes.filter { !$0.isJob } }
     package var takesTransactions: Bool { sample == nil }
 
     package init(name: String, directory: String, supervisor: Supervisor?, mesh: MeshStatus, nodes: [NodeStatus]) {
@@ -131,6 +133,8 @@ package struct MeshStatus: Equatable, Sendable {
     package var hook: String?
     /// The number of nodes that cannot start until the user mends a node or a hook of an earlier role.
     package var blocked = 0
+    /// The number of ready nodes that are not linked with the largest part of the mesh, and need not be.
+    package var idle = 0
 
     package init(
         isFormed: Bool,
@@ -167,6 +171,7 @@ package struct MeshStatus: Equatable, Sendable {
         faults = fields.has("faults") ? try Faults(try fields.object("faults")) : Faults()
         isSparse = try fields.optional("sparse", fields.bool) ?? false
         hook = try fields.optional("hook", fields.string)
+        idle = try fields.optionalInteger("idle") ?? 0
         blocked = try fields.optionalInteger("blocked") ?? 0
     }
 
@@ -177,6 +182,7 @@ package struct MeshStatus: Equatable, Sendable {
         ]
         document["degree"] = degree.map(JSONValue.integer)
         if isSparse { document["sparse"] = true }
+        if idle > 0 { document["idle"] = .integer(idle) }
         if blocked > 0 { document["blocked"] = .integer(blocked) }
         document["hook"] = hook.map(JSONValue.string)
         return .object(document)

@@ -9,6 +9,10 @@ package struct NodeStatus: Equatable, Sendable {
     /// The node's role, and its number within that; nil in a cluster without roles.
     package var role: String?
     package var index: Int?
+    /// Whether the node runs to its end. A job is `starting` while it runs, and `stopped` when it is done.
+    package var isJob = false
+    /// Whether the latest run of a job has succeeded.
+    package var isDone = false
     /// What the hook `init` has printed for the node; nil without one.
     package var id: String?
     /// The name that the node has in Maelstrom's protocol, such as `n2`; nil if it does not speak that.
@@ -22,6 +26,8 @@ package struct NodeStatus: Equatable, Sendable {
     package var listens: [ListeningSocket]?
     /// The additional ports, by name.
     package var ports: [String: Int] = [:]
+    /// The published ports, by the port of the machine's loopback that leads to each.
+    package var published: [Int: Int] = [:]
     /// `ws://localhost:4003`, or `http://localhost:4003` without WebSocket; nil for a private node.
     package var address: String?
     package var isPublic: Bool
@@ -72,6 +78,13 @@ package struct NodeStatus: Equatable, Sendable {
         restarts = 0
     }
 
+    /// The state for people, which is `running` or `done` for a job.
+    package var stateWord: String {
+        isDone ? "done" : isJob && state == .starting && pid != nil ? "running" : state.rawValue
+    }
+
+    /// `node-2 (web)`, or only the name in a cluster without roles.
+    package var nameWithRole: String { name + (role.map { " (\($0))" } ?? "") }
     package var canBeDialled: Bool { isPublic && nat == nil }
     package var speaksWebSocket: Bool { address?.hasPrefix("http://") != true }
 
@@ -80,6 +93,9 @@ package struct NodeStatus: Equatable, Sendable {
         number = try fields.integer("number")
         role = try fields.optional("role", fields.string)
         index = try fields.optionalInteger("index")
+        isJob = try fields.optional("job", fields.bool) ?? false
+        isDone = try fields.optional("done", fields.bool) ?? false
+        published = try fields.publishedPorts()
         waitsFor = try fields.optional("waits_for", fields.strings) ?? []
         id = try fields.optional("id", fields.string)
         protocolID = try fields.optional("maelstrom_id", fields.string)
@@ -146,6 +162,9 @@ package struct NodeStatus: Equatable, Sendable {
         members["traffic"] = JSONValue.optional(traffic, \.json)
         members["role"] = role.map(JSONValue.string)
         members["index"] = index.map(JSONValue.integer)
+        members["job"] = isJob ? .bool(true) : .none
+        members["done"] = isJob ? .bool(isDone) : .none
+        if !published.isEmpty { members["published"] = .publishedPorts(published) }
         if !waitsFor.isEmpty { members["waits_for"] = .strings(waitsFor) }
         if isSlowToStart { members["slow_start"] = .bool(true) }
         members["nat"] = nat.map { .string($0.rawValue) }

@@ -59,6 +59,16 @@ final class StatusReport {
             + "start it with: supervisor restart all --rolling"
     }
 
+    /// Names the nodes of one role that have separate hosts, and yet the same host name; nil if there are none.
+    private var noteOnHostNames: String? {
+        guard parts.plan.hosts == .separate else { return nil }
+        let roles = Dictionary(grouping: nodes.filter { $0.aliases.hostName == nil }, by: \.planned.role?.name)
+        let names = roles.filter { $0 != nil && $1.count > 1 }.values.joined().map(\.name)
+        if names.isEmpty { return nil }
+        return "\(NodeName.text(of: names)) keep the machine's host name, under which they may have stored data; "
+            + "to rename them, give their role hostname: \"{{name}}\""
+    }
+
     private func status(of node: Node) -> NodeStatus {
         var status = node.status()
         let admission = parts.nodes.admission
@@ -90,7 +100,7 @@ final class StatusReport {
         // In a partial mesh, other links may have replaced the lost ones.
         let formation = parts.mesh.current.formation
         if !formation.isPartial || !formation.isFormed { status.notes += network.notesOnLostLinks }
-        status.notes += hooks.notes + [noteOnOldWorkers].compactMap(\.self)
+        status.notes += hooks.notes + [noteOnOldWorkers, noteOnHostNames].compactMap(\.self)
         if parts.plan.hooks.build != nil, let failure = BuildFailure.read(in: parts.layout) {
             status.notes.append(
                 "the latest build has failed (\(failure)), so the nodes may run older code. "

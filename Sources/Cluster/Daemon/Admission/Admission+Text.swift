@@ -28,7 +28,7 @@ extension Admission {
         if first.planned.hooks.commands[.setup] != nil, !isSetUp, hasMembers {
             return ["the hook `setup` has not run: it runs only in a new cluster, and this one started without it"]
         }
-        let late = nodes.filter { $0.hasRun && $0.state != .ready && $0.membership != .member }
+        let late = nodes.filter { $0.hasRun && !$0.isReadyOrDone && $0.membership != .member }
         let ofRole = late.first(where: awaitsHookOfRole)
         guard ofRole != nil || !late.isEmpty && !hasMembers && first.planned.hooks.commands[.ready] != nil else {
             return []

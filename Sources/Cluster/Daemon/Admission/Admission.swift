@@ -19,9 +19,16 @@ protocol AdmissionCandidate {
     var isWanted: Bool { get }
     var hasProcess: Bool { get }
     var hasRun: Bool { get }
+    /// Whether the node is a job that has succeeded.
+    var isDone: Bool { get }
     /// Whether this is a restart that does not wait for its turn.
     var skipsTurn: Bool { get }
     var startCondition: StartCondition? { get }
+}
+
+extension AdmissionCandidate {
+    /// Whether later roles and hooks can count on the node.
+    var isReadyOrDone: Bool { state == .ready || isDone }
 }
 
 enum StartCondition {
@@ -80,12 +87,13 @@ struct Admission<Node: AdmissionCandidate> {
             // A node that comes back only for its users' last writes is stopped before the earlier roles.
             if agenda.action(for: node.planned.number) != nil, other.state == .ready { return false }
             if companions.contains(other.planned.number) { return !staysReady(other) }
+            if other.planned.isJob { return !node.hasRun && !other.isDone }
             return !node.hasRun && [.created, .starting, .backoff].contains(other.state)
         }
     }
 
-    /// Whether a node is ready, and no request is about to stop it.
-    func staysReady(_ node: Node) -> Bool { node.state == .ready && agenda.action(for: node.planned.number) == nil }
+    /// Whether a node is ready or done, and no request is about to stop it.
+    func staysReady(_ node: Node) -> Bool { node.isReadyOrDone && agenda.action(for: node.planned.number) == nil }
 
     func role(of node: Node) -> [Node] { nodes.filter { $0.planned.role?.name == node.planned.role?.name } }
 
@@ -102,12 +110,12 @@ struct Admission<Node: AdmissionCandidate> {
         let number = node.planned.number
         if node.planned.mesh.start == .inTurn {
             if node.skipsTurn { return .start }
-            let earlier = nodes.prefix { $0.planned.number != number }
+            let earlier = nodes.prefix { $0.planned.number != number }.filter { !$0.planned.isJob }
             return earlier.contains { isComing($0) || $0.state == .backoff } ? .wait : .start
         }
         guard condition == .knownPeer else { return .start }
         let seeds = node.planned.mesh.knownPeers.compactMap { seed in
-            nodes.first { $0.planned.number == seed && $0.planned.place.canBeDialled }
+            nodes.first { $0.planned.number == seed && $0.planned.place.canBeDialled && !$0.planned.isJob }
         }
         if seeds.contains(where: { $0.planned.number != number && $0.state == .ready }) { return .start }
         let coming = seeds.prefix { $0.planned.number != number }.filter(isComing)
@@ -122,20 +130,23 @@ struct Admission<Node: AdmissionCandidate> {
     func nextHook(failed: some Collection<String>) -> Hook? {
         guard let first = nodes.first(where: { $0.membership != .member }) else { return nil }
         let founders = nodes.filter { $0.membership != .member && awaitsHookOfRole($0) }
-        for node in founders where node.state == .ready {
+        for node in founders where node.isReadyOrDone {
             let role = role(of: node)
-            let isDue = role.allSatisfy { $0.state == .ready && !failed.contains($0.planned.name) }
+            let isDue = role.allSatisfy { $0.isReadyOrDone && !failed.contains($0.planned.name) }
             if isDue { return (.readyOfRole, role[0], role) }
         }
         guard hasMembers else {
-            return failed.isEmpty && nodes.allSatisfy { $0.state == .ready } ? (.ready, first, nodes) : nil
+            return failed.isEmpty && nodes.allSatisfy(\.isReadyOrDone)
+                ? (.ready, nodes.first { !$0.planned.isJob } ?? first, nodes) : nil
         }
         // The hooks of further nodes talk to the members, so they wait until those have started.
-        if nodes.contains(where: { $0.membership == .member && $0.state == .starting }) { return nil }
+        if nodes.contains(where: { $0.membership == .member && $0.state == .starting && !$0.planned.isJob }) {
+            return nil
+        }
         let new = nodes.filter {
             $0.membership != .member && !failed.contains($0.planned.name) && !awaitsHookOfRole($0)
         }
-        let ready = new.filter { $0.state == .ready }
+        let ready = new.filter(\.isReadyOrDone)
         if let next = ready.first {
             let hasHook = { (node: Node) in node.planned.hooks.commands[.added] != nil }
             return (.added, next, hasHook(next) ? [next] : ready.filter { !hasHook($0) })

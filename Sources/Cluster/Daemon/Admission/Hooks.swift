@@ -59,7 +59,7 @@ final class Hooks {
     /// Whether a node waits for another that will not get ready by itself, or for a hook that has failed.
     func isBlocked(_ node: Node) -> Bool {
         !node.planned.prerequisites.isEmpty && node.state == .starting
-            && nodes.admission.awaited(by: node).contains { !$0.isWanted || failures[$0.name] != nil }
+            && nodes.admission.awaited(by: node).contains { !$0.isWanted && !$0.isDone || failures[$0.name] != nil }
     }
 
     /// Why a node has not joined; nil if no hook has failed.

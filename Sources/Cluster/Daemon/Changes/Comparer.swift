@@ -235,7 +235,7 @@ final class Comparer {
         var lacking = drift
         let node = drift.node
         // A node that has yet to get its process gets the new program, and its planned settings, without an update.
-        if !keepsProcess(node), node.state != .failed {
+        if !keepsProcess(node), node.state != .failed, !node.isDone {
             lacking.inputs = []
             if node.planned == drift.wanted { lacking.keys = [] }
         }
@@ -258,9 +258,13 @@ final class Comparer {
         compared.changedVariables = ledger[node.number].renewal.variables
         guard keepsProcess(node) || node.state == .failed || node.hasFinished, !node.planned.traits.comesWithSupervisor
         else { return compared }
-        compared.variables = drift.variables
+        compared.variables = node.isDone ? [] : drift.variables
         compared.areVariablesKnown = !node.hasProcess || node.started?.isOfEarlierDaemon == false
-        if drift.wanted.sources == nil { compared.guessedSince = node.started?.time.map { Int($0.milliseconds) } }
+        if drift.wanted.sources == nil {
+            compared.guessedSince = (node.started?.time ?? (node.isDone ? node.history.exitedAt : nil)).map {
+                Int($0.milliseconds)
+            }
+        }
         return compared
     }
 

@@ -5,6 +5,7 @@ import Supervision
 
 // Mesh decides whether the nodes have all expected links and the same transactions. It only computes; MeshWatch passes in
 // the time and the links. The links come from the wire process if one runs, and otherwise from KernelLinks.
+// With several roles, IdleNodes excuses the nodes that nobody calls.
 
 /// The links and pools of the nodes, and how many links to expect.
 ///
@@ -20,7 +21,14 @@ struct Mesh {
     /// Whether the daemon finds the links. Otherwise the nodes report them.
     let isObserved: Bool
     var formation: ClusterFormation
-    var faults = Faults() { didSet { linksCut = nil } }
+    var faults = Faults() {
+        didSet {
+            linksCut = nil
+            if oldValue.isEmpty, !faults.isEmpty { idle?.faultsBegin(in: &formation) }
+        }
+    }
+    /// Nil unless the mesh may form without some nodes.
+    private var idle: IdleNodes?
     /// Whether any two observed nodes have ever been linked; some programs make no links.
     private(set) var hasHadLinks = false
     /// Whether the wait for the first link has timed out.
@@ -39,11 +47,14 @@ struct Mesh {
         policy = plan.mesh
         expected = plan.expectedLinks
         isObserved = plan.observesLinks
+        idle = plan.allowsIdleNodes ? IdleNodes() : nil
         formation = ClusterFormation(isPartial: policy.topology == .partial || expected == .connected)
     }
 
     mutating func follow(_ plan: ClusterPlan) {
         let old = exchange(&policy, with: plan.mesh)
+        idle = plan.allowsIdleNodes ? idle ?? IdleNodes() : nil
+        if idle == nil { formation.excuse([]) }
         guard old.topology != policy.topology || expected != plan.expectedLinks else { return }
         expected = plan.expectedLinks
         formation.isPartial = policy.topology == .partial || expected == .connected
@@ -54,10 +65,16 @@ struct Mesh {
     }
 
     /// When to call ``advance(to:hasDatagrams:)`` although nothing has changed.
-    var deadline: Instant { min(settleAt ?? .distantFuture, quietAt ?? .distantFuture) }
+    var deadline: Instant {
+        min(settleAt ?? .distantFuture, quietAt ?? .distantFuture, idle?.deadline ?? .distantFuture)
+    }
 
     /// Adds a node, or replaces its settings.
     mutating func add(_ node: NodeSettings) {
+        if node.isJob {
+            reaches[node.name] = nil
+            return formation.nodeRemoved(node.name)
+        }
         let reach: NodeReach = !node.place.canBeDialled ? .dialsOnly : node.usesWebSocket ? .webSocket : .http
         if reaches.updateValue(reach, forKey: node.name) != reach { formation.nodeRemoved(node.name) }
         formation.nodeAdded(node.name, reach: reach, isNative: !isObserved)
@@ -66,6 +83,7 @@ struct Mesh {
     mutating func remove(_ name: String) {
         update(name, state: .stopped)
         reaches[name] = nil
+        idle?.forget(name)
         formation.nodeRemoved(name)
     }
 
@@ -97,6 +115,8 @@ struct Mesh {
             quietAt = nil
             isQuiet = true
         }
+        let isComplete = formation.readyCount == reaches.count
+        idle?.advance(&formation, to: now, isComplete: isComplete, hasFaults: !faults.isEmpty)
         guard expected == .auto, policy.topology == .full else { return }
         let before = exchange(&seen, with: (formation.links, formation.readyCount))
         if seen != before {
@@ -126,7 +146,9 @@ struct Mesh {
     ///
     /// - Parameter hook: the name of the running hook.
     mutating func progress(during hook: String?) -> MeshProgress {
-        let isLinkless = expected == .none || isQuiet && !hasHadLinks
+        let isLinkless =
+            expected == .none || isQuiet && !hasHadLinks
+            || idle != nil && formation.readyCount > 1 && formation.linksExpected == 0
         // Programs without links have nothing left to wait for, unless their pools are known to differ.
         let isAtRest = formation.readyCount == 1 || isLinkless && formation.readyCount > 0
         let mesh = MeshStatus(
@@ -141,6 +163,7 @@ struct Mesh {
             hook: hook
         )
         var progress = MeshProgress(ready: formation.readyCount, nodes: meantToRun.count, mesh: mesh)
+        if idle != nil, mesh.isFormed, !isAtRest { progress.mesh.idle = formation.outsiders.count }
         if mesh.isSparse { progress.linksPossible = formation.pairsExpected }
         return progress
     }

@@ -1,4 +1,5 @@
 import Basics
+import ClusterConfig
 import ClusterFiles
 import ControlAPI
 import Posix
@@ -10,7 +11,13 @@ extension Node {
     var isWanted: Bool { lifecycle.record.intent == .running }
 
     /// Whether the node is stopped because its program exited with code 0 by itself, and not because a user stopped it.
-    var hasFinished: Bool { state == .stopped && history.hasEndedByItself }
+    var hasFinished: Bool { state == .stopped && (history.hasEndedByItself || isDone) }
+
+    var aliases: NodeAliases {
+        let hasOwnHost = settings.host != NodeSettings.sharedHost
+        let hostName = hasOwnHost ? settings.configuredHostName ?? folder.hostName : nil
+        return NodeAliases(role: planned.role, hostName: hostName, published: settings.published)
+    }
 
     func status() -> NodeStatus {
         let now = loop.now
@@ -24,6 +31,9 @@ extension Node {
         )
         status.role = planned.role?.name
         status.index = planned.role?.index
+        status.isJob = settings.isJob
+        status.isDone = isDone
+        status.published = settings.published
         status.host = settings.host
         status.nat = settings.place.nat
         if status.nat != nil { status.gateway = services.loopback.gateways?.host(of: number) }
@@ -56,7 +66,14 @@ extension Node {
     }
 
     /// Why the node has failed; nil if it has not.
-    var failure: String? { lifecycle.failureReason?.text(after: history.missedDeadline) }
+    var failure: String? {
+        guard settings.isJob, case .exited(let status) = lifecycle.failureReason else {
+            return lifecycle.failureReason?.text(after: history.missedDeadline)
+        }
+        let job = "the job \(settings.role?.name ?? name)"
+        return status == .unknown
+            ? "\(job) has outlived its daemon, so nobody knows whether it has succeeded" : "\(job) \(status)"
+    }
 
     private var lastExit: LastExit? {
         var exit = recordedExit.map { LastExit($0, hung: history.lastHung) }
@@ -84,7 +101,9 @@ extension Node {
             lastExit: recordedExit,
             keepsFolder: keepsFolder
         )
-        record.role = planned.role
+        record.aliases = aliases
+        record.isDone = isDone
+        if settings.worker.directory != nil { record.workingDirectory = settings.workingDirectory }
         // Membership matters only to hooks and roles. Without them, a constant saves a write when the nodes get ready.
         record.membership = planned.hooks.commands.isEmpty && planned.role == nil ? .member : membership
         record.configuration = started?.configuration.text ?? (services.mayStart ? configuration.text : nil)

@@ -86,6 +86,8 @@ final class Node {
     private(set) var history = ExitHistory()
     /// Whether the node has had a process under this daemon since the latest reset.
     private(set) var hasRun = false
+    /// Whether the node is a job, and its latest run has succeeded.
+    private(set) var isDone = false
     /// How far the node has joined the cluster, according to the hooks.
     private(set) var membership = Membership.new
     /// Whether the hook `removed` was begun ahead of the removal.
@@ -121,6 +123,7 @@ final class Node {
     /// Whether its processes are being stopped or cleared away.
     var isEnding: Bool { state == .stopping || state == .backoff && hasProcesses }
     var folderPath: String { services.layout.nodePath(name) }
+    var workingPath: String { settings.workingPath(in: services.layout) }
     var logPath: String { services.layout.logPath(of: name) }
     var stored: StoredNode { StoredNode(settings: planned, folder: folder) }
 
@@ -170,6 +173,7 @@ final class Node {
         lifecycle = NodeLifecycle(policy: options.policy(of: settings), record: past)
         history = ExitHistory()
         hasRun = false
+        isDone = false
         membership = .new
         isDeparting = false
         if planned.id != .unused { planned.id = .awaited }
@@ -184,6 +188,7 @@ final class Node {
         history.exitedAt = recorded.lastExit?.at
         keepsFolder = recorded.keepsFolder
         membership = recorded.membership
+        isDone = recorded.isDone
         guard let earlier else { return }
         var settings = earlier.plan.node(recorded)
         settings.id = planned.id
@@ -319,6 +324,7 @@ final class Node {
         if survivor == nil || survivor?.kind == .unrecorded { use(planned) }
         guard let survivor else { return false }
         hasRun = true
+        isDone = false
         let (now, isPaused) = (loop.now, recorded.intent == .paused && process != nil)
         if process != nil {
             if services.mayStart { guessInputs(ofStartAt: survivor.startedAt) }
@@ -350,6 +356,8 @@ final class Node {
             driver.exited(status)
             report(.exited)
         }
+        // A job that exits with 0 at the stop signal has not finished its work.
+        isDone = settings.isJob && status.isSuccess && state != .stopping
         history.exited(at: Timestamp.now())
         handle { $0.exited(id, status: status, at: loop.now, using: &random) }
     }
@@ -382,7 +390,9 @@ final class Node {
     private func carryOut(_ actions: [LifecycleAction]) {
         for action in actions {
             switch action {
-            case .spawn(let id): report(.wantsProcess(id))
+            case .spawn(let id):
+                isDone = false
+                report(.wantsProcess(id))
             case .signal(let signal, let id): spawner.send(signal, to: id)
             case .killGroup(let id): spawner.send(.kill, to: id)
             case .verifyGroupEmpty(let id): checkGroup(of: id)
@@ -403,6 +413,10 @@ final class Node {
 
     private func record(_ news: LifecycleReport) {
         history.note(news)
+        if isDone {
+            guard case .stopped = news else { return }
+            return services.events.record(.nodeState, node: name, message: "\(name): done", state: state, isDone: true)
+        }
         switch news {
         case .killing(_, let reason) where reason.missedDeadline != nil:
             // What a silent process was doing cannot be found out after its exit.

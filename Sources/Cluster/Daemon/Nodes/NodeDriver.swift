@@ -40,6 +40,8 @@ protocol NodeDriver: AnyObject {
     var complaint: String? { get }
     /// Whether waiting will not cure the ``complaint``.
     var cannotGetReady: Bool { get }
+    /// Whether the process works with other nodes, and is not ready only because it listens nowhere.
+    var seemsToNeedNoPort: Bool { get }
     /// False if nothing could tell whether the process serves, so that it is healthy as long as it runs.
     var isHealthChecked: Bool { get }
     /// Fills in peers, pool and problems.
@@ -67,6 +69,7 @@ protocol NodeDriver: AnyObject {
 extension NodeDriver {
     func healthPolicyChanged() {}
     var cannotGetReady: Bool { false }
+    var seemsToNeedNoPort: Bool { false }
     var isHealthChecked: Bool { true }
     var traffic: TrafficPoll<PeerTraffic>? { nil }
     func requestTraffic() {}

@@ -88,6 +88,8 @@ final class ObservedNode: NodeDriver {
     }
 
     private func startProbe(of process: LatestProcess) {
+        // A job never gets ready.
+        if node.settings.isJob { return }
         probe = makeProbe(of: process.pid)
         mayOnlyDial = !node.settings.isPublic && probe is PortProbe
         if probe == nil { node.readinessChanged(true) }
@@ -118,6 +120,7 @@ final class ObservedNode: NodeDriver {
     // MARK: Questions
 
     var complaint: String? { probe?.complaint }
+    var seemsToNeedNoPort: Bool { if case .nowhere = wrongListener { true } else { false } }
     var isHealthChecked: Bool { probe != nil && !mayOnlyDial }
 
     func describe(in status: inout NodeStatus) {
@@ -274,17 +277,26 @@ final class ObservedNode: NodeDriver {
         guard node.state == .starting else { return }
         let others = drivers.nodes.all.filter { $0 !== node }
         let isOutlier = others.count(where: { $0.state == .ready }) > others.count / 2
-        let found = WrongListener(
+        var found = WrongListener(
             sockets,
             host: node.services.loopback.hosts == nil ? nil : node.settings.host,
             port: port,
             allowed: node.settings.listeningPorts,
-            outlier: isOutlier ? node.name : nil
+            outlier: isOutlier ? node.name : nil,
+            role: node.settings.role?.name
         )
+        if sockets.isEmpty, refusal == nil, probe is PortProbe,
+            seemsToNeedNoPort || drivers.mesh.peers(of: node)?.isEmpty == false
+        {
+            found = .nowhere(role: node.settings.role?.name)
+        }
         let isUnchanged = found?.text == wrongListener?.text
         wrongListener = found
         if isUnchanged, isListenerFinal { return }
-        isListenerFinal = if case .address = found { true } else { found != nil && isUnchanged && hasSettled(pid) }
+        isListenerFinal =
+            if case .address = found { true } else {
+                found != nil && isUnchanged && (seemsToNeedNoPort || hasSettled(pid))
+            }
         if isListenerFinal, let found { node.warn(found.text, advice: found.advice) }
     }
 

@@ -111,7 +111,9 @@ final class Adding {
         if updates { comparer.observe(compared) }
         let drifts = try comparer.compare(compared, with: latest, joinedBy: founders)
         if updates { try update.requirePrograms(of: drifts) }
-        let outOfDate = Set(drifts.filter { updates && !$0.reasons.isEmpty }.map(\.node.number))
+        // A plain `up` gives the nodes that it starts the new code, which may need the work of an edited job.
+        let stale = drifts.filter { updates ? !$0.reasons.isEmpty : $0.node.isDone && !($0.keys + $0.inputs).isEmpty }
+        let outOfDate = Set(stale.map(\.node.number))
         var changes = reconciler.changes(for: request, with: additions, outOfDate: outOfDate)
         let page = update.applied.current.plan.pagePort
         if let page, page != latest.plan.pagePort, drifts.count == nodes.all.count { changes.vacated.insert(page) }
@@ -146,7 +148,8 @@ final class Adding {
                 state: state(of: node),
                 activity: nodes.activity(of: node),
                 membership: node.membership,
-                hasFinished: node.hasFinished
+                hasFinished: node.hasFinished,
+                isDone: node.isDone
             )
         }
         return Reconciler(
@@ -165,7 +168,8 @@ final class Adding {
     private func prepare(_ starting: [Node], besides new: [Node], _ decision: Decision, updates: Bool) throws(APIError)
     {
         let (changes, latest) = (decision.changes, decision.configuration)
-        let renewed = decision.drifts?.filter { changes.starts($0.node.number) || !$0.reasons.isEmpty } ?? []
+        let renewed =
+            decision.drifts?.filter { changes.starts($0.node.number) || !$0.reasons.isEmpty && !$0.node.isDone } ?? []
         for node in starting + renewed.map(\.node) { update.ledger[node.number].renewal = .init() }
         guard let drifts = decision.drifts else { return try update.keepSettings(of: starting) }
         let others = drifts.filter { !changes.starts($0.node.number) }

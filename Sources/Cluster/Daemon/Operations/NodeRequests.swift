@@ -102,6 +102,7 @@ struct NodeRequests {
         switch operation {
         case .start, .restart:
             if let failure = node.failure { return .failure(APIError(.conflict, "\(node.name) failed: \(failure)")) }
+            if node.isDone { return done() }
             if lifecycle.state == .stopped {
                 return .failure(APIError(.conflict, "\(node.name) was stopped before it had started"))
             }

@@ -15,6 +15,8 @@ struct Reconciler {
         let membership: Membership
         /// Whether its program has finished by itself, so that no request has stopped it.
         var hasFinished = false
+        /// Whether it is a job that has succeeded.
+        var isDone = false
     }
 
     typealias Seat = (number: Int, role: NodeRole?)
@@ -52,6 +54,7 @@ struct Reconciler {
         changes.create = seats.map { (plan.node($0, as: $1, isPrivate: !request.isPublic), source(of: $0)) }
         changes.all = (nodes.map(\.settings) + changes.create.map(\.settings)).sorted(on: \.number)
         if let clash = changes.all.lazy.compactMap({ [all = changes.all] in plan.portClash(of: $0, among: all) }).first
+            ?? plan.publishingClash(among: changes.all)?.message
         {
             throw APIError(.configuration, "\(layout.configFile): \(clash)")
         }
@@ -69,6 +72,7 @@ struct Reconciler {
         case .present: choose(&changes, outOfDate, startsStopped: false)
         case .upTo, .configured: choose(&changes, outOfDate, startsStopped: true)
         }
+        repeatJobs(in: &changes)
         let new = changes.create.map { NodeStep.Subject($0.settings, next: $0.settings, .idle) }
         var actions: [Int: NodeStep.Action] = [:]
         for number in changes.start + new.map(\.number) { actions[number] = .start }
@@ -166,6 +170,7 @@ struct Reconciler {
                 if startsStopped { changes.start.insert(node.number) }
                 if let earlier { changes.vacated.formUnion(earlier.listeningPorts) }
             case .created, .stopped, .failed, .backoff:
+                if present.isDone, earlier == nil { continue }
                 let wasStopped = state == .stopped && !present.hasFinished
                 guard startsStopped || !wasStopped && earlier != nil else { continue }
                 changes.idle.append(node)
@@ -173,6 +178,18 @@ struct Reconciler {
             case .paused: continue
             }
         }
+    }
+
+    /// Runs a job again if an earlier role begins anew with empty folders, which lack its work.
+    private func repeatJobs(in changes: inout Changes) {
+        let done = nodes.filter { $0.isDone && plan.describes($0.settings) }.map(\.settings)
+        if done.isEmpty { return }
+        let roles = Set(nodes.map(\.settings.role?.name))
+        let causes =
+            changes.create.filter {
+                $0.source == .template && !$0.settings.isJob && !roles.contains($0.settings.role?.name)
+            }.map(\.settings)
+        for job in done where causes.contains(where: job.comesAfter) { changes.start.insert(job.number) }
     }
 
     private func numbers(where matches: (FolderSurvey.Entry) -> Bool) -> Set<Int> {
@@ -192,7 +209,7 @@ struct Reconciler {
     /// Checks that the cluster can run the hook `adding`, which needs nodes that are members already.
     private func checkMembers(for role: RolePlan) throws(APIError) {
         guard role.hooks.commands[.adding] != nil, !nodes.contains(where: { $0.membership == .member }),
-            let late = nodes.first(where: { $0.state != .ready })
+            let late = nodes.first(where: { $0.state != .ready && !$0.isDone })
         else { return }
         let (node, state) = (late.settings, late.state)
         throw APIError(

@@ -191,7 +191,7 @@ struct Reset: Operation {
 
     private var isInitialising: Bool { parts.nodes.admission.awaitsIDs || parts.nodes.admission.awaitsSetup }
     private var hookTime: Duration { plan.roles.map(\.hooks.timeout).reduce(plan.hooks.timeout, max) }
-    private var areReady: Bool { nodes.allSatisfy { $0.state == .ready } }
+    private var areReady: Bool { nodes.allSatisfy(\.isReadyOrDone) }
     private var isFormed: Bool { areReady && parts.mesh.progress(during: nil).isUp }
 
     private var timeToStart: Duration {
@@ -202,14 +202,14 @@ struct Reset: Operation {
 
     private func requireReady(since: Instant) throws(APIError) {
         if let problem = problem(since: since) { throw APIError(.conflict, problem) }
-        let late = nodes.filter { $0.state != .ready }
+        let late = nodes.filter { !$0.isReadyOrDone }
         guard let node = late.first(where: \.hasRun) ?? late.first else { return }
         throw APIError(.conflict, "\(node.name) is not ready after \(timeToStart.brief)\(reason(of: node))")
     }
 
     /// Returns why the cluster will not get ready; nil while it may.
     private func problem(since: Instant) -> String? {
-        for node in nodes where node.state != .ready {
+        for node in nodes where !node.isReadyOrDone {
             if node.failure != nil { return "\(node.name) failed\(reason(of: node))" }
             if node.driver.cannotGetReady, let complaint = node.driver.complaint { return "\(node.name) \(complaint)" }
             if !node.state.isMeantToRun { return "\(node.name) is \(node.state.rawValue)\(reason(of: node))" }

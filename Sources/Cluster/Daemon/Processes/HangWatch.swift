@@ -75,7 +75,9 @@ final class HangWatch {
         )
         // A late sample means that the daemon was suspended, and the answer to the check may be waiting.
         let isOverdue = node.loop.now >= silence.overdueFrom && node.loop.now - due < HangDetector.interval
-        if isOverdue, !silence.isStrict, examination.detector.hungTime == .zero, !examination.isReported {
+        if isOverdue, !silence.isStrict, examination.detector.hungTime == .zero, !examination.isReported,
+            !node.driver.seemsToNeedNoPort
+        {
             examination.isReported = true
             report(silence, of: pid)
         }
@@ -85,7 +87,9 @@ final class HangWatch {
 
     /// Adds to the driver's remark why a program that has missed its deadline still runs.
     func remark(after reason: String?) -> String? {
-        guard let current, let silence = node.lifecycle.silence, node.loop.now >= silence.overdueFrom else {
+        guard let current, let silence = node.lifecycle.silence, node.loop.now >= silence.overdueFrom,
+            !node.driver.seemsToNeedNoPort
+        else {
             return reason
         }
         return "\(reason ?? lack); \(current.detector.hungTime > .zero ? "it seems to hang" : Self.doubt)"

@@ -128,13 +128,21 @@ final class Launcher {
         }
         // With the marker, `down` would kill the user's shell or editor.
         variables[ProcessMarker.variable] = nil
-        return NodeSurroundings(directory: node.folderPath, variables: variables)
+        return NodeSurroundings(
+            directory: copy?.enclosure.redirected(node.workingPath) ?? node.workingPath,
+            variables: variables
+        )
     }
 
     private func filled(_ node: Node) throws(TemplateError) -> NodeSettings {
         var settings = node.settings
         if let other = copy?.otherCommand, other.nodes.contains(node.name) { settings.program = other.program }
-        return try settings.filled(among: nodes.visible(to: node))
+        settings = try settings.filled(among: nodes.visible(to: node))
+        do {
+            return try settings.withVariablesOfFiles(in: layout, inheriting: node.environment)
+        } catch {
+            throw TemplateError("env_file cannot be read: \(error)")
+        }
     }
 
     private func request(for node: Node) throws(TemplateError) -> SpawnRequest {
@@ -149,7 +157,7 @@ final class Launcher {
                 with: node.driver.environment,
                 marker: layout.marker(of: node.name)
             ),
-            workingDirectory: node.folderPath,
+            workingDirectory: node.workingPath,
             takesInput: settings.worker.takesInput,
             // Each node leads its own session, so that a paused node survives the daemon. Otherwise the daemon's exit
             // would orphan a stopped process group, which the kernel then sends SIGHUP (POSIX.1-2017, _Exit).

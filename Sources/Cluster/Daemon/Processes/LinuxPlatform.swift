@@ -67,6 +67,13 @@ final class LinuxPlatform: Platform {
     func check(_ changes: Changes, in configuration: Configuration, isInUse: Bool) throws(APIError) {
         try Preflight(plan: configuration.plan, layout: layout, loopback: launcher.network.book.loopback)
             .check(changes, launcher.templates, environment: configuration.environment, isInUse: isInUse)
+        let network = launcher.network
+        guard configuration.plan.publishesPorts, network.opensPublishedPorts else { return }
+        try network.requireForPublishing()
+        try PortCheck(layout: layout, vacated: changes.vacated).checkPublished(
+            of: changes.all,
+            besides: network.publisher
+        )
     }
 
     func check(_ program: NodeProgram, in node: NodeSettings) throws(APIError) {

@@ -29,6 +29,8 @@ struct NodeEnvironment {
     struct Additions {
         /// Variables that everything else overrides.
         var defaults: [String: String] = [:]
+        /// What a shell would say about its place, instead of the inherited values.
+        var place: [String: String] = [:]
         /// The contents of the node's `.env`, for programs that do not read it themselves.
         var dotEnv: [String: String] = [:]
         /// Variables that override everything else.
@@ -53,6 +55,7 @@ struct NodeEnvironment {
     func variables(of settings: NodeSettings, with additions: Additions, marker: String) -> [String: String] {
         var variables = inherited.filter { !Self.workerSettings.contains($0.key) }
         variables.merge(additions.defaults) { own, _ in own }
+        variables.merge(additions.place) { _, own in own }
         if settings.host != NodeSettings.sharedHost {
             variables["HOST"] = settings.host
             variables.merge(NameService.environment) { own, _ in own }
@@ -81,6 +84,8 @@ extension NodeEnvironment.Additions {
     /// Reads the node's `.env`, which users edit between starts. A node that the user has made need not have that file.
     init(fromFolderOf node: Node) {
         defaults = ["PORT": String(node.settings.port)]
+        place["HOSTNAME"] = node.aliases.hostName
+        if node.settings.worker.directory != nil { place["PWD"] = node.workingPath }
         do {
             dotEnv = try DotEnv.load(from: node.folderPath).environment
         } catch {

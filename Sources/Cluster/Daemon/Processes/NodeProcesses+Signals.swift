@@ -83,7 +83,7 @@ extension NodeProcesses {
         return members.filter { member in
             ProcessMarker.isPresent(layout.marker(of: node.name), in: member.pid)
                 || (try? Directory.linkTarget("/proc/\(member.pid)/cwd")).map {
-                    "\($0)/".hasPrefix("\(node.folderPath)/")
+                    $0.isWithin(node.workingPath)
                 }
                     == true
         }

@@ -20,6 +20,8 @@ struct CommandWalk {
     private static let unrelated: Set<String> = ["PATH", "PWD", "OLDPWD", "SHLVL", "TERM", "_"]
 
     let folder: String
+    /// Where the command starts: the node's folder, or its `directory`.
+    private let start: String
     private(set) var inputs: ProgramInputs = [:]
     /// The words of the command and its variables in which placeholders were filled.
     var ownWords: Set<String> = []
@@ -45,13 +47,14 @@ struct CommandWalk {
         self.templatePaths = templatePaths
         self.facts = facts
         folder = "\(directory)/\(node.name)"
+        start = node.workingPath(in: Layout(directory: directory))
     }
 
     // MARK: Words
 
     mutating func readCommand() {
-        read(ScriptWords(command: node.worker.command), in: [folder])
-        for (name, value) in node.environment where name != "PATH" { read(operand: value, in: [folder]) }
+        read(ScriptWords(command: node.worker.command), in: [start])
+        for (name, value) in node.environment where name != "PATH" { read(operand: value, in: [start]) }
     }
 
     /// - Parameter bases: the possible working directories, against which relative paths are resolved. There are
@@ -120,8 +123,9 @@ struct CommandWalk {
     mutating func replaceGuesses(by sources: [String]) {
         let patterns = SourcePatterns(sources, in: directory)
         let (program, hasBuild, top) = (node.worker.command.first, node.hooks.build != nil, directory)
+        let executable = paths(of: program ?? "", in: [start]).first
         inputs = inputs.filter { name, input in
-            guard let path = input.path, name != program else { return true }
+            guard let path = input.path, name != program, path != executable else { return true }
             let base = path.isWithin(top) ? top : File.split(path).folder
             return hasBuild && !sources.isEmpty && !input.mayBeData && patterns.includes(path, foundIn: base) != false
         }
@@ -162,13 +166,15 @@ struct CommandWalk {
                     addFiles(in: path, where: NodeTemplate.isCode)
                 }
             }
-            if found.isEmpty, !isSource, mayBeRead, part.contains("/") || bases.count > 1, !optional.contains(part),
+            if found.isEmpty, !isSource, mayBeRead, part.contains("/") || bases != [folder], !optional.contains(part),
                 let name = paths(of: part, in: bases).last.flatMap(name)
             {
                 inputs[name] = ProgramInput(fingerprint: .output, mayBeData: true)
             }
-            if found.isEmpty, isSource, part.hasPrefix("../"), !part.contains("$"), !part.contains("*") {
-                let path = File.normalised("\(folder)/\(part)")
+            if found.isEmpty, isSource, part.hasPrefix("../") || start != folder && part.hasPrefix("./"),
+                !part.contains("$"), !part.contains("*")
+            {
+                let path = File.normalised("\(start)/\(part)")
                 if let name = name(of: path) {
                     inputs[name] = ProgramInput(
                         fingerprint: isCode && !optional.contains(part) ? .missing : .none,
@@ -269,9 +275,9 @@ struct CommandWalk {
         defer { depth -= 1 }
         let source = facts.source(at: path)
         let home = File.split(path).folder
-        if let interpreter = source.interpreter { read(program: interpreter, in: [folder]) }
+        if let interpreter = source.interpreter { read(program: interpreter, in: [start]) }
         guard isInProject else { return }
-        if let script = source.script { read(script, in: [home, folder]) }
+        if let script = source.script { read(script, in: [home, start]) }
         let roots = root.isEmpty ? [home] : root
         for file in source.imports.files(besides: home, roots: roots, facts) { add(file, root: roots) }
     }

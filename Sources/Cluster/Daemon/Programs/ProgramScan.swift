@@ -61,7 +61,9 @@ final class ProgramScan {
         known[node.template] = (templates.revision, paths)
         // Without the other nodes, `add` and `remove` cannot change what the command names.
         let filled = (try? node.filled(among: [node])) ?? node
-        var walk = CommandWalk(filled, environment, directory: layout.directory, templatePaths: paths, facts)
+        // If a file of `env_file` cannot be read, the node's start reports that.
+        let complete = (try? filled.withVariablesOfFiles(in: layout, inheriting: environment)) ?? filled
+        var walk = CommandWalk(complete, environment, directory: layout.directory, templatePaths: paths, facts)
         facts.beginScan(ofNodeIn: walk.folder)
         if !node.traits.comesWithSupervisor {
             if filled.worker != node.worker { walk.ownWords = Self.words(of: filled).subtracting(Self.words(of: node)) }
@@ -74,6 +76,7 @@ final class ProgramScan {
             }
         }
         if let sources = node.sources { walk.replaceGuesses(by: sources) }
+        for file in node.worker.environmentFiles { walk.add(File.normalised(layout.path(of: file))) }
         var inputs = walk.inputs
         inputs[NodeTemplate.settingsFile] = facts.input(
             at: "\(walk.folder)/\(NodeTemplate.settingsFile)",

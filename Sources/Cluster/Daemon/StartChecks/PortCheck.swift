@@ -45,6 +45,40 @@ struct PortCheck {
         }
     }
 
+    /// Checks that the ports of `publish` are free, or held by this cluster's own wire process.
+    func checkPublished(of nodes: [NodeSettings], besides wire: Int32?) throws(APIError) {
+        for node in nodes {
+            for port in node.published.keys.sorted() where !vacated.contains(port) {
+                for address in SocketAddress.loopbacks(port: UInt16(clamping: port)) {
+                    guard let (problem, remedy) = obstacle(toPublishingAt: address, besides: wire) else { continue }
+                    throw APIError(
+                        .portInUse,
+                        "port \(port) \(problem), and \(node.nameWithRole) publishes it; \(remedy), or set another "
+                            + "number under `publish` in \(layout.configFile)"
+                    )
+                }
+            }
+        }
+    }
+
+    private func obstacle(toPublishingAt address: SocketAddress, besides wire: Int32?) -> (String, remedy: String)? {
+        do {
+            _ = try StreamSocket.listen(on: address, backlog: 1)
+            return nil
+        } catch {
+            if error.isPermissionDenied { return ("is reserved for root", "allow it to your user") }
+            guard let inode = try? TCPSocket.inode(serving: address, .tcp) else {
+                return ("cannot be opened (\(error))", "try again")
+            }
+            if wire.map(TCPSocket.inodes)?.contains(inode) == true { return nil }
+            guard let holder = try? PortHolder.find(inode: inode) else {
+                return ("is taken by another user's process", "end that process")
+            }
+            if holder.pid != CurrentProcess.pid, BorrowedPort.claim(Int(address.port ?? 0)) { return nil }
+            return ("is taken by pid \(holder.pid) (\(holder.command))", remedy(for: holder.pid) ?? "end that process")
+        }
+    }
+
     private func holders(of taken: [(node: NodeSettings, port: UInt16)]) throws(SystemCallError) -> [PortHolder.Answer]
     {
         if loopback.isPlain {
@@ -98,9 +132,12 @@ struct PortCheck {
 
     /// Returns how to stop the cluster to which a process belongs; nil if it belongs to none.
     private func remedy(for pid: Int32) -> String? {
-        guard let origin = ProcessMarker.cluster(of: pid) else { return nil }
+        // A wire process, which holds published ports, has no marker. It works in its cluster's directory.
+        let folder = (try? Directory.canonicalPath("/proc/\(pid)/cwd")).map { Layout(directory: $0) }
+        let isWire = folder?.runningDaemon.map { (try? ProcessStat.read(pid: pid))?.parent == $0 } == true
+        guard let origin = ProcessMarker.cluster(of: pid) ?? (isWire ? folder?.directory : nil) else { return nil }
         // The cluster may have moved since it started the process.
-        let places = [try? Directory.canonicalPath("/proc/\(pid)/cwd/.."), origin].compactMap(\.self)
+        let places = [origin, try? Directory.canonicalPath("/proc/\(pid)/cwd/..")].compactMap(\.self)
         if let place = places.first(where: { Layout(directory: $0).hasRecord }) {
             return "stop the cluster in \(place) with `supervisor -C \(ReadableText.forShell(place)) down --keep`"
         }

@@ -26,14 +26,25 @@ struct Preflight {
         let new = changes.create.map(\.settings)
         if !new.isEmpty { try DescriptorNeed(changes.all.count, of: plan).check(isInUse: isInUse) }
         let selected = (changes.existing + new).sorted(on: \.number)
-        try WorkerProgram.require(filled(selected, among: changes.all), in: templates, environment: environment)
+        try requireDirectories(of: selected)
+        try WorkerProgram.require(
+            filled(selected, among: changes.all, environment),
+            in: templates,
+            environment: environment
+        )
         // The programs of hooks and of the readiness check run only after the folders are made.
         for role in plan.allRoles {
             guard var node = selected.first(where: { $0.role?.name == role.name }) else { continue }
-            let ready = role.name != nil && node.number == changes.all.first?.number ? plan.hooks.commands[.ready] : nil
+            let ready =
+                role.name != nil && node.number == changes.all.first(where: { !$0.isJob })?.number
+                ? plan.hooks.commands[.ready] : nil
             for (key, command) in role.commands + (ready.map { [("hooks.ready", $0)] } ?? []) {
                 node.program = NodeProgram(command: command, key: key + (role.name.map { " of the role \($0)" } ?? ""))
-                try WorkerProgram.require(filled([node], among: changes.all), in: templates, environment: environment)
+                try WorkerProgram.require(
+                    filled([node], among: changes.all, environment),
+                    in: templates,
+                    environment: environment
+                )
             }
         }
         try PortCheck(layout: layout, loopback: loopback, vacated: changes.vacated).check(
@@ -58,9 +69,30 @@ struct Preflight {
         try PortCheck(layout: layout, loopback: loopback).check(ended.map(plan.node))
     }
 
-    private func filled(_ nodes: [NodeSettings], among all: [NodeSettings]) throws(APIError) -> [NodeSettings] {
+    /// Checks each `directory`, unless the hook `setup` or a job may yet make it.
+    private func requireDirectories(of nodes: [NodeSettings]) throws(APIError) {
+        for node in nodes where node.worker.directory != nil && plan.hooks.commands[.setup] == nil {
+            let path = node.workingPath(in: layout)
+            guard !path.isWithin(layout.nodePath(node.name)),
+                (try? FileInfo(at: path, followingLinks: true))?.kind != .folder,
+                !nodes.contains(where: { $0.isJob && node.comesAfter($0) })
+            else { continue }
+            throw APIError(
+                .configuration,
+                "\(node.nameWithRole) cannot run in \(path): there is no such folder; create it, or correct `directory`"
+            )
+        }
+    }
+
+    private func filled(_ nodes: [NodeSettings], among all: [NodeSettings], _ environment: [String: String])
+        throws(APIError) -> [NodeSettings]
+    {
         do throws(TemplateError) {
-            return try nodes.map { node throws(TemplateError) in try node.filled(among: all) }
+            return try nodes.map { node throws(TemplateError) in
+                let filled = try node.filled(among: all)
+                // The files may set PATH. One that cannot be read is yet to be written by a hook.
+                return (try? filled.withVariablesOfFiles(in: layout, inheriting: environment)) ?? filled
+            }
         } catch {
             throw APIError(.configuration, "\(layout.configFile): \(error.message)")
         }

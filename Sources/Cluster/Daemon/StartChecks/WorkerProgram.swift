@@ -51,11 +51,12 @@ struct WorkerProgram: Equatable, Sendable {
 private struct ProgramSearch: Hashable {
     private let configured: NodeProgram
     private let searchPath: String
-    private let template: String
+    /// Nil if the node works in another folder than its own.
+    private let template: String?
 
     init(_ node: NodeSettings, _ environment: [String: String]) {
         configured = node.program
-        template = node.template
+        template = node.workingDirectory == node.name ? node.template : nil
         searchPath = WorkerProgram.searchPath(of: node, inheriting: environment)
     }
 
@@ -72,7 +73,7 @@ private struct ProgramSearch: Hashable {
             return WorkerProgram(command: name)
         }
         if name.contains("/") {
-            try check(try templates.named(template))
+            if let template { try check(try templates.named(template)) }
             return WorkerProgram(command: name)
         }
         guard let path = inSearchPath else { throw missing("not in the PATH (\(searchPath))") }

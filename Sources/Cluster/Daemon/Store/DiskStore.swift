@@ -113,7 +113,12 @@ final class DiskStore: NodeStore {
                     switch source {
                     case .user: .original
                     case .kept(let kept): kept
-                    case .template: try folders.prepare(node.name, files[node.number] ?? [])
+                    case .template:
+                        try folders.prepare(
+                            node.name,
+                            files[node.number] ?? [],
+                            hostName: plan.hosts == .separate ? node.name : nil
+                        )
                     }
                 new.append((StoredNode(settings: node, folder: folder), try clones[node.number]?.complete() ?? []))
             }
@@ -305,7 +310,9 @@ final class DiskStore: NodeStore {
         let path = layout.nodePath(node.name)
         let isMissing = try FileInfo.ifExists(at: path) == nil
         // A script may have put a new clone in a deleted one's place.
-        if let pid, let place = try? Directory.linkTarget("/proc/\(pid)/cwd"), place != path {
+        if let pid, node.settings.worker.directory == nil, let place = try? Directory.linkTarget("/proc/\(pid)/cwd"),
+            place != path
+        {
             return isMissing ? place.hasSuffix(" (deleted)") : place == "\(path) (deleted)"
         }
         if isMissing || original == nil { return isMissing }

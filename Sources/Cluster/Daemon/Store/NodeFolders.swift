@@ -22,13 +22,14 @@ struct NodeFolders {
     /// - Returns: the folder's identity, to be recorded before ``moveIntoPlace(_:)``.
     func prepare(
         _ name: String,
-        _ files: [NodeFile]
+        _ files: [NodeFile],
+        hostName: String? = nil
     ) throws(SystemCallError) -> FolderIdentity {
         let path = layout.unfinishedNodePath(name)
         try deleteLeftover(path)
         do {
             try Directory.create(path)
-            let identity = try FolderIdentity.mark(path)
+            let identity = try FolderIdentity.mark(path, hostName: hostName)
             try fill(path, with: files)
             return identity
         } catch {

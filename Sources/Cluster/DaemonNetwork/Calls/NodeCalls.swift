@@ -42,7 +42,8 @@ final class NodeCalls: EventSource {
         sockets = SocketCalls(calls, on: NodeName.number(ofName: node), all.book)
         self.all = all
         super.init()
-        sockets.traffic = self
+        // A job's traffic is that of a command: it makes no links, and meets no faults.
+        if endpoint?.settings.isJob != true { sockets.traffic = self }
         try all.loop.register(sockets.calls.descriptor.rawValue, source: self, interest: .readable)
     }
 
@@ -169,7 +170,8 @@ final class NodeCalls: EventSource {
     }
 
     private func leaveToWire() {
-        guard !isWithWire else { return }
+        // An older wire process would not know the names of roles.
+        guard !isWithWire, wire.revision >= .aliases || all.book.aliases.byNode.isEmpty else { return }
         isWithWire = true
         releaseSyncsUnknownToWire()
         // Even without an interest, epoll reports the exit of the last process. This cannot fail for a registered one.

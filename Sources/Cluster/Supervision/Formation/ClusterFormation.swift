@@ -1,3 +1,5 @@
+import Basics
+
 /// Tracks the links and pools of the mesh, and decides whether it is formed and converged.
 ///
 /// Each report about a link takes constant time whatever the size of the cluster; a change of a node takes time
@@ -33,7 +35,7 @@ package struct ClusterFormation: Sendable {
 
     /// The number of pairs of ready nodes that should be linked. In a partial mesh this may visit all links.
     package var linksExpected: Int {
-        isPartial ? links + max(0, componentCount - 1) : pairsExpected
+        isPartial ? links + max(0, countComponents(withExcused: false) - 1) : pairsExpected
     }
 
     /// Whether all ready nodes are connected through each other.
@@ -203,21 +205,38 @@ extension ClusterFormation {
     }
 
     /// The number of connected components that the ready nodes form.
-    var componentCount: Int {
+    var componentCount: Int { countComponents(withExcused: true) }
+
+    /// The ready nodes outside the largest component, or of several such, outside that with the oldest node.
+    package var outsiders: Set<String> {
+        var components: [Int: [Member]] = [:]
+        _ = countComponents(withExcused: true) { components[$1, default: []].append($0) }
+        let ranked = components.values.sorted(on: { (-$0.count, $0.map(\.ordinal).min() ?? 0) }, by: <)
+        return Set(ranked.dropFirst().joined().map(\.name))
+    }
+
+    /// Sets the nodes that need no link in a partial mesh.
+    package mutating func excuse(_ names: Set<String>) {
+        for (name, ordinal) in ordinals { members[ordinal]?.isExcused = names.contains(name) }
+    }
+
+    /// - Parameter withExcused: whether a component counts that has only excused nodes.
+    private func countComponents(withExcused: Bool, visit: (Member, _ component: Int) -> Void = { _, _ in }) -> Int {
         // The daemon counts in each turn with a change, so each member is looked up only once.
         var isUnseen = [Bool](repeating: false, count: Int(nextOrdinal))
         for member in members.values { isUnseen[Int(member.ordinal)] = member.isReady }
         var unseen = readyCount
         var count = 0
-        for member in members.values where isUnseen[Int(member.ordinal)] {
+        for member in members.values where isUnseen[Int(member.ordinal)] && (withExcused || !member.isExcused) {
             var pending: [Member] = []
             func reach(_ member: Member) {
                 isUnseen[Int(member.ordinal)] = false
                 unseen -= 1
                 pending.append(member)
+                visit(member, count)
             }
-            reach(member)
             count += 1
+            reach(member)
             // In a dense mesh, such as a DHT, the links of a few nodes already lead to all.
             while unseen > 0, let next = pending.popLast() {
                 for ordinal in next.peers.elements + next.reportedBy.elements where isUnseen[Int(ordinal)] {

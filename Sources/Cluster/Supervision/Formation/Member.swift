@@ -26,6 +26,8 @@ struct Member: Sendable {
     let reach: NodeReach
     let isNative: Bool
     var isReady = false
+    /// Whether a partial mesh counts as connected without this node.
+    var isExcused = false
     /// The nodes to which this one reports links.
     var peers = SortedSet<Ordinal>()
     /// The nodes that report links to this one.

@@ -6,8 +6,11 @@ package struct NameQuery: Equatable, Sendable {
     private static let addressType: [UInt8] = [0, 1]
     private static let pointerType: [UInt8] = [0, 12]
     private static let internetClass: [UInt8] = [0, 1]
-    /// How long an answer may be kept, in seconds.
-    private static let lifetime: [UInt8] = [0, 0, 0, 60]
+    /// How long an answer may be kept, in seconds. A role gains and loses nodes.
+    private static let lifetime: [UInt8] = [0, 0, 0, 5]
+    /// The limit for an answer over UDP, and the size of a record with an IPv4 address.
+    private static let maxAnswerBytes = 512
+    private static let addressRecordBytes = 16
 
     /// The parts of the name, in lower case.
     package let labels: [String]
@@ -41,29 +44,30 @@ package struct NameQuery: Equatable, Sendable {
         return bytes.reversed().reduce(0) { $0 << 8 | UInt32($1) }
     }
 
-    /// Returns the answer that the name has this IPv4 address, and nothing else.
-    package func answer(address: UInt32) -> [UInt8] {
-        answer(Self.addressType, [24, 16, 8, 0].map { UInt8(truncatingIfNeeded: address >> $0) })
+    /// Returns the answer that the name has these IPv4 addresses, or as many of them as fit.
+    package func answer(addresses: [UInt32]) -> [UInt8] {
+        let fitting = addresses.prefix((Self.maxAnswerBytes - start.count) / Self.addressRecordBytes)
+        return answer(Self.addressType, fitting.map { withUnsafeBytes(of: $0.bigEndian, Array.init) })
     }
 
-    /// Returns the answer that the address has this name of one label.
+    /// Returns the answer that the address has this name.
     package func answer(name: String) -> [UInt8] {
-        let label = name.utf8.prefix(Self.maxLabelBytes)
-        return answer(Self.pointerType, [UInt8(label.count)] + label + [0])
+        let labels = name.utf8.prefix(Self.maxLabelBytes).split(separator: UInt8(ascii: "."))
+        return answer(Self.pointerType, [labels.flatMap { [UInt8($0.count)] + $0 } + [0]])
     }
 
-    /// Returns an answer with one record if the question asks for its type, and otherwise with none.
-    private func answer(_ type: [UInt8], _ data: [UInt8]) -> [UInt8] {
+    /// Returns an answer with these records if the question asks for their type, and otherwise with none.
+    private func answer(_ type: [UInt8], _ records: [[UInt8]]) -> [UInt8] {
         let isAsked = start.suffix(4).starts(with: type)
         // An authoritative response that repeats whether recursion was desired, and offers it.
         let flags: [UInt8] = [0x84 | start[2] & 1, 0x80]
-        let counts: [UInt8] = [0, 1, 0, isAsked ? 1 : 0, 0, 0, 0, 0]
+        let counts: [UInt8] = [0, 1, 0, isAsked ? UInt8(records.count) : 0, 0, 0, 0, 0]
         var message = Array(start.prefix(2)) + flags + counts
         message += start.dropFirst(Self.headerBytes)
         guard isAsked else { return message }
         let nameOfQuestion: [UInt8] = [0xC0, UInt8(Self.headerBytes)]
-        for part in [nameOfQuestion, type, Self.internetClass, Self.lifetime, [0, UInt8(data.count)], data] {
-            message += part
+        for data in records {
+            message += [nameOfQuestion, type, Self.internetClass, Self.lifetime, [0, UInt8(data.count)], data].joined()
         }
         return message
     }

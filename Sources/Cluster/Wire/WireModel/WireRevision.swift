@@ -20,8 +20,10 @@ package enum WireRevision: Int, CaseIterable, Comparable, Sendable {
     case places
     /// Also downlinks, and servers outside the cluster. The daemon now delays the handshakes.
     case congestionWindows
+    /// Names of roles and hosts, and published ports.
+    case aliases
 
-    package static let current = congestionWindows
+    package static let current = aliases
 
     package static func < (left: Self, right: Self) -> Bool { left.rawValue < right.rawValue }
 }
@@ -38,6 +40,7 @@ extension WireOrder {
         case .pipes, .forgetPipes: .pipes
         case .watched: .readers
         case .reportTraffic, .forgetTraffic: .byteCounts
+        case .publish: .aliases
         }
     }
 }

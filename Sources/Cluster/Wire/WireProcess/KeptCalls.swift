@@ -10,7 +10,7 @@ import WireModel
 /// calls itself while no daemon runs, and from the node's first datagram on, so that datagrams never wait for the daemon.
 final class KeptCalls: EventSource {
     /// The calls that a program makes for each datagram, or for each socket from which it sends.
-    private static let ownKinds: [InterceptedCall.Kind] = [.send, .socket, .duplicate, .ownAddress]
+    private static let ownKinds: [InterceptedCall.Kind] = [.send, .socket, .duplicate, .ownAddress, .hostName]
     /// How often the answered calls are removed from those that the daemon was given, or delays.
     private static let maxForwarded = 64
 

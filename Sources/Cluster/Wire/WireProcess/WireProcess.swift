@@ -14,6 +14,7 @@ import WireModel
 //     DatagramLink        the datagrams from one node to another: passes them to a DatagramQueue, and sends them later
 //     WireNetwork         gives links their distance, lets them take turns on the uplinks, and measures lateness
 //     Pipes/              the messages of nodes that speak Maelstrom's protocol; PipeCarrier has their map
+//     Publishing/         a PortForwarder listens on each port of `publish`, and joins two ForwardedEnds for each client
 //     KeptCalls           answers a node's intercepted calls, once it sends datagrams and while no daemon runs
 //
 // This target makes the system calls. WireModel decides about the bytes, and DaemonNetwork supplies the sockets.
@@ -37,6 +38,7 @@ package final class WireProcess: EventSource {
     private var datagramLinks: [SIMD2<Int>: DatagramLink] = [:]
     /// Nil until a node speaks Maelstrom's protocol.
     private var pipes: PipeCarrier?
+    private var forwarders: [UInt16: [PortForwarder]] = [:]
     private var faults = Faults()
     let book = SocketBook()
     private(set) lazy var network = WireNetwork(self)
@@ -173,6 +175,7 @@ package final class WireProcess: EventSource {
                 let back = RelayEnd(.accepter, accepter, link(from: to, to: from), self)
                 try add(RelayedConnection(id, self, dialler: forth, accepter: back))
             case .pipes(let order): try takePipes(order, &descriptors)
+            case .publish(let ports): publish(Set(ports.map(UInt16.init(clamping:))))
             case .forgetPipes: pipes.take()?.close()
             case .faults(let faults): apply(faults)
             case .trap(let trap): traps.arm(trap)
@@ -252,6 +255,15 @@ package final class WireProcess: EventSource {
     private func ends(of node: Int) -> [RelayEnd] {
         let name = NodeName.name(of: node)
         return connections.values.flatMap(\.ends).filter { $0.link.isSlow && $0.link.from == name }
+    }
+
+    private func publish(_ ports: Set<UInt16>) {
+        for port in forwarders.keys where !ports.contains(port) {
+            for forwarder in forwarders.removeValue(forKey: port) ?? [] { forwarder.close() }
+        }
+        for port in ports where forwarders[port] == nil {
+            forwarders[port] = SocketAddress.loopbacks(port: port).map { PortForwarder(at: $0, self) }
+        }
     }
 
     // MARK: Pipes

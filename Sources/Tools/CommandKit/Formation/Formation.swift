@@ -20,8 +20,8 @@ package struct Formation {
     private let start = MonotonicClock.now()
     /// How long a restarted node must stay up to count as ready, once others have failed.
     private static let minStableUptime: Duration = .seconds(3)
-    /// How long to wait for the next link, if a failed node may be the only one that joins the others.
-    private static let maxLinkDelay: Duration = .seconds(3)
+    /// How long to wait for the next event once a node has failed. The others may need that node, and never get ready.
+    private static let maxSilence: Duration = .seconds(3)
 
     /// Subscribes to events; create it before starting nodes, so that no event is missed.
     package init(_ client: ControlClient, _ console: Console) throws(Failure) {
@@ -46,11 +46,11 @@ package struct Formation {
         var isLate = false
         defer { line.clear() }
         while !isLate {
-            if progress.mayBeCutApart {
+            if progress.mayBeCutApart || !progress.isSettled && progress.isLost {
                 isLate = try !take(
                     next: &progress,
                     &line,
-                    until: min(deadline, MonotonicClock.now() + Self.maxLinkDelay)
+                    until: min(deadline, MonotonicClock.now() + Self.maxSilence)
                 )
             } else if !progress.isSettled {
                 isLate = try !take(next: &progress, &line, until: deadline)
@@ -63,6 +63,7 @@ package struct Formation {
         line.clear()
         let document = try client.statusDocument()
         let cluster = try FormedCluster(document: document, duration: MonotonicClock.now() - start)
+        let isLost = progress.isLost
         if isLate { progress.take(cluster.status) }
         // A node that is stopped after the mesh has formed does not make the command fail.
         let halted = progress.halted.filter { added?.contains($0) ?? true }
@@ -73,7 +74,7 @@ package struct Formation {
         if let problem = progress.hookFailure {
             throw Failure(.failed, problem, advice: "Fix this, then type: supervisor up")
         }
-        if isLate && !progress.isSettled {
+        if isLate && !progress.isSettled && (progress.mayBeCutApart || !isLost) {
             let shortfall = Shortfall(cluster.status)
             throw (progress.mayBeCutApart ? shortfall.failedNodes : nil) ?? shortfall.timeout()
         }
@@ -131,6 +132,9 @@ package struct Formation {
         if !waiting.isEmpty {
             reports.append("\(NodeName.text(of: waiting)) will start when the earlier roles are ready")
         }
+        let late = status.nodes.filter { $0.state == .starting && $0.waitsFor.isEmpty && failures[$0.name] == nil }
+        if !late.isEmpty { reports.append("not waiting for \(NodeName.text(of: late.map(\.name))), still starting") }
+        if status.nodes.contains(where: { $0.role != nil }) { reports += status.notes }
         let wanted = added ?? status.nodes.map(\.name)
         let code: ExitCode = wanted.allSatisfy { failures[$0] != nil || waiting.contains($0) } ? .failed : .someOnly
         let names = failed.map(\.name)
@@ -172,7 +176,7 @@ package struct FormedCluster {
         let nodes = ReadableText.count(progress.ready, "node")
         let links = ReadableText.count(status.mesh.links, "link")
         let time = ReadableText.duration(seconds: duration.seconds)
-        if progress.isLinkless {
+        if progress.isLinkless || status.mesh.isFormed && status.mesh.idle > 0 {
             console.note("\(progress.readyText) in \(time), \(progress.linksText)")
         } else if progress.ready < 2 {
             console.note("\(progress.readyText) in \(time)")
@@ -209,6 +213,8 @@ package struct FormationProgress: Equatable, Sendable {
     private var awaited: Set<String>
     /// The awaited nodes that were stopped, paused or removed meanwhile, and so will not get ready.
     private(set) var halted: Set<String> = []
+    /// The jobs that have succeeded meanwhile, and that the mesh no longer counts.
+    private var done: Set<String> = []
     /// Whether the whole cluster is being stopped. The wait then ends with the daemon.
     private var isGoingDown = false
     /// The message about a failed hook.
@@ -230,6 +236,7 @@ package struct FormationProgress: Equatable, Sendable {
         if event.kind == .nodeRemoved, let node = event.node { halt(node) }
         guard let node = event.node, let state = event.state else { return }
         switch state {
+        case .stopped where event.isDone: done.insert(node)
         case .stopped, .paused: halt(node)
         case .stopping: break
         case .created, .starting, .ready, .unready, .backoff, .failed:
@@ -272,17 +279,20 @@ package struct FormationProgress: Equatable, Sendable {
 
     private var areNodesSettled: Bool {
         // If all nodes fail again, the mesh stays as it was, and no event describes it.
-        guard let progress else { return failures.count + halted.count >= wanted }
-        return progress.nodes + halted.count >= wanted
+        guard let progress else { return failures.count + halted.count + done.count >= wanted }
+        return progress.nodes + halted.count + done.count >= wanted
             && progress.isSettled(failed: failures.count + failedBefore.count + progress.mesh.blocked)
     }
+
+    /// Whether the command is bound to fail, however long the other nodes take. It still waits for a hook.
+    var isLost: Bool { !failures.isEmpty && progress?.mesh.hook == nil }
 
     /// Whether a restarted node may soon fail like others have, probably for the same reason.
     var mayFailFurther: Bool { !failures.isEmpty && !restarting.isEmpty }
 
     /// `3 of 10 nodes ready, 2 of 45 links`, or for a partial mesh `3 of 10 nodes ready, 2 links`.
     var text: String {
-        let nodes = max(wanted - halted.count, progress?.nodes ?? 0)
+        let nodes = max(wanted - halted.count - done.count, progress?.nodes ?? 0)
         if let hook = progress?.mesh.hook { return "running the hook `\(hook)`" }
         let ready = "\(progress?.ready ?? 0) of \(ReadableText.count(nodes, "node")) ready, "
         if let mesh = progress?.mesh, mesh.degree != nil || mesh.isSparse {

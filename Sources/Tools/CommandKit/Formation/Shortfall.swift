@@ -6,6 +6,8 @@ import Supervision
 /// What keeps a mesh from being formed or converged: nodes that are not ready, missing links, differing pools.
 package struct Shortfall {
     private static let maxLines = 10
+    private static let adviceOnNoPort =
+        "If a program listens on no port, give it `health: {check: none}` in cluster.yaml"
 
     private let status: ClusterStatus
 
@@ -32,7 +34,7 @@ package struct Shortfall {
 
     /// Returns a line for each thing that is missing, after those for the faults.
     package func lines(includingPools: Bool) -> [String] {
-        var lines = status.nodes.filter { $0.state != .ready }.map(\.stateText)
+        var lines = status.nodes.filter { $0.state != .ready && !$0.isDone }.map(\.stateText)
         lines += status.mesh.degree == nil && !status.mesh.isSparse ? missingLinks : separateParts
         if let hook = status.mesh.hook { lines.append("the hook `\(hook)` is still running") }
         if includingPools, lines.isEmpty { lines += poolDifferences }
@@ -60,7 +62,7 @@ package struct Shortfall {
         let links = "\(status.mesh.links) of \(ReadableText.count(status.mesh.linksExpected, "link"))"
         if status.mesh.links < status.mesh.linksExpected { return links }
         if progress.ready < progress.nodes || progress.ready == 0 {
-            return "\(progress.ready) of \(ReadableText.count(status.nodes.count, "node")) ready"
+            return "\(progress.ready) of \(ReadableText.count(status.nodes.count { !$0.isDone }, "node")) ready"
         }
         if status.mesh.hook != nil { return "it waits for a hook" }
         return status.mesh.isFormed ? links : "no node can dial another"
@@ -73,13 +75,18 @@ package struct Shortfall {
         }
         let explained = status.nodes.filter { $0.reason != nil && !$0.isSlowToStart && $0.waitsFor.isEmpty }
         if status.mesh.hook == nil, let waiting = explained.first(where: { $0.state != .ready }) {
+            if waiting.pid != nil, waiting.peers?.isEmpty == false, (waiting.listens ?? []).isEmpty {
+                return "\(Self.adviceOnNoPort), then type: supervisor up --update"
+            }
             return "Fix this, then type: supervisor restart \(waiting.name) --update"
                 + (waiting.host == "localhost" ? "\nA program finds the port of its node in the variable PORT" : "")
         }
         let mayLinkOnDemand = !isStarting && !status.mesh.isFormed && readyNodes.contains { $0.transactions == nil }
-        let mayLackPort = status.nodes.contains { $0.state == .starting && $0.pid != nil && ($0.listens ?? []).isEmpty }
+        let mayLackPort = status.members.contains {
+            $0.state == .starting && $0.pid != nil && ($0.listens ?? []).isEmpty
+        }
         return "Wait longer with: supervisor wait \(includingPools ? "--converged " : "")--timeout 2m"
-            + (mayLackPort ? "\nIf a program listens on no port, give it `health: {check: none}` in cluster.yaml" : "")
+            + (mayLackPort ? "\n" + Self.adviceOnNoPort : "")
             + (mayLinkOnDemand
                 ? "\nIf your nodes connect only on demand, add `mesh: {links: none}` to cluster.yaml" : "")
     }
@@ -133,13 +140,7 @@ package struct Shortfall {
 
     /// In a partial mesh, the parts that are not linked with each other.
     private var separateParts: [String] {
-        var rest = readyNodes.map(\.name)
-        var parts: [[String]] = []
-        while let first = rest.first {
-            let part = status.readyNodes(reachableFrom: first, unknownPeers: [])
-            parts.append(rest.filter(part.contains))
-            rest.removeAll(where: part.contains)
-        }
+        let parts = status.linkedParts
         guard parts.count > 1 else { return [] }
         return parts.map { part in
             part.count == 1
@@ -208,6 +209,6 @@ extension NodeStatus {
                 ?? (exit.cause == .signal(Signal.kill.name) ? nil : CrashDiagnosis.relevantLines(log).last)
             return said.map { "\(exit.cause.text): \($0)" }
         }
-        return "\(name) is \(state.rawValue)" + ((reason ?? crash).map { ": \($0)" } ?? "")
+        return "\(name) is \(stateWord)" + ((reason ?? crash).map { ": \($0)" } ?? "")
     }
 }

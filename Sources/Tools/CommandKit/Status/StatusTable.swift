@@ -23,7 +23,9 @@ package struct StatusTable {
     /// The table of nodes, a line about the mesh, and its faults.
     package var text: String {
         guard !nodes.isEmpty else { return summary }
-        let notes = status.notes.flatMap { ReadableText.lines(of: $0, width: width ?? 120) }
+        let notes = (status.notes + [status.noteOnIdleNodes].compactMap(\.self)).flatMap {
+            ReadableText.lines(of: $0, width: width ?? 120)
+        }
         let end = [summary] + faults + notes.map { style(.caution, $0) } + explanations
         // Two lines are for the headings and the blank line below the nodes.
         let shown = shownNodes(inLines: lineLimit.map { $0 - end.count - 2 })
@@ -59,7 +61,8 @@ package struct StatusTable {
                 ("PORT", .right),
             ]
                 + names.map { ($0.uppercased(), .right) } + Self.networkColumns + [
-                    ("LISTENS", .left), ("PEERS", .right), ("TRANSACTIONS", .right), ("RESTARTS", .right),
+                    ("LISTENS", .left), ("PUBLISHED", .left), ("PEERS", .right), ("TRANSACTIONS", .right),
+                    ("RESTARTS", .right),
                     ("UPTIME", .right), ("MEMORY", .right), ("REMARKS", .left),
                 ]
         )
@@ -83,12 +86,13 @@ package struct StatusTable {
             Table.Cell(node.name, .strong),
             Table.Cell(node.role ?? ""),
             Table.Cell(node.printedID.map(ids.short) ?? node.protocolID ?? ""),
-            Table.Cell(node.state.rawValue, node.state.tone),
+            Table.Cell(node.stateWord, node.isDone ? .good : node.state.tone),
             Table.Cell(node.pid.map(String.init) ?? "-"),
             Table.Cell(node.host == "localhost" ? "" : node.host),
-            Table.Cell(String(node.port)),
+            Table.Cell(node.isJob ? "-" : String(node.port)),
         ] + ports.map { Table.Cell(node.ports[$0].map(String.init) ?? "-") } + Self.networkCells(of: node) + [
             Table.Cell(showsSockets ? node.socketsText(isComplete: showsNamedPorts) : ""),
+            Table.Cell(node.publishedText),
             Table.Cell(node.peers.map { String($0.count) } ?? "-"),
             Table.Cell(status.transactionsText(of: node)),
             Table.Cell(String(node.restarts), node.restarts > 0 ? .caution : nil),
@@ -118,7 +122,7 @@ package struct StatusTable {
         if !node.outOfDate.isEmpty { remarks.append("out of date") }
         if let reason = node.reason {
             remarks.append(reason)
-        } else if let exit = node.lastExit {
+        } else if let exit = node.lastExit, !node.isDone {
             remarks.append("last exit: \(exit.cause.text)" + (exit.hung == nil ? "" : " after a hang"))
         }
         if let seconds = node.nextRestartSeconds {
@@ -163,7 +167,9 @@ package struct StatusTable {
         let isUnknown =
             status.mesh.isConverged == nil || progress.isLinkless && status.hasUnknownPools
         let pools = status.hasPools && isUnknown ? ", pools unknown" : ""
-        if progress.isLinkless { return style(.good, progress.readyText) + ", \(progress.linksText)" + pools }
+        if progress.isLinkless || status.mesh.isFormed && status.mesh.idle > 0 {
+            return style(.good, progress.readyText) + ", \(progress.linksText)" + pools
+        }
         return state + pools + ", \(progress.linksText)"
     }
 
@@ -190,6 +196,28 @@ extension ClusterStatus {
     /// Returns a node's cell in the column TRANSACTIONS; empty without pools, so that the table leaves the column out.
     package func transactionsText(of node: NodeStatus) -> String {
         hasPools ? node.transactions.map(String.init) ?? "-" : ""
+    }
+
+    /// Names the ready nodes that a formed mesh does without; nil if there are none.
+    package var noteOnIdleNodes: String? {
+        guard mesh.idle > 0, mesh.links > 0, mesh.isFormed, mesh.faults.isEmpty else { return nil }
+        let largest = linkedParts.max { $0.count < $1.count } ?? []
+        let idle = nodes.filter { $0.state == .ready && !largest.contains($0.name) }.map(\.nameWithRole)
+        if idle.isEmpty { return nil }
+        return
+            "\(ReadableText.few(idle)) \(idle.count == 1 ? "has" : "have") no link with the other nodes at the moment"
+    }
+
+    /// The ready nodes, in groups that are not linked with each other.
+    var linkedParts: [[String]] {
+        var rest = nodes.filter { $0.state == .ready }.map(\.name)
+        var parts: [[String]] = []
+        while let first = rest.first {
+            let part = readyNodes(reachableFrom: first, unknownPeers: [])
+            parts.append(rest.filter(part.contains))
+            rest.removeAll(where: part.contains)
+        }
+        return parts
     }
 
     /// The number of links that the column of peers shows between ready nodes.

@@ -53,7 +53,7 @@ package final class WorkloadClient {
         enclosure: Enclosure? = nil,
         loopback: Loopback = Loopback()
     ) {
-        book = SocketBook(loopback)
+        book = SocketBook(loopback, aliases: RecordedAliases(of: layout))
         for node in nodes { book.apply(.added(node: node.number, ports: node.listeningPorts)) }
         self.enclosure = enclosure
         self.plan = plan

@@ -14,7 +14,7 @@ struct RejectionTests {
             ("a: *.txt", "1:4", "quote a value that begins with *"),
             ("a: &x 1\n*x : 2", "2:1", "cannot be a key"),
             ("a: !!str 1", "1:4", "tags"),
-            ("<<: {a: 1}", "1:1", "merge keys"),
+            ("<<: [{a: 1}, b]", "1:1", "merge keys"),
             ("a: {<<: 1}", "1:5", "merge keys"),
             ("? a\n: b", "1:1", "complex keys"),
             ("[a]: b", "1:1", "complex keys"),

@@ -7,6 +7,7 @@ import Testing
 
 @Suite struct AdmissionTests {
     private struct Fake: AdmissionCandidate {
+        var isDone = false
         var planned: NodeSettings
         var state: NodeState
         var membership: Membership

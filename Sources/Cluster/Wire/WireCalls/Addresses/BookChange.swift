@@ -1,4 +1,5 @@
 import ClusterConfig
+import ClusterFiles
 import ControlAPI
 import JSON
 import Posix
@@ -70,6 +71,7 @@ package enum BookChange: Equatable {
     case added(node: Int, ports: [Int])
     /// The node has another place in the network than the usual one.
     case placed(node: Int, NetworkPlace)
+    case aliased(node: Int, NodeAliases)
     /// The node's NAT or firewall has forgotten all that has passed it.
     case rebound(node: Int)
     /// A connection crosses a NAT or a firewall; nil once it has closed.
@@ -94,6 +96,7 @@ package enum BookChange: Equatable {
         case .connected: .byteCounts
         case .placed, .rebound, .crossed, .unplugged: .places
         case .usedOutsideServer: .congestionWindows
+        case .aliased: .aliases
         }
     }
 }
@@ -105,6 +108,7 @@ extension BookChange {
         case "loopback": self = .loopback(try Loopback(fields))
         case "added": self = .added(node: try fields.integer("node"), ports: try fields.integers("ports"))
         case "placed": self = .placed(node: try fields.integer("node"), try NetworkPlace(try fields.object("place")))
+        case "aliased": self = .aliased(node: try fields.integer("node"), try NodeAliases(fields))
         case "expected": self = .expected(node: try fields.integer("node"), try fields.address("at"))
         case "outside": self = .usedOutsideServer(node: try fields.integer("node"), try fields.address("at"))
         case "bound": self = .bound(try Binding(fields))
@@ -139,6 +143,7 @@ extension BookChange {
         case .added(let node, let ports):
             ["change": "added", "node": .integer(node), "ports": .array(ports.map(JSONValue.integer))]
         case .placed(let node, let place): ["change": "placed", "node": .integer(node), "place": place.json]
+        case .aliased(let node, let aliases): aliases.json(addedTo: ["change": "aliased", "node": .integer(node)])
         case .expected(let node, let address): ["change": "expected", "node": .integer(node), "at": .address(address)]
         case .usedOutsideServer(let node, let address):
             ["change": "outside", "node": .integer(node), "at": .address(address)]

@@ -65,7 +65,7 @@ package struct Loopback: Equatable {
     /// The calls that have to be intercepted in a program that sees this loopback.
     package var interceptedCalls: [InterceptedCall.Kind] {
         [.socket, .duplicate, .renumber, .bind, .listen, .connect, .send, .peerAddress, .ringSetup]
-            + (copy == nil ? [] : [.ownAddress])
+            + (copy == nil ? [] : [.ownAddress]) + (hosts == nil ? [] : [.hostName])
     }
 
     /// Returns the published address of a node's port.

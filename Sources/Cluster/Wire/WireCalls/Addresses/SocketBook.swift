@@ -1,4 +1,5 @@
 import ClusterConfig
+import ClusterFiles
 import Posix
 import Supervision
 
@@ -39,8 +40,11 @@ package final class SocketBook {
     private static let maxOthers = 65_536
 
     package private(set) var loopback: Loopback
-    /// The user's real cluster has these addresses. When a test dials one, we redirect it to the temporary copy.
-    var replacedHosts: HostBlock?
+    /// Nil unless the programs are tests.
+    var original: OriginalAddresses?
+    /// Where the aliases come from in a book that gets no changes from the daemon.
+    let recordedAliases: RecordedAliases?
+    private(set) var toldAliases = AliasTable()
     package private(set) var remarks: [Remark] = []
     /// The nodes whose place in the network is not the usual one.
     package private(set) var places: [Int: NetworkPlace] = [:]
@@ -62,7 +66,8 @@ package final class SocketBook {
     /// The ports from which nodes have dialled each other with a bound socket that lacks SO_REUSEADDR.
     var exclusiveSources: Set<UInt16> = []
 
-    package init(_ loopback: Loopback = Loopback()) {
+    package init(_ loopback: Loopback = Loopback(), aliases: RecordedAliases? = nil) {
+        recordedAliases = aliases
         self.loopback = loopback
     }
 
@@ -128,12 +133,9 @@ package final class SocketBook {
     /// - Parameter caller: the node whose `localhost` the program has; nil for a program outside all nodes.
     package func destination(_ dialled: SocketAddress, _ transport: IPProtocol, from caller: Int?) -> Destination {
         let port = dialled.port ?? 0
-        var wanted = dialled.asPeer
-        if case .ipv4(let number, _) = wanted, let node = replacedHosts?.node(at: number) {
-            wanted = loopback.address(of: node, port: port)
-        }
+        var wanted = resolveAlias(dialled.asPeer, transport)
         if let node = node(behind: wanted) { return Destination(node: node, address: wanted, binding: nil) }
-        if let caller, loopback.hosts != nil, wanted.isLocalhost {
+        if let caller, loopback.hosts != nil, dialled.asPeer.isLocalhost {
             let own = loopback.address(of: caller, port: port)
             if index[key(transport, published: own)] != nil || expected[own] != nil { wanted = own }
         }
@@ -147,7 +149,9 @@ package final class SocketBook {
         guard let copy = loopback.copy else {
             return Destination(node: expectedNode(at: wanted), address: loopback.actual(wanted), binding: nil)
         }
-        guard port != 0, wanted.isOfThisMachine else { return Destination(node: nil, address: wanted, binding: nil) }
+        guard wanted.port != 0, wanted.isOfThisMachine else {
+            return Destination(node: nil, address: wanted, binding: nil)
+        }
         return destination(wanted, transport, in: copy)
     }
 
@@ -234,6 +238,7 @@ package final class SocketBook {
                 expected[loopback.published(wildcard, by: node)] = node
             }
         case .placed(let node, let place): places[node] = place == NetworkPlace() ? nil : place
+        case .aliased(let node, let aliases): toldAliases.byNode[node] = aliases == NodeAliases() ? nil : aliases
         case .expected(let node, let address):
             if has(node: node), expected.count < Self.maxOthers { expected[address] = node }
         case .rebound, .unplugged: break
@@ -248,13 +253,16 @@ package final class SocketBook {
             closeSockets(of: node)
             members[node] = nil
             places[node] = nil
+            toldAliases.byNode[node] = nil
             expected = expected.filter { $0.value != node }
         }
     }
 
     /// The changes that turn an empty book into this one.
     package var contents: [BookChange] {
-        [.loopback(loopback)] + members.map { .added(node: $0.key, ports: $0.value.ports) }
+        let nodes: [BookChange] =
+            members.map { .added(node: $0.key, ports: $0.value.ports) } + toldAliases.byNode.map(BookChange.aliased)
+        return [.loopback(loopback)] + nodes
             + expected.map { .expected(node: $0.value, $0.key) } + members.keys.flatMap(sockets).map(BookChange.bound)
             + unixSockets.map { .boundUnixSocket(node: $0.value, path: $0.key) } + remarks.map(BookChange.remark)
             + detours.all.map(BookChange.connected) + places.map { .placed(node: $0.key, $0.value) }

@@ -1,3 +1,4 @@
+import Basics
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
@@ -8,17 +9,21 @@ import Posix
 package struct TestedCopy {
     /// The loopback as a test sees it.
     let loopback: Loopback
+    let directory: String
     /// The directory of the user's own cluster.
     private let original: String
     /// Whether the nodes believe that they have the ports of that cluster.
     private let translatesPorts: Bool
     /// The copy's directory with `--client-faults`; otherwise nil.
     package var clientOf: String?
+    /// The copy's port for each port that a node has under `up`, if the copy runs on free ports.
+    package var movedPorts: [Int: Int] = [:]
 
-    package init(_ loopback: Loopback, of original: String, translatesPorts: Bool) {
+    package init(_ loopback: Loopback, in directory: String, of original: String, translatesPorts: Bool) {
         var copy = loopback.copy
         copy?.spared = original
         self.loopback = Loopback(hosts: loopback.hosts, copy: copy)
+        self.directory = directory
         self.original = original
         self.translatesPorts = translatesPorts
     }
@@ -28,26 +33,42 @@ package struct TestedCopy {
         guard case .loopback(let loopback) = try BookChange(fields.json("loopback") ?? nil) else {
             throw fields.bad("loopback", "a loopback")
         }
-        self.init(loopback, of: try fields.string("original"), translatesPorts: try fields.bool("translates"))
+        self.init(
+            loopback,
+            in: try fields.string("directory"),
+            of: try fields.string("original"),
+            translatesPorts: try fields.bool("translates")
+        )
+        movedPorts = try fields.publishedPorts()
         clientOf = try fields.optional("client_of", fields.string)
     }
 
     var json: JSONValue {
         [
             "loopback": BookChange.loopback(loopback).json, "original": .string(original),
+            "directory": .string(directory), "published": .publishedPorts(movedPorts),
             "translates": .bool(translatesPorts), "client_of": .optional(clientOf, JSONValue.string),
         ]
     }
 
-    /// Whether an address that a node gives to a client is also that of a running node of the user's.
-    var sharesPortsWithRunningCluster: Bool { translatesPorts && Layout(directory: original).runningDaemon != nil }
+    /// Whether an address that a client is meant to dial is also that of a running node of the user's.
+    var sharesPortsWithRunningCluster: Bool {
+        Layout(directory: original).runningDaemon != nil
+            && (translatesPorts || !originalAddresses.aliases.current.published.isEmpty)
+    }
 
     /// Whether the user has a cluster, running or kept, that a hard-coded or translated address would lead to.
     var mayReachOriginal: Bool { !loopback.isPlain && Layout(directory: original).hasRecord }
 
-    /// The separate hosts of the user's cluster. A test may find them in a file that a hook has written there.
-    var originalHosts: HostBlock? {
-        loopback.hosts == nil ? nil : (try? StateFile.load(Layout(directory: original)))?.hosts
+    /// What a test may have found in the user's status, or in a file that a hook has written there.
+    var originalAddresses: OriginalAddresses {
+        let layout = Layout(directory: original)
+        let hosts = (try? StateFile.load(layout))?.hosts ?? HostBlock(choosingBy: original.fingerprint)
+        return OriginalAddresses(
+            hosts: loopback.hosts == nil ? nil : hosts,
+            movedPorts: movedPorts,
+            aliases: RecordedAliases(of: layout)
+        )
     }
 
     /// Returns whether the kernel has a socket of this copy at an address.

@@ -31,10 +31,8 @@ package struct NameService {
         return Set(domains.map { $0.split(separator: ".").joined(separator: ".") })
     }()
 
-    /// The numbers of the nodes whose names resolvers find before they ask a name server, as on a machine called node-1.
-    private static let shadowedNodes = Set(
-        words(ofLinesIn: "/etc/hosts").flatMap { $0.dropFirst() }.compactMap { NodeName.number(ofName: String($0)) }
-    )
+    /// The names that resolvers find before they ask a name server, as on a machine called node-1.
+    private static let shadowedNames = Set(words(ofLinesIn: "/etc/hosts").flatMap { $0.dropFirst().map(String.init) })
 
     /// Returns the lines of a file in lower case and without comments; none if it cannot be read, as resolvers assume.
     private static func words(ofLinesIn path: String) -> [[Substring]] {
@@ -128,12 +126,13 @@ package struct NameService {
         )
     }
 
-    /// Tells the user if the name of the asking node leads elsewhere.
+    /// Tells the user if a name of the asking node leads elsewhere.
     func remarkIfShadowed() {
-        guard book.loopback.hosts != nil, let asker, Self.shadowedNodes.contains(asker) else { return }
-        let text =
-            "/etc/hosts has the name \(NodeName.name(of: asker)), so it does not lead to the node; use {{host}} instead"
-        book.remark(text, on: [asker], limitsFaults: false)
+        guard book.loopback.hosts != nil, let asker else { return }
+        for name in book.aliases.names(of: asker) where Self.shadowedNames.contains(name) {
+            let text = "/etc/hosts has the name \(name), so it does not lead to the node; use {{host}} instead"
+            book.remark(text, on: [asker], limitsFaults: false)
+        }
     }
 
     private func remark(_ reason: String) {
@@ -144,16 +143,21 @@ package struct NameService {
 
     /// Returns the answer to a DNS query about a node; nil for any other datagram.
     func answer(to question: UnsafeRawBufferPointer) -> [UInt8]? {
-        guard let hosts = book.loopback.hosts, let query = NameQuery(question) else { return nil }
+        guard let query = NameQuery(question) else { return nil }
+        let (hosts, aliases) = (book.loopback.hosts, book.aliases)
         if let address = query.reversedAddress {
-            guard let node = hosts.node(at: address), book.has(node: node) else { return nil }
-            return query.answer(name: NodeName.name(of: node))
+            guard let node = hosts?.node(at: address), book.has(node: node) else { return nil }
+            return query.answer(name: aliases.byNode[node]?.hostName ?? NodeName.name(of: node))
         }
-        let domain = query.labels.dropFirst().joined(separator: ".")
-        guard domain.isEmpty || Self.searchDomains.contains(domain), let name = query.labels.first,
-            let node = NodeName.number(ofName: name)
-        else { return nil }
-        // A node that does not exist yet has its address already, so a program need not look it up again.
-        return query.answer(address: hosts.address(of: node))
+        let whole = query.labels.joined(separator: ".")
+        let bare = Self.searchDomains.filter { whole.hasSuffix(".\($0)") }.map { String(whole.dropLast($0.count + 1)) }
+        guard let name = ([whole] + bare).first(where: { !aliases.nodes(named: $0).isEmpty }) else { return nil }
+        if let hosts { return query.answer(addresses: aliases.nodes(named: name).map(hosts.address)) }
+        if NodeName.number(ofName: name) == nil {
+            // The remark has to outlast the node, which may crash of the failed look-up.
+            let text = "\(asker.map(NodeName.name) ?? "a command") has looked up the host name `\(name)`, but "
+            book.remark(text + RoleName.adviceOnSharedHosts, on: [], limitsFaults: false)
+        }
+        return nil
     }
 }

@@ -6,7 +6,8 @@ import Posix
 //
 //     Addresses/   Loopback translates addresses for separate hosts and for copies, whose ports are in a PortMap; the
 //                  SocketBook knows which node is at an address; MachineServices decides what else a copy may reach; a
-//                  SharedPort chooses among the UDP sockets that a node has on one port
+//                  SharedPort chooses among the UDP sockets that a node has on one port; the AliasTable has the names of
+//                  roles and the ports of `publish`
 //     NAT/         what private nodes and NATs let pass; NATTable has the map
 //     Calls/       SocketCalls carries out one call on a duplicate of the program's socket, and leaves traffic between
 //                  nodes to a NodeTraffic; NameService answers questions for the names of nodes; CommandCalls serves a
@@ -82,6 +83,9 @@ package final class SocketCalls {
         case .send: try send(call)
         case .ownAddress: try tellOwnAddress(call)
         case .peerAddress: try tellPeerAddress(call)
+        case .hostName:
+            let name = host.flatMap { book.aliases.byNode[$0]?.hostName }
+            finish(call, try name.map(call.store(hostName:)) == true ? .success : nil)
         case .ringSetup: calls.end(call.id, .unsupported)
         // The log blocks as a file does. Otherwise Node.js would queue output, and discard it at `process.exit`.
         case .outputMode: finish(call, call.isAboutLog ? .success : nil)

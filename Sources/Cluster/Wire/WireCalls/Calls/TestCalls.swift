@@ -1,5 +1,6 @@
 import Basics
 import ClusterConfig
+import ClusterFiles
 import ControlAPI
 import JSON
 import Posix
@@ -168,8 +169,8 @@ package final class TestCalls {
         guard client.sockets == nil, let copy = client.copy, let descriptor = try calls?.descriptor.duplicate() else {
             return client.sockets
         }
-        let book = SocketBook(copy.loopback)
-        book.replacedHosts = copy.originalHosts
+        let book = SocketBook(copy.loopback, aliases: RecordedAliases(of: Layout(directory: copy.directory)))
+        book.original = copy.originalAddresses
         book.changed = { [unowned client] change in
             // The command of a copy may have exited. The book limits the remarks, so they fit into the socket.
             if case .remark(let remark) = change { try? client.service.send(Array(remark.text.utf8)) }

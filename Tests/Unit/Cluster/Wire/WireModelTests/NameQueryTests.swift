@@ -16,13 +16,13 @@ import Testing
         let query = try #require(read(withOptions))
         #expect(query.labels == ["node-2"])
         let head: [UInt8] = [0x12, 0x34, 0x85, 0x80, 0, 1, 0, 1, 0, 0, 0, 0]
-        let record: [UInt8] = [0xC0, 12, 0, 1, 0, 1, 0, 0, 0, 60, 0, 4, 127, 77, 0, 2]
-        #expect(query.answer(address: 0x7F4D_0002) == head + asked.dropFirst(12) + record)
+        let record: [UInt8] = [0xC0, 12, 0, 1, 0, 1, 0, 0, 0, 5, 0, 4, 127, 77, 0, 2]
+        #expect(query.answer(addresses: [0x7F4D_0002]) == head + asked.dropFirst(12) + record)
     }
 
     @Test func aQuestionForIPv6GetsAnAnswerWithoutRecords() throws {
         let asked = question("node-2", type: 28)
-        let answer = try #require(read(asked)).answer(address: 1)
+        let answer = try #require(read(asked)).answer(addresses: [1])
         #expect(answer.count == asked.count)
         #expect(answer[3] == 0x80 && answer[7] == 0)
     }

@@ -1,0 +1,34 @@
+import ClusterConfig
+import Posix
+
+extension NodeSettings {
+    /// Returns the folder in which the node's program, its hooks and `exec` run.
+    package func workingPath(in layout: Layout) -> String {
+        worker.directory == nil ? layout.nodePath(name) : File.normalised(layout.path(of: workingDirectory))
+    }
+
+    /// Reads the files of `env_file`. A later one overrides an earlier one.
+    ///
+    /// - Parameter inherited: the values for `${NAME}` that the files do not set.
+    package func variablesOfFiles(in layout: Layout, inheriting inherited: [String: String]) throws(SystemCallError)
+        -> [String: String]
+    {
+        var values: [String: String] = [:]
+        for path in worker.environmentFiles {
+            let contents = try File.read(layout.path(of: path), limitInBytes: DotEnv.limitInBytes)
+            let file = EnvironmentFile(contents, variables: inherited.merging(values) { _, own in own })
+            values.merge(file.values) { _, later in later }
+        }
+        return values
+    }
+
+    /// Returns these settings with the variables of `env_file` beneath those of `env`. Fill the placeholders first, because
+    /// the files have none.
+    package func withVariablesOfFiles(in layout: Layout, inheriting inherited: [String: String]) throws(SystemCallError)
+        -> NodeSettings
+    {
+        var settings = self
+        settings.worker.environment.merge(try variablesOfFiles(in: layout, inheriting: inherited)) { own, _ in own }
+        return settings
+    }
+}

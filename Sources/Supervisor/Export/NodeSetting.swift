@@ -67,7 +67,8 @@ enum NodeSetting: String, CaseIterable {
 
         case (.restartPolicy, .kubernetes): fate(lacking, if: lifecycle.restart != usual.restart)
         case (.restartPolicy, .compose), (.restartPolicy, .systemd): .exported
-        case (.backoff, _): fate(lacking, if: lifecycle.backoff != usual.backoff)
+        case (.backoff, .kubernetes), (.backoff, .compose): fate(lacking, if: lifecycle.backoff != usual.backoff)
+        case (.backoff, .systemd): fate(Self.constantDelay, if: lifecycle.backoff != usual.backoff)
         case (.restartLimit, .kubernetes), (.restartLimit, .compose):
             fate(lacking, if: ![nil, usual.limit].contains(lifecycle.limit))
         case (.restartLimit, .systemd): .exported
@@ -78,7 +79,12 @@ enum NodeSetting: String, CaseIterable {
         case (.readiness, .compose): fate(Self.noHealthCheck, if: node.isReadyByPort && !hasShell)
         case (.readiness, .systemd): .exported
         case (.startup, .kubernetes), (.startup, .systemd): .exported
-        case (.startup, .compose): fate(lacking, if: node.startupLimit != nil)
+        case (.startup, .compose):
+            fate(
+                node.isBuiltIn || node.readiness != nil || hasShell && node.isReadyByPort
+                    ? Self.startPeriod : .omitted(because: "Compose has no health check for the node"),
+                if: node.startupLimit != nil
+            )
         case (.hangs, .kubernetes):
             fate(
                 .noted("Kubernetes restarts a node whose port has closed, but not one that hangs"),
@@ -124,6 +130,8 @@ enum NodeSetting: String, CaseIterable {
         )
     }
 
+    private static let constantDelay = Fate.noted("only `initial` is exported, so the delay of a restart never grows")
+    private static let startPeriod = Fate.noted("Compose marks a slower node as unhealthy, but does not kill it")
     private static let probeOverTCP = Fate.noted(
         "without it, Kubernetes connects to PORT over TCP, and never finds a program ready that takes only UDP; "
             + "give such a program health.ready"

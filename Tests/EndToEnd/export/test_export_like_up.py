@@ -146,7 +146,13 @@ class TestHealth:
 
     def test_a_check_that_an_engine_lacks_gets_a_note(self, make):
         assert "Compose cannot tell when a node is ready" in notes(make())
-        assert "health.startup and health.timeout: not exported" in notes(make(health={"startup": "1m", "timeout": "1m"}))
+        text = notes(make(health={"startup": "1m", "timeout": "1m"}))
+        assert "health.startup: not exported" in text and "health.timeout: not exported" in text
+
+    def test_a_note_says_which_part_of_a_setting_is_exported(self, make):
+        cluster = make(health={"startup": "1m", "ready": ["check"]}, restart={"backoff": {"initial": "2s"}})
+        assert service(cluster)["healthcheck"]["start_period"] == "60s" and "health.startup: Compose marks" in notes(cluster)
+        assert "RestartSec=2s" in cluster.do("export", "systemd") and "restart.backoff: only `initial`" in notes(cluster, "systemd")
 
 
 class TestUpdates:

@@ -233,16 +233,16 @@ struct KubernetesManifest {
     private var clientServices: [String] {
         zip(deployment.plan.allRoles, Self.clientServices(of: deployment.plan)).compactMap { role, service in
             let nodes = deployment.nodes.filter { $0.role?.name == role.name }
-            guard let node = nodes.first, role.name == nil || nodes.contains(where: { !$0.ports.isEmpty }) else {
-                return nil
-            }
+            guard let node = nodes.first(where: { !$0.ports.isEmpty }) else { return nil }
+            // If all nodes are private, the Service has only their named ports, which are open to clients.
+            let onlyPublic = nodes.contains(where: \.isPublic) ? ", \(name)-public: \"true\"" : ""
             return """
                 # For clients: leads to any \(role.name ?? "node") that is ready.
                 apiVersion: v1
                 kind: Service
                 \(metadata(service))
                 spec:
-                  selector: {app.kubernetes.io/instance: \(name.yamlScalar)\(node.roleLabel(in: name)), \(name)-public: "true"}
+                  selector: {app.kubernetes.io/instance: \(name.yamlScalar)\(node.roleLabel(in: name))\(onlyPublic)}
                   \(ports(of: nodes).indented(2))
 
                 """

@@ -142,6 +142,12 @@ class TestPods:
         assert len({*map(template, changes), template("", "A=c")}) == len(changes) + 1
         assert template("nodes: 5") == template("")
 
+    def test_the_service_of_a_private_role_selects_its_pods(self, new_cluster: MakeCluster) -> None:
+        cluster = new_cluster("roles: {store: {command: [a]}, gateway: {command: [b], ports: [http], public: false}}")
+        service, nodes = objects(cluster, "Service")[-1], objects(cluster, "StatefulSet")[-1]
+        assert service["metadata"]["name"] == "gateway"
+        assert service["spec"]["selector"].items() <= nodes["spec"]["template"]["metadata"]["labels"].items()
+
     def test_a_probe_knows_the_name_of_its_node(self, new_cluster: MakeCluster) -> None:
         cluster = new_cluster("""worker: {command: [server]}\nhealth: {ready: [printf, '%s|', "it's {{name}}", '$A', '']}""")
         command = container(objects(cluster, "StatefulSet")[0])["readinessProbe"]["exec"]["command"]

@@ -18,6 +18,8 @@ struct NodeExporter {
     /// All nodes, as texts about other nodes see them.
     private let nodes: [NodeSettings]
     private(set) var notes: [String] = []
+    /// Whether a template gives any node a pool that is not empty.
+    private(set) var hasFirstTransactions = false
 
     init(_ plan: ClusterPlan, _ files: ProgramFiles, _ place: Place) {
         var plan = plan
@@ -33,7 +35,10 @@ struct NodeExporter {
         let own = ownSettings(number)
         let filled = try own.filled(among: nodes)
         let command = placed(filled.program.command, of: settings)
-        var variables = try dotEnv(own).merging(filled.environment) { _, stronger in stronger }
+        let rendered = try files.templates[own.template]?.render(own.values(among: nodes)) ?? []
+        let pool = rendered.first { $0.path == "transactions.json" }?.contents ?? []
+        if pool.contains(where: { !"[] \t\r\n".utf8.contains($0) }) { hasFirstTransactions = true }
+        var variables = dotEnv(in: rendered, of: own).merging(filled.environment) { _, stronger in stronger }
         if settings.program.isBuiltIn, variables.removeValue(forKey: "INSECURE") != nil {
             note("INSECURE: not exported, because the nodes get a secret")
         }
@@ -100,8 +105,7 @@ struct NodeExporter {
     }
 
     /// Returns the variables in the `.env` of the template.
-    private mutating func dotEnv(_ own: NodeSettings) throws(TemplateError) -> [String: String] {
-        let rendered = try files.templates[own.template]?.render(own.values(among: nodes)) ?? []
+    private mutating func dotEnv(in rendered: [TemplateFile], of own: NodeSettings) -> [String: String] {
         let settings = DotEnv(rendered.first { $0.path == ".env" }?.contents ?? [])
         for remark in settings.remarks {
             note(".env:\(remark.line): check the line against the output: \(remark.reason)")

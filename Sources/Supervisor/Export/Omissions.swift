@@ -52,8 +52,8 @@ extension NodeExporter {
 
     private func templateFiles() -> [String] {
         var known = [".env"]
-        // The built-in node prefers KNOWN_PEERS, and makes its pool itself.
-        if !plan.runsOwnPrograms { known += ["known-peers.json", "transactions.json"] }
+        // The built-in node prefers KNOWN_PEERS, and makes an empty pool itself.
+        if !plan.runsOwnPrograms { known += ["known-peers.json"] + (hasFirstTransactions ? [] : ["transactions.json"]) }
         let paths = Set(files.templates.values.flatMap(\.outputPaths)).subtracting(known).sorted()
         if paths.isEmpty { return [] }
         return [

@@ -186,6 +186,12 @@ class TestWarnings:
     def test_a_password_in_a_command(self, make):
         assert "--requirepass: the output contains its value" in notes(make(["sh", "-c", "redis-server --requirepass x"]))
 
+    @pytest.mark.parametrize(("pool", "is_noted"), [('[{"genesis": 1}]', True), ("[\n]\n", False)])
+    def test_the_first_transactions_of_a_template(self, cluster, pool, is_noted):
+        (cluster.directory / "templates/node").mkdir(parents=True, exist_ok=True)
+        (cluster.directory / "templates/node/transactions.json").write_text(pool)
+        assert ("without its files transactions.json" in notes(cluster)) == is_noted
+
     def test_a_program_in_the_folder_of_a_node(self, make):
         assert "./start.sh: the node's folder starts empty" in notes(make(["./start.sh"]))
 

@@ -35,6 +35,8 @@ struct Deployment: Sendable {
 struct ProgramFiles {
     /// The cluster's directory.
     let directory: String
+    /// The variables of the user's shell.
+    let shell: [String: String]
     /// The templates, by their names in cluster.yaml. Only the variables in `.env` are exported.
     var templates: [String: NodeTemplate] = [:]
 }

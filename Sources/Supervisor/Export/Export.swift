@@ -71,7 +71,7 @@ enum Export {
         let plan = try layout.loadPlan()
         try NodeSetting.requireExportable(plan, to: engine)
         try requireHostNames(ofRolesIn: plan)
-        var files = ProgramFiles(directory: layout.directory)
+        var files = ProgramFiles(directory: layout.directory, shell: CurrentProcess.environment())
         do {
             for name in plan.templates { files.templates[name] = try TemplateFolder.load(name, layout).template }
         } catch {

@@ -5,6 +5,19 @@ extension NodeExporter {
     /// Returns a sentence for everything in cluster.yaml and the template that the export leaves to the user.
     func omissions(of nodes: [ExportedNode]) throws(TemplateError) -> [String] {
         try names() + programs(of: nodes) + privilegedPorts() + templateFiles() + hooks() + settings(of: nodes)
+            + unsetVariables(of: nodes)
+    }
+
+    private func unsetVariables(of nodes: [ExportedNode]) -> [String] {
+        let names = nodes.flatMap { node in
+            [node.command, node.readiness ?? []].flatMap { ScriptVariables.expected(by: $0, shell: files.shell) }
+                .filter { node.variables[$0] == nil }
+        }
+        guard let first = names.first else { return [] }
+        return [
+            "\(ReadableText.list(names.distinct)): used in a shell command, but exported nodes inherit nothing "
+                + "from your shell; to write a value into the output, add env: {\(first): \"${\(first)}\"}"
+        ]
     }
 
     private func names() -> [String] {

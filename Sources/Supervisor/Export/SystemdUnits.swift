@@ -71,7 +71,7 @@ struct SystemdUnits {
 
     /// Whether systemd accepts the name of a variable. A `.env` also allows `.` and `-`, which systemd does not.
     private static func isVariableName(_ name: String) -> Bool {
-        name.first?.isNumber == false && name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_") }
+        name.first?.isNumber == false && name.allSatisfy(ScriptVariables.isInName)
     }
 
     /// The files in the order in which they are shown. With several hosts, each host has a folder.

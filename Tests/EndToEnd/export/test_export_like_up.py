@@ -192,6 +192,12 @@ class TestWarnings:
         (cluster.directory / "templates/node/transactions.json").write_text(pool)
         assert ("without its files transactions.json" in notes(cluster)) == is_noted
 
+    def test_variables_that_a_script_expects_from_your_shell(self, make):
+        script = 'for peer in $KNOWN_PEERS; do server "${KEY}" $ZONE $GIVEN $PORT $HOME $peer $1; done'
+        cluster = make(["sh", "-c", script], {"env": {"GIVEN": "a"}}, health={"ready": ["sh", "-c", "check $PROBE"]})
+        assert "KEY, ZONE and PROBE: used in a shell command" in notes(cluster) and "peer," not in notes(cluster)
+        assert "shell command" not in notes(make(["server", "$KEY"]))
+
     def test_a_program_in_the_folder_of_a_node(self, make):
         assert "./start.sh: the node's folder starts empty" in notes(make(["./start.sh"]))
 

@@ -75,6 +75,9 @@ enum Up {
             }
         } else if let plan {
             invocation.noteUnused(by: plan, in: layout)
+            if (try? FileInfo(at: layout.configFile)) == nil {
+                Init.suggestDraft(in: layout, after: "supervisor down", invocation.console)
+            }
             if plan.original != nil {
                 invocation.console.note(
                     "running `\(plan.worker.command.joined(separator: " "))` in node-1 and its clones"

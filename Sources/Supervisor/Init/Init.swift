@@ -9,16 +9,17 @@ extension Verb {
     static let initialise = Verb(
         name: "init",
         summary: "write a cluster.yaml to start from, with a node template or an example",
-        options: [Init.example, Init.list],
+        options: [Init.example, Init.list, Init.from],
         details: """
             Without an example, cluster.yaml and templates/node contain the defaults, for you to edit. Existing files are never
-            overwritten.
+            overwritten. With --from, each service becomes a role, and `todo` lists what you have to supply.
             """,
         examples: [
             ("init", "in the current directory"),
             ("-C demo init", "in the directory demo, which must exist"),
             ("init --list", "which examples there are"),
             ("init --example etcd", "a cluster of etcd servers"),
+            ("init --from compose.yaml", "a draft with a role for each service"),
         ],
         run: Init.run
     )
@@ -32,13 +33,16 @@ enum Init {
         "write the cluster of a known server, or of a small program of your own"
     )
     static let list = CommandOption("list", "list the examples, and the Debian packages that they need")
+    static let from = CommandOption("from", value: "FILE", "write a draft from a compose file or a Procfile")
 
+    static let gitAdvice = "These belong in .gitignore: /node-*/ /\(Layout.failedRunsName)/"
     private static let huntFile = "hunt.yaml"
     private static let defaultFiles: [(path: String, contents: [UInt8])] =
         [("cluster.yaml", Array(DefaultConfiguration.text.utf8))]
         + DefaultTemplate.files.map { ("templates/node/\($0.path)", $0.contents) }
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+        if let file = invocation.arguments[from] { return try writeDraft(from: file, invocation) }
         if invocation.arguments.has(list) { return try printList(invocation) }
         let example = try chosenExample(invocation)
         let layout = try invocation.exactLayout()
@@ -56,8 +60,9 @@ enum Init {
         }
         for path in written + huntPaths { invocation.console.note("wrote \(path)") }
         if keepsHunt { invocation.console.note("kept the existing \(huntFile), which may not suit this example") }
-        invocation.console.note("These belong in .gitignore: /node-*/ /\(Layout.failedRunsName)/")
+        invocation.console.note(gitAdvice)
         for line in advice(example) { invocation.console.note(line) }
+        if example == nil, layout.file == nil { suggestDraft(in: layout, after: "rm cluster.yaml", invocation.console) }
     }
 
     /// Returns what to type next.
@@ -86,9 +91,11 @@ enum Init {
     }
 
     /// Writes files into the cluster's directory, unless one of them exists, and returns their full paths.
-    private static func write(
+    static func write(
         _ files: [(path: String, contents: [UInt8])],
-        _ layout: Layout
+        _ layout: Layout,
+        or advice: String =
+            "Start a cluster with: supervisor up 3\nOr write to another directory with: supervisor -C DIR init"
     ) throws(Failure) -> [String] {
         // `--file` may have named another configuration.
         let paths = files.map { $0.path == "cluster.yaml" ? layout.configFile : "\(layout.directory)/\($0.path)" }
@@ -98,8 +105,7 @@ enum Init {
             throw Failure(
                 .failed,
                 "\(ReadableText.list(existing)) already exist\(existing.count == 1 ? "s" : ""); nothing was written",
-                advice:
-                    "Start a cluster with: supervisor up 3\nOr write to another directory with: supervisor -C DIR init"
+                advice: advice
             )
         }
         for (path, file) in zip(paths, files) {

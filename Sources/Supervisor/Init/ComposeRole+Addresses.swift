@@ -1,0 +1,133 @@
+import ClusterConfig
+import YAML
+
+/// Host names and ports.
+extension ComposeRole {
+    private static let maxPublishedRange = 32
+    private static let localAddresses = ["", "0.0.0.0", "127.0.0.1", "localhost", "::", "[::]", "::1", "[::1]"]
+
+    mutating func translateAddresses() {
+        let names = translateHostNames()
+        let declared = translatePorts()
+        let (port, isServed) = choosePort(declared: declared, dialled: names.flatMap { file.mentionedHosts[$0] ?? [] })
+        if let port { section.set("port", "\(port)") }
+        if let command = translateHealthCheck() {
+            return section.set("health", block: ["ready: \(Draft.yaml(command))"])
+        }
+        if isJob || isServed { return }
+        section.set("health", "{check: none}", comment: "delete this line if the program listens on `port`")
+        guard port == nil else { return }
+        section.addGap(
+            "\(source.name):\(service.position.line) names no port for \(service.name): a server needs `port` in place of "
+                + "`health`, a task that ends needs `job: true`, and a worker needs no change"
+        )
+    }
+
+    /// Chooses the main port, and says whether the program evidently listens there. If it did not, `up` would time out.
+    private mutating func choosePort(declared: [Int], dialled: [Int]) -> (port: Int?, isServed: Bool) {
+        let usual = dockerfile.ports + [stockImage?.port].compactMap(\.self)
+        var known = declared.filter((dialled + usual).contains) + declared + dialled
+        // A server's image also runs its workers and its clients, with another command.
+        if service["command"] == nil, service["entrypoint"] == nil { known += usual }
+        if let variable = service.environment.last(where: { $0.name == "PORT" }) {
+            if let port = ComposePort.range(file.variables.resolved(variable.value ?? "$PORT")[...])?.first {
+                return (port, known.contains(port))
+            }
+            addGap(variable.origin, "PORT has the number in `port`, so check that")
+        }
+        // Several services often share these files, so their PORT may be meant for another one.
+        let shared = (variablesOfFiles["PORT"] ?? dockerfile.environment["PORT"]).flatMap {
+            ComposePort.range($0[...])?.first
+        }
+        return (known.first { $0 == shared } ?? known.first ?? shared, !known.isEmpty)
+    }
+
+    /// Sets `publish`, and returns the ports of the container.
+    private mutating func translatePorts() -> [Int] {
+        var inner: [Int] = []
+        var published: [String] = []
+        for item in service.items("ports") + service.items("expose") {
+            guard let port = ComposePort(item.value, file.variables) else {
+                addGap(item, "write its numbers in `publish`, as in \"8080:80\"")
+                continue
+            }
+            inner.append(port.inner.lowerBound)
+            if item.key == "ports" { published += publish(port, of: item) }
+        }
+        section.set("publish", list: published)
+        return inner
+    }
+
+    private mutating func publish(_ port: ComposePort, of item: YAMLEntry) -> [String] {
+        guard let outer = port.outer, !isJob else {
+            addComment(item, "reach it at the node's address, which `status` shows")
+            return []
+        }
+        let pairs = Array(zip(outer, port.inner).prefix(Self.maxPublishedRange))
+        let needed = pairs.flatMap { $0.0..<$0.0 + nodeCount }
+        if !port.isTCP {
+            addGap(item, "only TCP is published, so send your own datagrams to the address that `status` shows")
+        } else if pairs.count < port.inner.count {
+            addGap(item, "add the ports that you need to `publish`")
+        } else if Set(needed).subtracting(claims.publishedPorts).count(where: { $0 <= 65535 }) < needed.count {
+            addGap(item, "each node needs its own port of this machine, so add it to `publish` with another number")
+        } else {
+            claims.publishedPorts.formUnion(needed)
+            if outer.lowerBound < 1024 { addGap(item, "unless you are root, `publish` it at a port above 1023") }
+            if !Self.localAddresses.contains(port.address) { addComment(item, "it is published at localhost instead") }
+            if item.value.quotation.contains("$") {
+                addComment(item, "`publish` has the value of .env, or the default")
+            }
+            return pairs.map { "\($0):\($1)" }
+        }
+        return []
+    }
+
+    /// Sets `hostname`, which is the only name that a node can have besides its role's. Returns all names of the service.
+    private mutating func translateHostNames() -> [String] {
+        let all = collectHostNames()
+        var resolving = [service.role, "\(service.role)-1", "node-\(claims.nodeCount + 1)"]
+        var hostName: String?
+        for (name, entry) in all where entry.key == "hostname" || !resolving.contains(name.lowercased()) {
+            let isOfOtherNode = NodeName.number(ofName: name) != nil && !resolving.contains(name)
+            if hostName == nil, Self.isHostName(name), !isOfOtherNode {
+                hostName = name
+                resolving.append(name.lowercased())
+            } else if entry.key == "container_name", file.mentionedHosts[name.lowercased()] == nil {
+                addComment(entry, "this name does not resolve")
+            } else {
+                addGap(entry, "\(name) does not lead to this role, so make the other programs dial \(service.role)")
+            }
+        }
+        if let hostName { section.set("hostname", YAMLText.scalar(hostName)) }
+        return all.map { $0.name.lowercased() }
+    }
+
+    /// Returns the names of the service, the most important first. Reports fixed addresses.
+    private mutating func collectHostNames() -> [(name: String, origin: YAMLEntry)] {
+        func named(_ key: String) -> [(name: String, origin: YAMLEntry)] {
+            service.items(key).suffix(1).map { (file.text($0.value) ?? "", $0) }
+        }
+        let (own, container) = (named("hostname"), named("container_name"))
+        let name = YAMLNode(.scalar(YAMLScalar(service.name, style: .plain)), at: service.position)
+        var names = own + [(service.name, YAMLEntry(key: "services", keyPosition: service.position, value: name))]
+        for entry in service["networks"]?.value.entries?.flatMap({ $0.value.entries ?? [] }) ?? [] {
+            if entry.key == "aliases" {
+                names += (entry.value.items ?? []).compactMap(file.text).map { ($0, entry) }
+            } else if entry.key.hasPrefix("ipv") {
+                addGap(entry, "a node cannot choose its address, so write \(service.role) or {{host}} where it is used")
+            }
+        }
+        for link in file.dependencies where link.origin.key == "links" && link.name == service.name {
+            if let alias = link.value { names.append((alias, link.origin)) }
+        }
+        return names + container
+    }
+
+    private static func isHostName(_ name: String) -> Bool {
+        name.count <= 60
+            && name.split(separator: ".", omittingEmptySubsequences: false).allSatisfy { label in
+                !label.isEmpty && label.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0)) }
+            }
+    }
+}

@@ -1,0 +1,160 @@
+import ClusterConfig
+import YAML
+
+/// The command, the variables and the health check.
+extension ComposeRole {
+    /// Stands for an unknown program. A role without a command would run the built-in node.
+    private static let unknownProgram = "TODO"
+    /// The variables that the supervisor sets itself, whatever `env` says.
+    private static let overriddenNames = ["PUBLIC", "WEBSOCKET", "TOPOLOGY", "DEGREE", "DURABILITY", "ALLOWED_ORIGINS"]
+
+    /// The variables in the service's `env_file`.
+    var variablesOfFiles: [String: String] {
+        service.items("env_file").compactMap { file.path($0.value["path"] ?? $0.value) }
+            .reduce([:]) { $0.merging(source.variables(in: $1)) { _, later in later } }
+    }
+
+    mutating func translateProgram() {
+        let command = translateCommand()
+        var block: [String] = []
+        var assignments: [String] = []
+        for (name, value) in translateEnvironment() {
+            if ComposeVariables.name(beginning: name[...]) == name, !Self.overriddenNames.contains(name) {
+                block.append("\(YAMLText.scalar(name)): \(YAMLText.scalar(value))")
+            } else {
+                // The key `env` refuses a name such as `discovery.type`, but the program `env` passes it on.
+                assignments.append("\(Draft.literal(name))=\(value)")
+            }
+        }
+        section.set("command", list: (assignments.isEmpty ? [] : ["env"] + assignments) + command)
+        section.set("env", block: block)
+        for (key, ours) in [("tty", "tty"), ("stdin_open", "stdin")] {
+            if ["true", "yes"].contains(file.text(service[key]?.value)?.lowercased()) { section.set(ours, "true") }
+        }
+    }
+
+    mutating func translateEnvironmentFiles() {
+        var paths: [String] = []
+        for item in service.items("env_file") {
+            if let path = file.path(item.value["path"] ?? item.value), source.read(path) != nil {
+                paths.append(path)
+                if item.value["format"] != nil {
+                    addGap(item, "quotes and ${NAME} in the file count, so check its values")
+                }
+            } else if file.text(item.value["required"]) == "false" {
+                addComment(item, "add it to `env_file` once it exists")
+            } else {
+                addGap(item, "create that file, and add it to `env_file`")
+            }
+        }
+        let addsDotEnv = usesDotEnv && !paths.contains(source.dotEnvPath)
+        section.set(
+            "env_file",
+            list: ((addsDotEnv ? [source.dotEnvPath] : []) + paths).map(source.rebased),
+            comment: addsDotEnv ? "for ${NAME}; unlike in Compose, the program gets all variables of .env" : nil
+        )
+    }
+
+    /// Returns the command for `health.ready`, if Compose waits for the check. Other checks may never have succeeded, or
+    /// may need the services that start later.
+    mutating func translateHealthCheck() -> [String]? {
+        guard let entry = service["healthcheck"] else { return nil }
+        let test = entry.value["test"]
+        let words = test?.items?.compactMap(\.scalarText) ?? test?.scalarText.map { ["CMD-SHELL", $0] } ?? []
+        // A check such as `pg_isready` needs the image's Unix socket or its users, and would fail until `up` times out.
+        let needsImage = stockImage?.command.isEmpty == true
+        guard !isJob, !needsImage, file.isAwaited(service, until: "service_healthy"), words.count > 1,
+            words[0].hasPrefix("CMD"),
+            file.text(entry.value["disable"]) != "true"
+        else {
+            addComment(entry, "to make `up` wait for such a check, set `health.ready`")
+            return nil
+        }
+        let rest = Array(words.dropFirst())
+        return (words[0] == "CMD" ? rest : ["sh", "-c", rest.joined(separator: " ")]).map { translate($0, of: entry) }
+    }
+
+    private mutating func translateCommand() -> [String] {
+        let entrypoint = translateWords(of: "entrypoint")
+        var command = entrypoint ?? translate(fromDockerfile: dockerfile.entrypoint)
+        // A service's entrypoint also discards the image's command.
+        command +=
+            translateWords(of: "command") ?? translate(fromDockerfile: entrypoint == nil ? dockerfile.command : [])
+        if entrypoint == nil, let stockImage { command = stockImage.command(with: command) }
+        var advice = "install its program"
+        if command.first.map({ $0.isEmpty || $0.hasPrefix("-") }) ?? true {
+            command.insert(Self.unknownProgram, at: 0)
+            advice += ", and write it in place of \(Self.unknownProgram) in `command`"
+        } else if service["build"] != nil, stockImage == nil {
+            return command
+        } else if entrypoint == nil, stockImage == nil {
+            advice += ", and put the image's entrypoint, if it has one, at the start of `command`"
+        } else {
+            advice += ", and check `command`"
+        }
+        if let more = stockImage?.advice { advice += " (\(more))" }
+        if let entry = service["build"] ?? service["image"] {
+            addGap(entry, advice)
+        } else if command[0] == Self.unknownProgram {
+            section.addGap("\(source.name):\(service.position.line) has no command: \(advice)")
+        }
+        return command
+    }
+
+    private mutating func translateWords(of key: String) -> [String]? {
+        guard let entry = service[key] else { return nil }
+        if let items = entry.value.items { return items.map { translate($0.quotation, of: entry) } }
+        guard let text = entry.value.scalarText, let words = ComposeVariables.words(of: text) else {
+            addGap(entry, "write it as a list of words in `command`")
+            return []
+        }
+        if words.contains(where: ["&&", "||", "|", ";", ">", "&"].contains) {
+            addGap(entry, "no shell reads these words, so write `command` as one text if it needs one")
+        } else if ComposeVariables.words(of: file.variables.resolved(text))?.count != words.count {
+            addGap(entry, "a variable is empty or has several words, but is one argument here, so check `command`")
+        }
+        return words.map { translate($0, of: entry) }
+    }
+
+    /// Returns the variables of the Dockerfile and the service, without PORT.
+    private mutating func translateEnvironment() -> [(name: String, value: String)] {
+        var result: [(name: String, value: String)] = []
+        let overridden = Set(service.environment.map(\.name) + ["PORT", ""]).union(variablesOfFiles.keys)
+        for (name, value) in dockerfile.environment.sorted(by: { $0.key < $1.key }) where !overridden.contains(name) {
+            if name == "PATH" || value.contains("$") {
+                section.addComment("Left out: `ENV \(name)=\(value)` of the Dockerfile.")
+            } else {
+                result += translate(fromDockerfile: [value]).map { (name, $0) }
+            }
+        }
+        for variable in service.environment where variable.name != "PORT" {
+            let name = variable.name
+            result.removeAll { $0.name == name }
+            if name.isEmpty || name.contains("$") {
+                addGap(variable.origin, "write it as NAME: value in `env`")
+            } else if let value = variable.value ?? file.variables.values[name].map({ _ in "${\(name)}" }) {
+                result.append((name, translate(value, of: variable.origin)))
+            } else {
+                addComment(variable.origin, "nodes inherit the variables of your shell")
+            }
+        }
+        return result
+    }
+
+    private mutating func translate(fromDockerfile words: [String]) -> [String] {
+        guard let entry = service["build"] else { return [] }
+        return words.map { translate($0.replacing("$", with: "$$"), of: entry) }
+    }
+
+    /// Translates the variables and the paths in an argument or a value.
+    private mutating func translate(_ text: String, of entry: YAMLEntry) -> String {
+        for reference in ComposeVariables.references(in: text) {
+            if file.variables.values[reference.name] != nil {
+                usesDotEnv = true
+            } else if reference.operation.isEmpty || reference.operation.hasSuffix("?") {
+                addGap(entry, "no .env sets \(reference.name), so export it in your shell, or write its value")
+            }
+        }
+        return file.variables.translated(translatePaths(in: text, of: entry))
+    }
+}

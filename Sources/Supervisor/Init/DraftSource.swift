@@ -1,0 +1,54 @@
+import Basics
+import ClusterConfig
+import Posix
+import YAML
+
+/// The file that `init --from` translates, and the files around it. Paths are absolute unless a name says otherwise.
+struct DraftSource {
+    /// The most services or processes of a file.
+    static let maxRoles = 100
+
+    let path: String
+    let contents: [UInt8]
+    let clusterDirectory: String
+    /// Returns nil for anything but a readable file.
+    let read: (String) -> [UInt8]?
+    let exists: (String) -> Bool
+
+    var name: String { File.split(path).name }
+    var folder: String { File.split(path).folder }
+    var dotEnvPath: String { Self.path(of: ".env", in: folder) }
+
+    func draft() throws(YAMLError) -> Draft {
+        let isProcfile = name.lowercased().contains("procfile") && !name.hasSuffix(".yaml") && !name.hasSuffix(".yml")
+        return isProcfile ? try Procfile(self).draft : try ComposeFile(self).draft
+    }
+
+    /// Returns the variables in a file such as `.env`, or none if it is missing.
+    func variables(in path: String) -> [String: String] { DotEnv(read(path) ?? []).values }
+
+    /// Returns a path as cluster.yaml names it.
+    func rebased(_ path: String) -> String { Self.relativePath(to: path, from: clusterDirectory) }
+
+    static func path(of path: String, in folder: String) -> String {
+        File.normalised(path.hasPrefix("/") ? path : "\(folder)/\(path)")
+    }
+
+    /// Returns the path unchanged if it has only the root in common with the folder.
+    static func relativePath(to path: String, from folder: String) -> String {
+        let (target, start) = (path.split(separator: "/"), folder.split(separator: "/"))
+        let common = zip(target, start).prefix { $0 == $1 }.count
+        if common == 0 { return path }
+        let parts = [Substring](repeating: "..", count: start.count - common) + target[common...]
+        return parts.isEmpty ? "." : parts.joined(separator: "/")
+    }
+
+    /// Returns the lines of a file without the blanks around them.
+    static func lines(of contents: [UInt8]) -> [String] {
+        TextDecoder.decode(contents).split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).map {
+            var line = String(decoding: $0, as: UTF8.self).drop(while: \.isWhitespace)
+            while line.last?.isWhitespace == true { line.removeLast() }
+            return String(line)
+        }
+    }
+}

@@ -1,0 +1,89 @@
+import Basics
+import ClusterFiles
+import CommandKit
+import JSON
+import Posix
+import YAML
+
+extension Init {
+    /// In the order in which Compose prefers them.
+    private static let translatableFiles = [
+        "compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml", "Procfile",
+    ]
+    private static let limitInBytes = 1 << 20
+
+    /// Names a compose file or a Procfile in the cluster's directory, and the command that translates it.
+    ///
+    /// - Parameter undo: the command that makes room for the draft.
+    static func suggestDraft(in layout: Layout, after undo: String, _ console: Console) {
+        guard let name = translatableFiles.first(where: { kind(of: layout.path(of: $0)) == .regular }) else { return }
+        // `supervisor export` has made such a file from this very cluster.
+        let contents = try? File.read(layout.path(of: name), limitInBytes: limitInBytes)
+        if contents?.starts(with: "# The cluster \"".utf8) == true { return }
+        let parts = name == "Procfile" ? "processes" : "services"
+        console.note(
+            "\(name) is not used; turn its \(parts) into roles with: \(undo) && supervisor init --from \(name)"
+        )
+    }
+
+    static func writeDraft(from file: String, _ invocation: Invocation) throws(Failure) {
+        if file.isEmpty { throw .usage("--from takes the path of a file, not \"\"", of: invocation.verb) }
+        if invocation.arguments[example] != nil || invocation.arguments.has(list) {
+            throw .usage("--from cannot go with --example or --list", of: invocation.verb)
+        }
+        let layout = try invocation.exactLayout()
+        let source = try source(file, layout)
+        let draft: Draft
+        do {
+            draft = try source.draft()
+        } catch {
+            let line = DraftSource.lines(of: source.contents).prefix(error.line).last ?? ""
+            let cause = line.unicodeScalars.compactMap { Lookalike($0) }.first.map {
+                " (the line has \($0); \($0.advice))"
+            }
+            throw Failure(.failed, "\(file):\(error)\(cause ?? "")")
+        }
+        let advice = "Move it away, or write another file with: supervisor init --file draft.yaml --from "
+        let written = try write(
+            [("cluster.yaml", Array(draft.text.utf8))],
+            layout,
+            or: advice + ReadableText.forShell(file)
+        )
+        let console = invocation.console
+        if invocation.wantsJSON {
+            let gaps = draft.gaps.map { gap -> JSONValue in
+                ["role": gap.role.map(JSONValue.string) ?? .null, "text": .string(gap.text)]
+            }
+            return try console.print([
+                "created": .array(written.map(JSONValue.string)), "hunt": .null,
+                "roles": .array(draft.roles.map { .string($0.name) }), "gaps": .array(gaps),
+            ])
+        }
+        let counts = [ReadableText.count(draft.roles.count, "role"), ReadableText.count(draft.gaps.count, "gap")]
+        console.note("wrote \(layout.configFile) with \(ReadableText.list(counts))")
+        for gap in draft.gaps { console.note("  " + (gap.role.map { "\($0): " } ?? "") + gap.text) }
+        console.note(gitAdvice)
+        let start = draft.gaps.isEmpty ? "Start" : "Fill each gap and delete its `todo`, then start"
+        let option = layout.file.map { " --file \(ReadableText.forShell($0))" } ?? ""
+        console.note("\(start) the cluster with: supervisor up\(option)")
+    }
+
+    private static func source(_ file: String, _ layout: Layout) throws(Failure) -> DraftSource {
+        let path = layout.path(of: file)
+        guard kind(of: path) == .regular else {
+            throw Failure(.failed, "there is no file \(path)", advice: "--from takes a compose file or a Procfile")
+        }
+        let (folder, name) = File.split(path)
+        return DraftSource(
+            path: Directory.path(of: name, in: Directory.resolved(folder)),
+            contents: try reporting(File.read(path, limitInBytes: limitInBytes)),
+            clusterDirectory: layout.directory,
+            read: { kind(of: $0) == .regular ? try? File.read($0, limitInBytes: limitInBytes) : nil },
+            exists: { kind(of: $0) != nil }
+        )
+    }
+
+    private static func kind(of path: String) -> FileInfo.Kind? {
+        (try? FileInfo(at: path, followingLinks: true))?.kind
+    }
+}

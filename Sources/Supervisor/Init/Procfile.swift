@@ -1,0 +1,88 @@
+import ClusterConfig
+import YAML
+
+/// A file with a line `NAME: COMMAND` for each process. The processes share one host, one folder and its `.env`.
+struct Procfile {
+    /// Foreman gives the first process this PORT unless `.env` has one, and each further process 100 more.
+    private static let firstPort = 5000
+    private static let portDistance = 100
+    /// The process that Heroku runs once, before the others.
+    private static let release = "release"
+
+    private let source: DraftSource
+    private var processes: [(name: String, command: String)] = []
+
+    init(_ source: DraftSource) throws(YAMLError) {
+        self.source = source
+        for (number, line) in zip(1..., DraftSource.lines(of: source.contents))
+        where !line.isEmpty && !line.hasPrefix("#") {
+            let position = YAMLPosition(line: number, column: 1)
+            let name = String(line.prefix { $0.isLetter || $0.isNumber || "-_.".contains($0) })
+            let rest = line.dropFirst(name.count).drop(while: \.isWhitespace)
+            let command = String(rest.dropFirst().drop(while: \.isWhitespace))
+            guard !name.isEmpty, rest.hasPrefix(":"), !command.isEmpty, !command.utf8.contains(0) else {
+                throw YAMLError("'\(line.abridged)' is not a process; expected NAME: COMMAND", at: position)
+            }
+            if processes.contains(where: { $0.name == name }) {
+                throw YAMLError("a second process is named '\(name.abridged)'; rename one", at: position)
+            }
+            if processes.count == DraftSource.maxRoles {
+                throw YAMLError("more than \(DraftSource.maxRoles) processes", at: position)
+            }
+            processes.append((name, command))
+        }
+        if processes.isEmpty { throw YAMLError("no processes; expected a line such as `web: node app.js`", at: .start) }
+        // The job goes last, so that the first server gets the first port.
+        processes = processes.filter { $0.name != Self.release } + processes.filter { $0.name == Self.release }
+    }
+
+    var draft: Draft {
+        var draft = Draft(origin: source.name)
+        var worker = ["directory: " + YAMLText.scalar(Draft.literal(source.rebased(source.folder)))]
+        if source.read(source.dotEnvPath) != nil {
+            worker.append("env_file: " + YAMLText.scalar(source.rebased(source.dotEnvPath)))
+        }
+        draft.top.set("worker", block: worker)
+        setPorts(in: &draft.top)
+        draft.roles = zip(Draft.roleNames(for: processes.map(\.name)), processes).map { name, process in
+            (name, role(process.name, running: process.command))
+        }
+        return draft
+    }
+
+    private func setPorts(in top: inout Draft.Section) {
+        var first = Self.firstPort
+        if let text = source.variables(in: source.dotEnvPath)["PORT"] {
+            if let port = Int(text), (2...65535 - Self.portDistance * processes.count).contains(port) {
+                first = port
+            } else {
+                top.addGap(".env has `PORT=\(text)`: choose the ports under `overrides`")
+            }
+        }
+        top.set("base_port", "\(first - 1)")
+        let ports = processes.prefix { $0.name != Self.release }.enumerated().map { index, process in
+            "node-\(index + 1): {port: \(first + index * Self.portDistance)}  # the PORT of \(process.name)"
+        }
+        top.set("overrides", block: ports)
+    }
+
+    private func role(_ name: String, running command: String) -> Draft.Section {
+        var role = Draft.Section()
+        // The supervisor leaves `${NAME}` to the shell, except between single quotes.
+        let text = command.contains("'") ? Draft.literal(command) : command.replacing("{{", with: "{{{{")
+        role.set("command", YAMLText.scalar(text))
+        if name == Self.release {
+            role.set("job", "true")
+            role.set("restart", "{policy: never}")
+            return role
+        }
+        if processes.last?.name == Self.release { role.set("after", list: [Self.release]) }
+        let words = command.replacing("${", with: "$").replacing("$", with: " $")
+            .split { !$0.isLetter && !$0.isNumber && !"$_".contains($0) }
+        // A bare PORT is an assignment or a calculation, so the program may listen elsewhere.
+        if !words.contains("$PORT") || words.contains("PORT") {
+            role.set("health", "{check: none}", comment: "delete this line if the program listens on its PORT")
+        }
+        return role
+    }
+}

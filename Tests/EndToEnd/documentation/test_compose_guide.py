@@ -1,0 +1,26 @@
+"""The commands of docs/guide/from-compose.md."""
+
+import shutil
+
+import pytest
+
+from cluster import REPOSITORY
+from console_blocks import blocks, examples, matches
+
+PAGE = REPOSITORY / "docs/guide/from-compose.md"
+
+
+@pytest.mark.skipif(not shutil.which("redis-server"), reason="needs redis-server")
+def test_a_compose_file_leads_to_a_partition(cluster, type_command):
+    compose, role, *_ = blocks(PAGE, "yaml")
+    (cluster.directory / "compose.yaml").write_text(compose)
+    for command, shown in examples(PAGE):
+        printed = type_command(command)
+        assert matches(printed, shown), printed
+        if "--from" in command:
+            assert matches(type_command("cat cluster.yaml"), role)
+
+
+def test_a_plain_up_names_the_option_unless_the_file_is_an_export(type_command):
+    assert "init --from" not in type_command("supervisor export compose > compose.yaml && supervisor up 1 && supervisor down")
+    assert "init --from compose.yaml" in type_command("echo services: > compose.yaml && supervisor up 1 && supervisor down")

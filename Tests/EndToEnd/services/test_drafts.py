@@ -1,0 +1,90 @@
+"""`init --from` translates a compose file or a Procfile."""
+
+import json
+import re
+import socket
+
+import pytest
+from eventually import eventually
+
+
+@pytest.fixture
+def fresh(shop):
+    """A project without cluster.yaml, whose program lies in the folder `app`."""
+    shop.path("cluster.yaml").unlink()
+    shop.write("app/service.py", shop.path("service.py").read_text())
+    return shop
+
+
+def greeting(port):
+    with socket.create_connection(("127.0.0.1", port), 10) as client:
+        return client.makefile().readline().split()
+
+
+def test_a_compose_file_in_another_folder_runs_once_its_gaps_are_deleted(fresh):
+    port = fresh.cluster.port(10)
+    fresh.write("app/Dockerfile", 'FROM python\nWORKDIR /srv\nCOPY . .\nCMD ["python3", "/srv/service.py"]\n')
+    fresh.write("deploy/.env", f"OUTER={port}\nWORD=secret\n")
+    fresh.write(
+        "deploy/compose.yaml",
+        """\
+x-app: &app {build: ../app}
+services:
+  leader: {<<: *app, ports: ["$OUTER:7100"]}
+  seed:
+    <<: *app
+    command: sh -c 'echo "$$SEEN" > seeded'
+    environment: ["SEEN=$WORD $${WORD} {{port}}"]
+  worker:
+    <<: *app
+    command: python3 service.py leader:7100
+    environment: {PORTLESS: 1}
+    depends_on: {seed: {condition: service_completed_successfully}, leader: {condition: service_started}}
+""",
+    )
+    result = json.loads(fresh.cluster.do("init", "--from", "deploy/compose.yaml", "--json"))
+    assert [gap["role"] for gap in result["gaps"]] == ["the_leader", "worker"]
+    refusal = fresh.say("up", code=4)
+    assert all(gap["text"] in refusal for gap in result["gaps"])
+    assert not fresh.path("node-1").exists()
+
+    draft = fresh.path("cluster.yaml").read_text()
+    assert "secret" not in draft
+    fresh.write("cluster.yaml", re.sub(r" *todo:\n( +- .*\n)+", "", draft) + f"base_port: {fresh.cluster.base_port}\n")
+    fresh.say("up")
+    assert greeting(port) == ["leader", str(fresh.path("app"))]
+    assert fresh.path("app/seeded").read_text() == "secret ${WORD} {{port}}\n"
+    eventually(lambda: "reached leader" in fresh.cluster.do("logs", "worker"), "the worker has reached the leader")
+
+
+def test_a_procfile_runs_as_it_is(fresh):
+    port = fresh.cluster.port(1)
+    fresh.write("app/.env", f"PORT={port}\nWORD=one\n")
+    fresh.write("app/Procfile", "# shop\r\nrelease: echo $WORD > released\r\nweb: cat released && echo $PORT && python3 service.py\r\n")
+    assert "2 roles and 0 gaps" in fresh.say("init", "--from", "app/Procfile")
+    fresh.say("up")
+    assert greeting(port)[1] == str(fresh.path("app"))
+    assert fresh.path("app/released").read_text() == "one\n"
+
+
+def test_nothing_is_overwritten(fresh):
+    fresh.write("Procfile", "web: true\n")
+    fresh.write("cluster.yaml", "# mine\n")
+    assert "--file draft.yaml" in fresh.say("init", "--from", "Procfile", code=1)
+    assert "up --file draft.yaml" in fresh.say("init", "--from", "Procfile", "--file", "draft.yaml")
+    assert fresh.path("cluster.yaml").read_text() == "# mine\n"
+
+
+def test_bad_input_writes_nothing(fresh):
+    fresh.write("compose.yaml", "services:\n  db: redis\n")
+    assert "compose.yaml:2:3: the service 'db' is a string" in fresh.say("init", "--from", "compose.yaml", code=1)
+    assert "there is no file" in fresh.say("init", "--from", "app", code=1)
+    assert "cannot go with" in fresh.say("init", "--from", "compose.yaml", "--example", "etcd", code=2)
+    assert not fresh.path("cluster.yaml").exists()
+
+
+@pytest.mark.parametrize("name", ["docker-compose.yml", "Procfile"])
+def test_a_plain_init_names_the_option(cluster, name):
+    (cluster.directory / "cluster.yaml").unlink()
+    (cluster.directory / name).touch()
+    assert f"into roles with: rm cluster.yaml && supervisor init --from {name}" in cluster.run("init").stderr

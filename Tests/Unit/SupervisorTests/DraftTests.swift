@@ -1,0 +1,109 @@
+import ClusterConfig
+import Testing
+import YAML
+
+@testable import Supervisor
+
+@Suite("A compose file or a Procfile becomes a draft")
+struct DraftTests {
+    /// Returns the draft, and checks that it has no other errors than its gaps.
+    private func translate(_ text: String, named name: String = "compose.yaml", beside files: [String: String] = [:])
+        throws -> Draft
+    {
+        let draft = try DraftSource(
+            path: "/shop/\(name)",
+            contents: Array(text.utf8),
+            clusterDirectory: "/shop",
+            read: { path in files[String(path.dropFirst("/shop/".count))].map { Array($0.utf8) } },
+            exists: { path in files.keys.contains { "/shop/\($0)/".hasPrefix("\(path)/") } }
+        ).draft()
+        var errors: [ConfigError] = []
+        do {
+            _ = try ClusterPlan.parse(draft.text, file: "cluster.yaml", variables: [:])
+        } catch {
+            errors = error.list
+        }
+        #expect(errors.count == draft.gaps.count)
+        for (error, gap) in zip(errors, draft.gaps) { #expect(error.message.contains(gap.text)) }
+        return draft
+    }
+
+    @Test(arguments: [
+        (#"command: 'say "a b" * $$HOME'"#, #"command: [say, "a b", "*", "$HOME"]"#),
+        ("entrypoint: [serve], command: a b", "command: [serve, a, b]"),
+        ("command: --fast", #"command: [TODO, "--fast"]"#),
+        ("command: serve, environment: [a.b=1]", #"command: [env, "a.b=1", serve]"#),
+        ("environment: {A: '$B $${C} {{port}} ${PORT:-1}'}", #"A: "${B:-} $${C} {{{{port}} 1""#),
+        ("environment: {PORT: 7100}", "port: 7100"),
+        ("environment: ['A=${B:?}']", "no .env sets B"),
+        ("ports: ['127.0.0.1:8000-8001:80-81']", #"publish: ["8000:80", "8001:81"]"#),
+        ("ports: [{target: 80, published: '${P:-8080}'}]", #"publish: ["8080:80"]"#),
+        ("ports: ['5353:53/udp']", "only TCP is published"),
+        ("ports: ['8000:80', '8001:81'], deploy: {replicas: 2}", "each node needs its own port"),
+        ("command: serve --dir=/data", "if /data is a path in the container"),
+        ("env_file: [{path: a.env, required: false}]", "once it exists"),
+        ("restart: unless-stopped", "restart: {policy: always}"),
+        ("stop_grace_period: 1m30s", "timeout: 90s"),
+        ("container_name: shop_app", "hostname: shop_app"),
+        ("hostname: a, networks: {back: {aliases: [b]}}", "b does not lead to this role"),
+        ("labels: [a], mem_limit: 1g", "# Left out: labels, mem_limit."),
+        ("privileged: true", "compose.yaml:1 has `privileged: true`"),
+    ])
+    func aSettingIsTranslatedOrNamed(setting: String, expected: String) throws {
+        let text = try translate("services: {app: {image: app, \(setting)}}").text
+        #expect(text.contains(expected))
+    }
+
+    @Test func onlyAnEvidentPortIsAwaited() throws {
+        let compose = """
+            services:
+              db: {image: store, healthcheck: {test: exit 1}}
+              web: {build: ., environment: ["URL=sql://db:1234@db:5433/shop"]}
+              worker: {extends: web, command: work}
+            """
+        let dockerfile = "FROM a AS base\nEXPOSE 8000\nFROM base\nCMD [\"serve\", \\\n \"all\"]"
+        let roles = try #require(
+            YAMLNode.parse(translate(compose, beside: ["Dockerfile": dockerfile]).text)["roles"]?.entries
+        )
+        let values = { (key: String) in roles.map { $0.value[key]?.quotation ?? "" } }
+        #expect(values("port") == ["5433", "8000", ""])
+        #expect(values("health") == ["", "", "{check: none}"])
+        #expect(values("command") == ["[TODO]", "[serve, all]", "[work]"])
+    }
+
+    @Test func aMountedFileIsReachedFromTheFolderOfTheNode() throws {
+        let compose = "services: {a: {image: a, command: load -f /mnt/plan.py, volumes: ['./tests:/mnt']}}"
+        let text = try translate(compose, beside: ["tests/plan.py": ""]).text
+        #expect(text.contains("../tests/plan.py]") && !text.contains("nothing is mounted"))
+    }
+
+    @Test func unreadFilesAreGaps() throws {
+        let draft = try translate(
+            "{include: [b.yaml], services: {a: {image: a}}}",
+            beside: ["compose.override.yml": ""]
+        )
+        let general = draft.gaps.filter { $0.role == nil }
+        #expect(general.count == 2)
+    }
+
+    @Test func servicesGetValidNamesAndKeepTheirNumbers() throws {
+        let services = ["Web", "web", "leader", "node-1"].map { "\($0): {image: a}" }.joined(separator: ", ")
+        let names = try translate("services: {\(services)}").roles.map(\.name)
+        #expect(names == ["node_1", "web2", "web", "the_leader"])
+    }
+
+    @Test(arguments: [("serve -p ${PORT:-1}", true), ("serve $PORT_B", false), ("PORT=1 sh -c 'serve $PORT'", false)])
+    func aProcessIsAwaitedIfItGetsItsPort(command: String, isAwaited: Bool) throws {
+        let text = try translate("web: \(command)", named: "Procfile").text
+        #expect(text.contains("check: none") != isAwaited)
+    }
+
+    @Test(arguments: [
+        ("Procfile", "web: a\nworker b"), ("Procfile", "web: a\nweb: b"), ("compose.yaml", "services:\n  - a"),
+        ("compose.yaml", "services:\n  a: {extends: a}"),
+    ])
+    func anErrorHasItsLine(name: String, text: String) {
+        let error = #expect(throws: YAMLError.self) { try translate(text, named: name) }
+        #expect(error?.line == 2)
+    }
+}

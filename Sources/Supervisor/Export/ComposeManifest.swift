@@ -20,7 +20,7 @@ struct ComposeManifest {
         let moved = deployment.nodes.lazy.map { ($0.name, $0.ports.filter { $0.local != $0.number }) }
         guard let (name, ports) = moved.first(where: { !$0.1.isEmpty }) else { return [] }
         let pairs = ReadableText.list(
-            ports.map { "\($0.number) at \($0.isPublishable ? "\($0.local)" : "a free port")" }
+            ports.map { "\($0.number) at \($0.local?.description ?? "a free port")" }
         )
         return [
             "ports: the nodes cannot share a port of this machine, so \(name) publishes \(pairs); "
@@ -37,8 +37,7 @@ struct ComposeManifest {
             # Start the nodes:
             #   docker compose up --detach
             # That command would restart all changed nodes at once. After a change, start the new nodes, then renew the others in turn:
-            #   docker compose up --detach --wait --no-recreate --remove-orphans
-            #   for node in $(docker compose config --services); do docker compose up --detach --wait --no-deps $node || break; done
+            \(renewalCommands.map { "#   " + $0 }.indented(0))
             \(hasBuiltIn ? Self.hardening : "")
             services:
               \(deployment.nodes.flatMap(service).indented(2))
@@ -48,6 +47,18 @@ struct ComposeManifest {
               \(hasBuiltIn ? "mesh-secret: {file: ./mesh-secret}" : "")
               \(hasBuiltIn ? "client-token: {file: ./client-token}" : "")
             """.withoutBlankLines
+    }
+
+    /// `--wait` takes the exit of a job for a failure, so the jobs get a command of their own.
+    private var renewalCommands: [String] {
+        let up = "docker compose up --detach --wait"
+        let jobs = deployment.nodes.filter(\.isJob).sorted(on: \.settings.prerequisites.count)
+            .map { "docker compose run --rm --no-deps \($0.name)" }
+        let servers = deployment.nodes.filter { !$0.isJob }.map(\.name).joined(separator: " ")
+        if servers.isEmpty { return jobs }
+        let start = "\(up) --no-recreate --remove-orphans" + (jobs.isEmpty ? "" : " --no-deps \(servers)")
+        let names = jobs.isEmpty ? "$(docker compose config --services)" : servers
+        return [start] + jobs + ["for node in \(names); do \(up) --no-deps $node || break; done"]
     }
 
     private static let hardening = """
@@ -66,8 +77,9 @@ struct ComposeManifest {
         # The nodes read them only when they start. For new secrets: docker compose up --detach --force-recreate
         """
 
-    private static func restart(_ lifecycle: LifecyclePolicy) -> String {
-        switch lifecycle.restart {
+    private static func restart(_ node: NodeSettings) -> String {
+        if node.isJob { return node.retriesOfJob == 0 ? "\"no\"" : "on-failure:\(node.retriesOfJob)" }
+        return switch node.lifecycle.restart {
         case .always: "unless-stopped"
         case .onFailure: "on-failure"
         case .never: "\"no\""
@@ -75,7 +87,8 @@ struct ComposeManifest {
     }
 
     private func service(_ node: ExportedNode) -> [String] {
-        let lines = process(of: node) + dependencies(of: node) + resources(of: node) + healthCheck(of: node)
+        let lines =
+            process(of: node) + names(of: node) + dependencies(of: node) + resources(of: node) + healthCheck(of: node)
         return ["\(node.name):"] + lines.map { "  " + $0 }
     }
 
@@ -84,34 +97,47 @@ struct ComposeManifest {
         var variables = node.sortedVariables
         var lines = ["image: \(text(images.image(of: node)))"]
         lines +=
-            node.isBuiltIn ? ["<<: *built-in"] : ["entrypoint: \(texts(node.containerCommand))", "working_dir: /data"]
+            node.isBuiltIn
+            ? ["<<: *built-in"]
+            : [
+                "entrypoint: \(texts(node.containerCommand))",
+                "working_dir: \(node.directory.map { text($0) } ?? "/data")",
+            ]
         if !node.isBuiltIn, !node.hasShell {
             // These two settings make Docker send the stop signal to the program and its children, as `up` does.
             lines.append("init: true")
             variables.append(("TINI_KILL_PROCESS_GROUP", "1"))
         }
+        if !node.variableFiles.isEmpty { lines.append("env_file: \(texts(node.variableFiles.map(\.path)))") }
         if worker.usesTerminal { lines.append("tty: true") }
         if worker.takesInput { lines.append("stdin_open: true") }
         return lines + [
-            "restart: \(Self.restart(node.lifecycle))", "stop_signal: \(node.hasShell ? .terminate : stop.signal)",
+            "restart: \(Self.restart(node.settings))", "stop_signal: \(node.hasShell ? .terminate : stop.signal)",
             "stop_grace_period: \(stop.timeout.roundedUpToSeconds)s", "environment:",
         ] + variables.map { "  \($0.name.yamlScalar): \(text($0.value))" }
     }
 
+    private func names(of node: ExportedNode) -> [String] {
+        guard deployment.plan.hosts == .separate else { return [] }
+        var lines = node.hostName.map { ["hostname: \(text($0))"] } ?? []
+        if !node.aliases.isEmpty { lines.append("networks: {default: {aliases: \(texts(node.aliases))}}") }
+        return lines
+    }
+
     private func dependencies(of node: ExportedNode) -> [String] {
-        let awaited = deployment.prerequisites(of: node).map {
-            "  \($0.name): {condition: \($0.containerCheck == nil ? "service_started" : "service_healthy")}"
+        let awaited = deployment.prerequisites(of: node).map { earlier in
+            let ready = earlier.containerCheck == nil ? "service_started" : "service_healthy"
+            return "  \(earlier.name): {condition: \(earlier.isJob ? "service_completed_successfully" : ready)}"
         }
         return awaited.isEmpty ? [] : ["depends_on:"] + awaited
     }
 
     private func resources(of node: ExportedNode) -> [String] {
         var lines = ["volumes: [\"\(node.name):/data\"]"]
-        if !node.ports.isEmpty {
-            // cluster.yaml does not say which protocol a port is for.
-            let ports = node.ports.flatMap { [$0.published] + (node.isBuiltIn ? [] : [$0.published + "/udp"]) }
-            lines.append("ports: \(texts(ports))  # for clients on this machine only")
-        }
+        var ports = node.sortedPublished.map { "127.0.0.1:\($0.outer):\($0.inner)" }
+        // cluster.yaml does not say which protocol the other ports are for.
+        ports += node.ports.flatMap { [$0.published] + (node.isBuiltIn ? [] : [$0.published + "/udp"]) }
+        if !ports.isEmpty { lines.append("ports: \(texts(ports))  # for clients on this machine only") }
         if node.isBuiltIn { lines.append("secrets: [mesh-secret\(node.isPublic ? ", client-token" : "")]") }
         return lines
     }
@@ -131,9 +157,6 @@ struct ComposeManifest {
 }
 
 extension ExportedPort {
-    /// Whether ``local`` is a port. Nothing limits `base_port` for the sake of ports that have their own numbers.
-    fileprivate var isPublishable: Bool { local <= UInt16.max }
-
     /// The entry under `ports`. Without a port of the machine, Docker chooses one.
-    fileprivate var published: String { "127.0.0.1:\(isPublishable ? "\(local)" : ""):\(number)" }
+    fileprivate var published: String { "127.0.0.1:\(local?.description ?? ""):\(number)" }
 }

@@ -25,6 +25,9 @@ struct Deployment: Sendable {
 
     var runsOwnPrograms: Bool { nodes.contains { !$0.isBuiltIn } }
 
+    /// The files of `env_file`, each once.
+    var variableFiles: [VariableFile] { nodes.flatMap(\.variableFiles).distinct }
+
     /// Returns the nodes that start before a node.
     func prerequisites(of node: ExportedNode) -> [ExportedNode] {
         node.settings.prerequisites.isEmpty ? [] : nodes.filter { node.settings.comesAfter($0.settings) }
@@ -39,6 +42,10 @@ struct ProgramFiles {
     let shell: [String: String]
     /// The templates, by their names in cluster.yaml. Only the variables in `.env` are exported.
     var templates: [String: NodeTemplate] = [:]
+    /// The files of `env_file`, by their paths in cluster.yaml.
+    var variableFiles: [String: VariableFile] = [:]
+    /// The variables that cluster.yaml mentions, as in `${NAME}`.
+    var mentionedVariables: [String] = []
 }
 
 /// A node as it runs elsewhere.
@@ -55,11 +62,17 @@ struct ExportedNode: Equatable, Sendable {
     let variables: [String: String]
     /// Where the node listens for other nodes and, on its named ports, for clients.
     let ports: [ExportedPort]
+    /// The entries of `publish`: the node's ports, by the port of the loopback that leads to each.
+    let published: [Int: Int]
+    /// The absolute working directory; nil for the node's own folder.
+    let directory: String?
+    let variableFiles: [VariableFile]
 
     var number: Int { settings.number }
     var role: NodeRole? { settings.role }
     var isBuiltIn: Bool { settings.isBuiltIn }
     var isPublic: Bool { settings.isPublic }
+    var isJob: Bool { settings.isJob }
     var lifecycle: LifecyclePolicy { settings.lifecycle }
 
     /// The number at the end of its name.
@@ -70,8 +83,29 @@ struct ExportedNode: Equatable, Sendable {
         variables.sorted(on: \.key).map { ($0.key, $0.value) }
     }
 
-    /// Whether the node names a file beside cluster.yaml.
-    var usesClusterFiles: Bool { (command + (readiness ?? []) + variables.values).contains { $0.contains("../") } }
+    var sortedPublished: [(outer: Int, inner: Int)] { published.sorted(on: \.key).map { ($0.key, $0.value) } }
+
+    /// The value of `hostname`, in which `{{name}}` is the node's name in the export.
+    var hostName: String? {
+        var renamed = settings
+        renamed.name = name
+        return renamed.configuredHostName
+    }
+
+    /// The other names that resolve to the node under `up` with separate hosts, except for `node-N`.
+    var aliases: [String] {
+        let ofRole: [String] = role.map { [$0.name, "\($0.name)-\($0.index)"] } ?? []
+        return (ofRole + [hostName ?? name]).distinct.filter { $0 != name }
+    }
+
+    /// The words of its commands, and the values of its variables.
+    var texts: [String] { command + (readiness ?? []) + variables.values }
+
+    /// Whether the node reaches a file beside cluster.yaml from its own folder.
+    var usesClusterFiles: Bool { settings.runsInOwnFolder && texts.contains { $0.contains("../") } }
+
+    /// Whether the export or a file of `env_file` gives the node this variable.
+    func hasVariable(_ name: String) -> Bool { variables[name] != nil || variableFiles.sets(name) }
 
     /// The command that succeeds once a socket listens on the node's port, for TCP or UDP; nil if the port does not decide.
     var portCheck: [String]? {
@@ -83,7 +117,7 @@ struct ExportedNode: Equatable, Sendable {
 
     /// The command of the node's container.
     var containerCommand: [String] {
-        hasShell ? FirstProcess.command(running: command, stoppedBy: lifecycle.stop.signal) : command
+        hasShell ? FirstProcess.command(running: command, stoppedBy: lifecycle.stop.signal, isJob: isJob) : command
     }
 
     /// The command that succeeds in the container once the node is ready; nil if the image may have none.
@@ -97,7 +131,8 @@ struct ExportedPort: Equatable, Sendable {
     let name: String?
     let number: Int
     /// The port on the user's machine, which no other node has. With shared hosts, the node listens there now.
-    let local: Int
+    /// Nil if `publish` takes that port, or if `base_port` is too high for it.
+    let local: Int?
 }
 
 /// Where a cluster is exported to.
@@ -107,6 +142,10 @@ struct Place: Sendable {
     var noteOnFolder = "/data, a volume that hides what the image has there"
     /// Where `../` leads, and how the files get there.
     var noteOnParent = "the root of the image; copy the program's files there"
+    /// The folder that stands for the cluster's directory.
+    var root = "/"
+    /// Returns the folder that keeps the data of the node with a name.
+    var folder: @Sendable (String) -> String = { _ in "/data" }
     /// Returns the host name of the node with a number; nil if all nodes are on one machine and use only its loopback.
     var host: (@Sendable (Int) -> String)?
     /// What stands for a node's own name, host name and `{{index}}` in its texts, if nodes share these texts.

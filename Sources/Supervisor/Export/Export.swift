@@ -10,7 +10,7 @@ import Posix
 //     NodeExporter                    fills in each node's command and variables with the hosts and ports of a Place
 //     Deployment                      the resulting nodes, with notes on what the export leaves to the user (Omissions)
 //     NodeSetting                     says for each setting and Engine whether it is exported, noted or refused
-//     KubernetesManifest              writes a StatefulSet for each NodeSet; PodNames keeps their names stable
+//     KubernetesManifest              writes a StatefulSet or Jobs for each NodeSet; PodNames keeps their names stable
 //     ComposeManifest, SystemdUnits   write a service for each node
 
 extension Verb {
@@ -71,12 +71,7 @@ enum Export {
         let plan = try layout.loadPlan()
         try NodeSetting.requireExportable(plan, to: engine)
         try requireHostNames(ofRolesIn: plan)
-        var files = ProgramFiles(directory: layout.directory, shell: CurrentProcess.environment())
-        do {
-            for name in plan.templates { files.templates[name] = try TemplateFolder.load(name, layout).template }
-        } catch {
-            throw Failure(error)
-        }
+        let files = try readFiles(of: plan, layout)
         let notes: [String]
         switch engine {
         case .kubernetes:
@@ -98,6 +93,25 @@ enum Export {
             notes = try units.notes + notesOnEarlierExports(of: units, invocation)
         }
         for note in notes { invocation.console.note(note) }
+    }
+
+    private static func readFiles(of plan: ClusterPlan, _ layout: Layout) throws(Failure) -> ProgramFiles {
+        var files = ProgramFiles(directory: layout.directory, shell: CurrentProcess.environment())
+        do {
+            for name in plan.templates { files.templates[name] = try TemplateFolder.load(name, layout).template }
+        } catch {
+            throw Failure(error)
+        }
+        for path in plan.allRoles.flatMap(\.worker.environmentFiles).distinct {
+            // Loading the plan has refused an unreadable file, unless a hook may yet write it.
+            let contents = try? File.read(layout.path(of: path), limitInBytes: DotEnv.limitInBytes)
+            files.variableFiles[path] = VariableFile(path: path, contents: contents ?? [])
+        }
+        if files.variableFiles.isEmpty { return files }
+        let config = try reporting(File.read(layout.configFile, limitInBytes: .max - 1))
+        files.mentionedVariables =
+            ScriptVariables.names(in: String(decoding: TextDecoder.decode(config), as: UTF8.self)).read
+        return files
     }
 
     private static func requireHostNames(ofRolesIn plan: ClusterPlan) throws(Failure) {

@@ -15,12 +15,14 @@ enum FirstProcess {
     private static let launchers: Set<Substring> = ["make", "npm", "npx", "pnpm", "yarn"]
 
     /// Returns a command that runs another, and stops it with a signal.
-    static func command(running command: [String], stoppedBy signal: Signal) -> [String] {
+    ///
+    /// - Parameter isJob: whether a stop counts as a failure. Later roles must not start after half a migration.
+    static func command(running command: [String], stoppedBy signal: Signal, isJob: Bool) -> [String] {
         let restore = #"env --default-signal true 2>/dev/null && set -- env --default-signal "$@""#
         let lines = [
             // `kill -1` is safe only in a container.
             #"[ $$ = 1 ] || exec "$@""#,
-            "trap 'kill -\(signal.name) -1; while kill -0 -1; do sleep 0.1; done 2>/dev/null; exit 0' INT QUIT TERM",
+            "trap 'kill -\(signal.name) -1; while kill -0 -1; do sleep 0.1; done 2>/dev/null; exit \(isJob ? 1 : 0)' INT QUIT TERM",
             ignoredSignals.contains(signal) ? restore : nil,
             // A background command would otherwise read /dev/null.
             "exec 3<&0", #""$@" <&3 3<&- & wait $!"#,
@@ -31,13 +33,15 @@ enum FirstProcess {
     /// Whether a shell starts the program of a command.
     ///
     /// - Parameter directory: the cluster's directory. A script in the PATH does not count, since it may differ in the image.
-    static func isShell(_ command: [String], in directory: String) -> Bool {
+    static func isShell(_ command: [String], of node: NodeSettings, in directory: String) -> Bool {
         let program = command.first { name(of: $0[...]) != "env" && !$0.contains("=") } ?? command[0]
         if ShellScript.index(in: command) != nil || program.hasSuffix(".sh") { return true }
         if ShellScript.shells.union(launchers).contains(name(of: program[...])) { return true }
-        guard program.hasPrefix("../"),
+        let folder =
+            node.workingDirectory.hasPrefix("/") ? node.workingDirectory : "\(directory)/\(node.workingDirectory)"
+        guard node.runsInOwnFolder ? program.hasPrefix("../") : program.contains("/") && !program.hasPrefix("/"),
             let start = try? File.read(
-                "\(directory)/\(program.dropFirst(3))",
+                File.normalised("\(folder)/\(program)"),
                 limitInBytes: .max - 1,
                 until: { _ in true }
             ),

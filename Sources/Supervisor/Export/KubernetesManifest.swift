@@ -54,7 +54,8 @@ struct KubernetesManifest {
     }
 
     var notes: [String] {
-        deployment.notes + images.notes(on: deployment.nodes) + notesOnVariables + notesOnPorts + notesOnNames
+        deployment.notes + images.notes(on: deployment.nodes) + notesOnVariables + notesOnPorts + notesOnRoles
+            + notesOnNames
             + (setsRenewedByHand.isEmpty
                 ? [] : ["Kubernetes does not restart these pods after a change; see the comment at the top"])
     }
@@ -102,7 +103,8 @@ struct KubernetesManifest {
         let service = plan.roles.isEmpty ? "\(plan.name)-client" : "of a role"
         let notes = ["UDP: pods reach a node by its name, but the Service \(service) carries only TCP"]
         guard plan.allRoles.contains(where: { $0.worker.port == nil }) else { return notes }
-        let pods = plan.overrides.values.contains { $0.port != nil } ? "pods without a port in overrides" : "every pod"
+        let all = plan.roles.contains { $0.worker.port != nil } ? "roles without `port`" : "every pod"
+        let pods = plan.overrides.values.contains { $0.port != nil } ? "pods without a port in overrides" : all
         let consequence =
             plan.hosts == .separate
             ? "PORT and {{port}} are \(plan.basePort) in \(pods), and literal ports stay as they are; "
@@ -111,13 +113,25 @@ struct KubernetesManifest {
         return notes + [consequence]
     }
 
+    /// Under `up` with separate hosts, a role's name resolves to all of its nodes, whatever their ports.
+    private var notesOnRoles: [String] {
+        let nodes = deployment.nodes
+        guard deployment.plan.hosts == .separate, !deployment.plan.roles.isEmpty else { return [] }
+        let served = Set(nodes.filter { !$0.ports.isEmpty }.compactMap { $0.role?.name.asHostName })
+        let unknown = nodes.filter { !$0.isJob }.compactMap { $0.role?.name }.distinct.filter { !served.contains($0) }
+        return [
+            "roles: a role's name leads only to ready nodes, and only to `port` and `ports`; "
+                + "list its other ports there, or dial a node such as \(nodes[0].name)"
+        ] + unknown.map { "\($0): this name does not resolve on Kubernetes; dial \($0.asHostName)-1 instead" }
+    }
+
     /// The user restarts the pods of these sets by hand. Kubernetes would restart one pod of each set at the same time,
     /// and so take down at least half of a role.
     private var setsRenewedByHand: [NodeSet] {
         let crowded = Dictionary(grouping: sets, by: \.nodes[0].role?.name).filter { _, sets in
             sets.count > 1 && sets.count * 2 >= sets.map(\.nodes.count).reduce(0, +)
         }
-        return sets.filter { crowded[$0.nodes[0].role?.name] != nil }
+        return sets.filter { !$0.isJob && crowded[$0.nodes[0].role?.name] != nil }
     }
 
     // MARK: Text
@@ -126,22 +140,23 @@ struct KubernetesManifest {
 
     var text: String {
         let names = deployment.plan.hosts == .separate ? deployment.nodes.map(service) : []
-        let objects = [settings, nameService] + clientServices + names + [budget, network] + statefulSets
+        let objects = [settings, nameService] + clientServices + names + [budget, network] + workloads
         return objects.joined(separator: "---\n").withoutBlankLines
     }
 
-    private var statefulSets: [String] {
+    private var workloads: [String] {
         let (byHand, hash) = (Set(setsRenewedByHand.map(\.name)), settingsHash)
-        return sets.map { set in
-            StatefulSet(
-                set: set,
-                cluster: name,
-                metadata: metadata(set.name),
-                image: images.image(of: set.nodes[0]),
-                common: common,
-                settingsHash: hash,
-                isRenewedByHand: byHand.contains(set.name)
-            ).text
+        return sets.flatMap { set -> [String] in
+            let image = images.image(of: set.nodes[0])
+            let pods = PodTemplate(set: set, cluster: name, image: image, common: common, settingsHash: hash)
+            if set.isJob {
+                return zip(set.nodes, set.pods).map {
+                    KubernetesJob(node: $0, name: $1, pods: pods, metadata: metadata($1)).text
+                }
+            }
+            return [
+                StatefulSet(pods: pods, metadata: metadata(set.name), isRenewedByHand: byHand.contains(set.name)).text
+            ]
         }
     }
 
@@ -168,6 +183,23 @@ struct KubernetesManifest {
             """
     }
 
+    /// The commands for `env_file`, `job` and `publish`.
+    private var serviceCommands: [String] {
+        let secrets = deployment.variableFiles.map {
+            "kubectl create secret generic \(name)-\($0.name)\(option) --from-env-file \(ReadableText.forShell($0.path))"
+        }
+        let jobs = sets.filter(\.isJob).flatMap(\.pods).map { "kubectl delete\(option) job/\($0)" }
+        let forwards = zip(deployment.nodes, sets.flatMap(\.pods)).filter { !$0.0.published.isEmpty }.map { node, pod in
+            let ports = node.sortedPublished.map { "\($0.outer):\($0.inner)" }
+            return "kubectl port-forward\(option) pod/\(pod) \(ports.joined(separator: " "))"
+        }
+        return secrets.commented("Make a Secret of each env_file first. Pods read it only when they start:")
+            + jobs.commented(
+                "Kubernetes refuses to change a Job. Delete it before you apply a change, which runs it again:"
+            )
+            + forwards.commented("A published port is open at your loopback while its command runs:")
+    }
+
     private var secretCommands: String {
         let label = "app.kubernetes.io/instance=\(name)"
         return """
@@ -186,6 +218,7 @@ struct KubernetesManifest {
         \(deployment.nodes.contains(where: \.isBuiltIn) ? secretCommands : "")
         # Kubernetes refuses a new `name` or `mesh.start` until you delete the StatefulSets. Their volumes stay.
         \(renewalCommands)
+        \(serviceCommands.indented(0))
         apiVersion: v1
         kind: ConfigMap
         \(metadata(name))
@@ -263,17 +296,20 @@ struct KubernetesManifest {
         """
     }
 
+    /// Kubernetes cannot count the pods that a Job should have, and refuses all evictions if the budget selects one.
     private var budget: String {
-        """
-        apiVersion: policy/v1
-        kind: PodDisruptionBudget
-        \(metadata(name))
-        spec:
-          maxUnavailable: 1
-          selector:
-            matchLabels: {app.kubernetes.io/instance: \(name.yamlScalar)}
+        let withoutJobs = "matchExpressions: [{key: batch.kubernetes.io/job-name, operator: DoesNotExist}]"
+        return """
+            apiVersion: policy/v1
+            kind: PodDisruptionBudget
+            \(metadata(name))
+            spec:
+              maxUnavailable: 1
+              selector:
+                matchLabels: {app.kubernetes.io/instance: \(name.yamlScalar)}
+                \(sets.contains(where: \.isJob) ? withoutJobs : "")
 
-        """
+            """
     }
 
     private var network: String {

@@ -17,6 +17,11 @@ extension String {
 }
 
 extension [String] {
+    /// Returns these commands as the lines of a comment below a heading; no lines if there are no commands.
+    func commented(_ heading: String) -> [String] {
+        isEmpty ? [] : ["# \(heading)"] + flatMap { $0.split(whereSeparator: \.isNewline) }.map { "#   \($0)" }
+    }
+
     /// Joins lines for a place in a template that is indented by this many blanks.
     func indented(_ count: Int) -> String {
         joined(separator: "\n" + String(repeating: " ", count: count))

@@ -1,12 +1,13 @@
 import Basics
 import ClusterConfig
+import Posix
 
 /// Fills in the texts of nodes, with the host names and ports of another place.
 ///
 /// The placeholders are first replaced by marks that no other text contains, and that say whose port or host each one is:
 /// numbers for ports (``PortMention``), characters for hosts (``HostMark``).
 struct NodeExporter {
-    private static let loopbacks = ["localhost", "127.0.0.1", "[::1]"]
+    static let loopbacks = ["localhost", "127.0.0.1", "[::1]"]
     /// Parts of the names of variables and options that hold secrets.
     private static let secretWords = [
         "SECRET", "TOKEN", "PASSW", "API_KEY", "PRIVATE_KEY", "CREDENTIAL", "REQUIREPASS", "MASTERAUTH",
@@ -17,6 +18,8 @@ struct NodeExporter {
     let place: Place
     /// All nodes, as texts about other nodes see them.
     private let nodes: [NodeSettings]
+    /// The ports of the loopback that `publish` takes.
+    private let publishedPorts: Set<Int>
     private(set) var notes: [String] = []
     /// Whether a template gives any node a pool that is not empty.
     private(set) var hasFirstTransactions = false
@@ -28,6 +31,7 @@ struct NodeExporter {
         self.files = files
         self.place = place
         nodes = (1...plan.nodes).map { plan.marked($0, isOwn: false) }
+        publishedPorts = Set(nodes.flatMap { $0.published.keys })
     }
 
     mutating func node(_ number: Int) throws(TemplateError) -> ExportedNode {
@@ -38,7 +42,11 @@ struct NodeExporter {
         let rendered = try files.templates[own.template]?.render(own.values(among: nodes)) ?? []
         let pool = rendered.first { $0.path == "transactions.json" }?.contents ?? []
         if pool.contains(where: { !"[] \t\r\n".utf8.contains($0) }) { hasFirstTransactions = true }
-        var variables = dotEnv(in: rendered, of: own).merging(filled.environment) { _, stronger in stronger }
+        // Compose refuses a file that is named twice. Its last place decides what it overrides.
+        let paths = Array(settings.worker.environmentFiles.reversed().distinct.reversed())
+        let variableFiles = paths.compactMap { files.variableFiles[$0] }
+        var variables = dotEnv(in: rendered, of: own).filter { !variableFiles.sets($0.key) }.merging(filled.environment)
+        { _, stronger in stronger }
         if settings.program.isBuiltIn, variables.removeValue(forKey: "INSECURE") != nil {
             note("INSECURE: not exported, because the nodes get a secret")
         }
@@ -50,28 +58,54 @@ struct NodeExporter {
         where Self.secretWords.contains(where: name.uppercased().replacing("-", with: "_").contains) {
             note("\(name): the output contains its value; keep the file to yourself if that is a secret")
         }
-        variables.merge(clientVariables(of: settings, command, variables)) { own, _ in own }
+        let withFiles = variableFiles.reduce(variables) { all, file in all.merging(file.values) { own, _ in own } }
+        variables.merge(clientVariables(of: settings, command, withFiles)) { own, _ in own }
         var readiness = settings.program.isBuiltIn ? nil : settings.readiness
         if let command = readiness { readiness = try self.command(command, of: number, isInside: true) }
-        let ports = zip([nil] + settings.namedPorts.map(\.name), 0...).dropFirst(settings.isPublic ? 0 : 1)
+        let defaults = addresses(settings).filter { !variableFiles.sets($0.key) }
         return ExportedNode(
             settings: settings,
             name: plan.exportedName(of: number),
             command: command,
-            hasShell: FirstProcess.isShell(command, in: files.directory),
+            hasShell: FirstProcess.isShell(command, of: settings, in: files.directory),
             readiness: readiness,
-            variables: addresses(settings).merging(variables) { _, own in own }
+            variables: defaults.merging(variables) { _, own in own }
                 .merging(settingsOfMesh(settings, variables)) { _, stronger in stronger }
                 .filter { !settings.program.isBuiltIn || Self.defaults[$0.key] != $0.value },
-            ports: ports.map { name, index in
-                ExportedPort(
-                    name: name,
-                    number: place.port(index, of: number, plan),
-                    local: index == 0 && plan.hosts == .shared
-                        ? settings.port : plan.basePort + number + index * NamedPort.distance
-                )
-            }
+            ports: settings.isJob ? [] : ports(of: settings),
+            published: published(by: settings),
+            directory: directory(of: settings),
+            variableFiles: variableFiles
         )
+    }
+
+    private func ports(of node: NodeSettings) -> [ExportedPort] {
+        let names: [String?] = [nil] + node.namedPorts.map(\.name)
+        return names.enumerated().dropFirst(node.isPublic ? 0 : 1).map { index, name in
+            let derived = plan.basePort + node.number + index * NamedPort.distance
+            let local = index == 0 && plan.hosts == .shared ? node.port : derived
+            let isFree = local <= UInt16.max && !publishedPorts.contains(local)
+            return ExportedPort(
+                name: name,
+                number: place.port(index, of: node.number, plan),
+                local: isFree ? local : nil
+            )
+        }
+    }
+
+    /// Returns a node's published ports. Its main port and its named ones may have other numbers in the place.
+    private func published(by node: NodeSettings) -> [Int: Int] {
+        let own = [node.port] + node.namedPorts.map(\.port)
+        return node.published.mapValues { inner in
+            own.firstIndex(of: inner).map { place.port($0, of: node.number, plan) } ?? inner
+        }
+    }
+
+    private func directory(of node: NodeSettings) -> String? {
+        let path = node.workingDirectory
+        guard node.runsInOwnFolder else { return path.hasPrefix("/") ? path : File.normalised("\(place.root)/\(path)") }
+        let inside = File.normalised(path).dropFirst(node.name.count + 1)
+        return inside.isEmpty ? nil : place.folder(plan.exportedName(of: node.number)) + inside
     }
 
     /// Returns a command of cluster.yaml as a node would run it.
@@ -122,7 +156,7 @@ struct NodeExporter {
         ]
         guard place.host != nil else { return variables }
         if plan.hosts == .separate { variables["HOST"] = ownHost(node.number) }
-        if node.isPublic { variables["ADVERTISE"] = address(of: node, ownHost(node.number)) }
+        if node.isPublic, !node.isJob { variables["ADVERTISE"] = address(of: node, ownHost(node.number)) }
         return variables
     }
 

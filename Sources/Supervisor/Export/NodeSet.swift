@@ -19,6 +19,9 @@ struct NodeSet: Sendable {
         return numbers + (nodes[0].isBuiltIn ? ", private: no other node can connect" : ", private")
     }
 
+    /// Whether each node gets a Job, in place of the StatefulSet.
+    var isJob: Bool { nodes[0].isJob }
+
     /// The name of each node's pod.
     var pods: [String] { nodes.map { "\(name)-\($0.ordinal)" } }
 
@@ -69,5 +72,6 @@ extension ExportedNode {
     fileprivate func hasSameSettings(as other: ExportedNode) -> Bool {
         (role?.name, isBuiltIn, isPublic, command, readiness, variables)
             == (other.role?.name, other.isBuiltIn, other.isPublic, other.command, other.readiness, other.variables)
+            && directory == other.directory
     }
 }

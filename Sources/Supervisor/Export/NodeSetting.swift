@@ -22,6 +22,7 @@ enum Engine: String, CaseIterable {
 /// finds any property of ``NodeSettings`` that belongs to no setting.
 enum NodeSetting: String, CaseIterable {
     case addresses, program, template, lists, hooks, gossip
+    case job, publish, directory, variableFiles = "env_file", hostName = "hostname"
     case id = "hooks.init", maelstrom
     case terminal = "worker.tty", input = "worker.stdin", reports = "worker.reports", after
     case restartPolicy = "restart.policy", backoff = "restart.backoff", restartLimit = "restart.limit"
@@ -57,6 +58,22 @@ enum NodeSetting: String, CaseIterable {
         case (.terminal, .kubernetes), (.terminal, .compose): .exported
         case (.terminal, .systemd): fate(lacking, if: node.worker.usesTerminal)
         case (.reports, _): fate(lacking, if: node.worker.reports)
+
+        case (.job, _): fate(.noted(Self.noteOnJobs(on: engine)), if: node.isJob)
+        case (.directory, _), (.publish, .systemd): .notedElsewhere
+        case (.publish, .compose), (.hostName, .compose): .exported
+        case (.publish, .kubernetes): fate(Self.portForwarding, if: !node.worker.publish.isEmpty)
+        case (.hostName, .kubernetes): fate(Self.nameOfPod, if: node.worker.hostName != nil)
+        case (.hostName, .systemd):
+            fate(.omitted(because: "a service has the name of its host"), if: node.worker.hostName != nil)
+        case (.variableFiles, _):
+            fate(.noted(Self.noteOnVariableFiles(on: engine)), if: !node.worker.environmentFiles.isEmpty)
+
+        case (.restartPolicy, _) where node.isJob: .exported
+        case (.restartLimit, _) where node.isJob:
+            fate(.noted("a job's retries end after `count`, however long they take"), if: node.retriesOfJob > 0)
+        case (.after, .kubernetes) where node.isJob:
+            fate(.noted(KubernetesJob.noteOnOrder), if: !node.prerequisites.isEmpty)
 
         case (.after, .kubernetes): fate(lacking, if: !node.prerequisites.isEmpty)
         case (.after, .compose): .exported
@@ -130,6 +147,29 @@ enum NodeSetting: String, CaseIterable {
         )
     }
 
+    private static func noteOnJobs(on engine: Engine) -> String {
+        switch engine {
+        case .kubernetes: "later roles do not wait for a Job, and its /data is not kept"
+        case .compose: "each `docker compose up` runs it again, so make it safe to run twice"
+        case .systemd: "systemd runs it again at each boot, so make it safe to run twice"
+        }
+    }
+
+    private static func noteOnVariableFiles(on engine: Engine) -> String {
+        switch engine {
+        case .kubernetes:
+            "the output only refers to a Secret for each file; the comment at its top shows how to make it"
+        case .compose: "the output only refers to the files, so save it beside cluster.yaml"
+        case .systemd: "the units only refer to the files; the comment in the target shows how to install them"
+        }
+    }
+
+    private static let portForwarding = Fate.noted(
+        "a manifest cannot open a port of your machine; run `kubectl port-forward` as the comment at its top shows"
+    )
+    private static let nameOfPod = Fate.omitted(
+        because: "a pod has its own name as its host name; dial the node's name in the export instead"
+    )
     private static let constantDelay = Fate.noted("only `initial` is exported, so the delay of a restart never grows")
     private static let startPeriod = Fate.noted("Compose marks a slower node as unhealthy, but does not kill it")
     private static let probeOverTCP = Fate.noted(
@@ -151,6 +191,15 @@ enum NodeSetting: String, CaseIterable {
 extension NodeSettings {
     /// Whether the node runs a program of the user's own that is ready once it has its port.
     var isReadyByPort: Bool { !isBuiltIn && isPublic && readiness == nil && lifecycle.health != nil }
+
+    /// Whether the working directory is the node's own folder, or lies in it.
+    var runsInOwnFolder: Bool {
+        !workingDirectory.hasPrefix("/") && workingDirectory.split(separator: "/").first { $0 != "." } == name[...]
+            && !workingDirectory.contains("..")
+    }
+
+    /// How often an engine retries a job that fails. Nobody watches a deployed job, so there is always a limit.
+    var retriesOfJob: Int { lifecycle.restart == .never ? 0 : (lifecycle.limit ?? IntensityLimit()).count }
 
     /// How long a start may take; nil unless the user has set a limit.
     var startupLimit: Duration? { lifecycle.health.flatMap { $0.isStartupStrict ? $0.startup : nil } }

@@ -4,14 +4,43 @@ import ClusterConfig
 extension NodeExporter {
     /// Returns a sentence for everything in cluster.yaml and the template that the export leaves to the user.
     func omissions(of nodes: [ExportedNode]) throws(TemplateError) -> [String] {
-        try names() + programs(of: nodes) + privilegedPorts() + templateFiles() + hooks() + settings(of: nodes)
-            + unsetVariables(of: nodes)
+        let groups = [
+            names(), programs(of: nodes), directories(of: nodes), privilegedPorts(), templateFiles(), try hooks(),
+            settings(of: nodes), variableFiles(of: nodes), unsetVariables(of: nodes),
+        ]
+        return Array(groups.joined())
+    }
+
+    private func directories(of nodes: [ExportedNode]) -> [String] {
+        let copies = nodes.compactMap { node in node.directory.map { "`\(node.settings.workingDirectory)` to \($0)" } }
+        if copies.isEmpty { return [] }
+        let isSystemd = place.engine == .systemd
+        let notes = [
+            "directory: copy \(ReadableText.few(copies.distinct))"
+                + (isSystemd
+                    ? ", readable for all, and install commands in /usr/local/bin or /usr/bin"
+                    : " in the image, whose /data is hidden by a volume")
+        ]
+        let outside = nodes.filter { !$0.settings.runsInOwnFolder }.map(\.name)
+        if outside.isEmpty { return notes }
+        let limit = isSystemd ? "is read-only" : "is not shared, and loses its changes with the container"
+        return notes + [
+            "directory: the working directory of \(ReadableText.few(outside)) \(limit); "
+                + "give a role that stores data directory: \"{{name}}\""
+        ]
+    }
+
+    private func variableFiles(of nodes: [ExportedNode]) -> [String] {
+        nodes.flatMap(\.variableFiles).distinct.flatMap { file in
+            let readers = nodes.filter { $0.variableFiles.contains(file) }
+            return file.notes(for: readers, at: place, mentioned: files.mentionedVariables)
+        }
     }
 
     private func unsetVariables(of nodes: [ExportedNode]) -> [String] {
         let names = nodes.flatMap { node in
             [node.command, node.readiness ?? []].flatMap { ScriptVariables.expected(by: $0, shell: files.shell) }
-                .filter { node.variables[$0] == nil }
+                .filter { !node.hasVariable($0) }
         }
         guard let first = names.first else { return [] }
         return [
@@ -35,11 +64,13 @@ extension NodeExporter {
 
     private func programs(of nodes: [ExportedNode]) -> [String] {
         let own = nodes.filter { !$0.isBuiltIn }
-        let programs = own.map(\.settings.program)
+        let programs = own.filter { !$0.isJob }.map(\.settings.program)
         if own.isEmpty { return [] }
-        var notes = ["\(ReadableText.few(programs.map(\.key).distinct)): the program runs in \(place.noteOnFolder)"]
+        let inOwnFolder = own.filter(\.settings.runsInOwnFolder)
+        let keys = inOwnFolder.map(\.settings.program.key).distinct
+        var notes = keys.isEmpty ? [] : ["\(ReadableText.few(keys)): the program runs in \(place.noteOnFolder)"]
         if own.contains(where: \.usesClusterFiles) { notes.append("../ leads to \(place.noteOnParent)") }
-        for program in own.map(\.command[0]).distinct where program.hasPrefix("./") {
+        for program in inOwnFolder.map(\.command[0]).distinct where program.hasPrefix("./") {
             notes.append(
                 "\(program): the node's folder starts empty, so move this file next to cluster.yaml and call it as .\(program)"
             )
@@ -100,7 +131,9 @@ extension NodeExporter {
         let note = "\(role.map { "roles.\($0)." } ?? "")hooks.\(hook.key): run its command yourself \(time)"
         // Only `ready` runs in a known node, so only its command can be filled in.
         guard [.ready, .readyOfRole].contains(hook),
-            let first = (1...plan.nodes).first(where: { role == nil || plan.role(of: $0)?.name == role })
+            let first = (1...plan.nodes).first(where: {
+                role == nil ? !plan.node($0).isJob : plan.role(of: $0)?.name == role
+            })
         else { return note }
         let filled = try self.command(command, of: first, isInside: false).map(ReadableText.forShell)
         let warning = try lacksHosts(command, of: first) ? " (first add each node's host to its port)" : ""

@@ -39,7 +39,9 @@ struct PodNames {
             "--main: there is no \($0), so no StatefulSet gets the name `node`. "
                 + "If that renames a running pod, the pod starts with an empty volume"
         }
-        notes = [absent, Self.note(on: sets), choosesMain && plan.hosts == .shared ? upgrade : nil].compactMap(\.self)
+        notes = [
+            absent, Self.note(on: sets.filter { !$0.isJob }), choosesMain && plan.hosts == .shared ? upgrade : nil,
+        ].compactMap(\.self)
     }
 
     private static func note(on sets: [NodeSet]) -> String? {

@@ -1,6 +1,7 @@
 import Basics
 import ClusterConfig
 import CommandKit
+import Posix
 import Supervision
 
 /// The unit files for systemd 247 or later. Each node has a service, and each host a target that starts its services.
@@ -31,6 +32,8 @@ struct SystemdUnits {
                 + "and can keep data only there, since its /tmp is emptied at each stop. "
                 + "systemd does not use your PATH, so install commands in /usr/local/bin or /usr/bin",
             noteOnParent: "/opt/\(plan.name); copy the program's files there, readable for all",
+            root: "/opt/\(plan.name)",
+            folder: { "/var/lib/private/\(plan.name)/\($0)" },
             secrets: Self.credentials
         )
         if let hosts { place.host = { hosts[$0 - 1] } }
@@ -38,7 +41,17 @@ struct SystemdUnits {
         self.hosts = hosts
     }
 
-    var notes: [String] { deployment.notes + notesOnHosts + notesOnOrder + notesOnVariables }
+    var notes: [String] { deployment.notes + notesOnHosts + notesOnOrder + notesOnVariables + notesOnPorts }
+
+    private var notesOnPorts: [String] {
+        guard hosts != nil, deployment.plan.publishesPorts else { return [] }
+        let taken = deployment.nodes.flatMap { node in
+            node.sortedPublished.filter { $0.outer != $0.inner && node.listens(on: $0.outer) }.map {
+                "publish: \($0.outer) is not exported, because \(node.name) listens on that port itself"
+            }
+        }
+        return ["publish: a port opens at the loopback of its node's host, where the program has to listen too"] + taken
+    }
 
     private var notesOnOrder: [String] {
         let crossesHosts = deployment.nodes.contains { deployment.prerequisites(of: $0) != localPrerequisites(of: $0) }
@@ -53,7 +66,9 @@ struct SystemdUnits {
     private var notesOnHosts: [String] {
         guard deployment.plan.hosts == .separate, deployment.runsOwnPrograms else { return [] }
         let ports = "open the nodes' ports between the hosts, for UDP too if the program uses it"
-        let unknown = deployment.nodes.filter { hosts?[$0.number - 1] != $0.name }.map(\.name)
+        let servers = deployment.nodes.filter { !$0.isJob }
+        let aliases = servers.flatMap { node in node.aliases.filter { hosts?[node.number - 1] != $0 } }
+        let unknown = aliases.distinct + servers.filter { hosts?[$0.number - 1] != $0.name }.map(\.name)
         if unknown.isEmpty { return [ports] }
         return [
             "\(ReadableText.few(unknown)): the hosts do not know these names; if the program dials them, "
@@ -88,8 +103,16 @@ struct SystemdUnits {
     var target: String { "\(name)-nodes.target" }
 
     private func files(for nodes: [ExportedNode]) -> [(path: String, text: String)] {
-        [(target, text(ofTargetFor: nodes))] + nodes.map { (unit(of: $0), text(of: $0)) }
-            + nodes.filter(\.settings.worker.takesInput).map { (unit(of: $0, "socket"), text(ofInputFor: $0)) }
+        var files: [(path: String, text: String)] = [(target, text(ofTargetFor: nodes))]
+        files += nodes.map { (unit(of: $0), text(of: $0)) }
+        files += nodes.filter(\.settings.worker.takesInput).map { (unit(of: $0, "socket"), text(ofInputFor: $0)) }
+        return files + nodes.flatMap(proxies).flatMap(\.files)
+    }
+
+    private func proxies(of node: ExportedNode) -> [SystemdProxy] {
+        node.sortedPublished.filter { !node.listens(on: $0.outer) }.map {
+            SystemdProxy(cluster: name, target: target, node: node.name, outer: $0.outer, inner: $0.inner)
+        }
     }
 
     private func unit(of node: ExportedNode, _ kind: String = "service") -> String { "\(name)-\(node.name).\(kind)" }
@@ -102,22 +125,29 @@ struct SystemdUnits {
             # Put them on every host:
             #   install -D --mode 600 --target-directory /etc/\(name) mesh-secret client-token
             """
-        let lastFirst = nodes.reversed().map { unit(of: $0) }.joined(separator: " ")
+        let copies = nodes.flatMap(\.variableFiles).distinct.map {
+            "install -D --mode 600 \(ReadableText.forShell($0.path)) /etc/\(name)/\($0.name)"
+        }
+        let jobs = nodes.filter(\.isJob).map { "systemctl restart \(unit(of: $0))" }
+        let wanted = nodes.map { unit(of: $0) } + nodes.flatMap(proxies).map(\.socket)
+        let lastFirst = nodes.filter { !$0.isJob }.reversed().map { unit(of: $0) }.joined(separator: " ")
         let comment = """
             \(nodes.contains(where: \.isBuiltIn) ? "# Install node-worker in /usr/local/bin or /usr/bin." : "")
             \(nodes.contains { $0.variables["MESH_SECRET_FILE"] != nil } ? secrets : "")
+            \(copies.commented("Install each env_file:").indented(0))
             # Copy the files to /etc/systemd/system, then start the nodes, now and at each boot:
             #   systemctl daemon-reload
             #   systemctl enable --now \(target)
             # After a change, copy them again and restart the nodes in turn\(hosts == nil ? "" : ", host by host, new hosts first"):
             #   systemctl daemon-reload
-            #   for unit in \(lastFirst); do systemctl restart $unit || break; done
+            \(lastFirst.isEmpty ? "" : "#   for unit in \(lastFirst); do systemctl restart $unit || break; done")
             #   systemctl enable --now \(target)
+            \(jobs.commented("Run a job again, which also restarts all later roles on this host:").indented(0))
             """
         return comment.withoutBlankLines + """
             [Unit]
             Description=Nodes of the cluster \(name)
-            Wants=\(nodes.map { unit(of: $0) }.joined(separator: " "))
+            Wants=\(wanted.joined(separator: " "))
             # The target does not wait for its nodes, which may need those of other hosts to get ready.
             DefaultDependencies=no
 
@@ -145,33 +175,39 @@ struct SystemdUnits {
         let variables = node.sortedVariables.filter { Self.isVariableName($0.name) }
         let input = node.settings.worker.takesInput ? [unit(of: node, "socket")] : []
         let earlier = ["network-online.target"] + input + localPrerequisites(of: node).map { unit(of: $0) }
+        let jobs = localPrerequisites(of: node).filter(\.isJob).map { unit(of: $0) }
+        // A job that fails slowly would never reach a limit that counts only its recent starts.
+        let isRetriedJob = node.isJob && lifecycle.restart != .never
         let head = """
             [Unit]
             Description=\(node.name) of the cluster \(name)
             PartOf=\(target)
             Wants=\((["network-online.target"] + input).joined(separator: " "))
             After=\(earlier.joined(separator: " "))
-            StartLimitIntervalSec=\(span(lifecycle.limit?.within ?? .zero))
-            StartLimitBurst=\((lifecycle.limit?.count ?? 0) + 1)
+            \(jobs.isEmpty ? "" : "Requires=\(jobs.joined(separator: " "))")
+            StartLimitIntervalSec=\(isRetriedJob ? "infinity" : span(lifecycle.limit?.within ?? .zero))
+            StartLimitBurst=\((isRetriedJob ? node.settings.retriesOfJob : lifecycle.limit?.count ?? 0) + 1)
             """
         let service = """
             [Service]
+            \(node.isJob ? "Type=oneshot\nRemainAfterExit=yes" : "")
             ExecStart=\(words(node.isBuiltIn ? ["node-worker", folder(of: node)] : absolute(node.command, of: node)))
             \(waiting(for: node).map { "ExecStartPost=\(words($0))" } ?? "")
             TimeoutStartSec=\(node.settings.startupLimit.map(span) ?? "infinity")
             \(variables.map { "Environment=\(quoted("\($0.name)=\($0.value)"))" }.joined(separator: "\n"))
+            \(node.variableFiles.map { "EnvironmentFile=/etc/\(name)/\($0.name)" }.joined(separator: "\n"))
             \(credentials(of: node).map { "LoadCredential=\($0):/etc/\(name)/\($0)" }.joined(separator: "\n"))
             \(input.isEmpty ? "" : "StandardInput=socket\nStandardOutput=journal")
             DynamicUser=yes
             StateDirectory=\(name)/\(node.name)
-            WorkingDirectory=\(folder(of: node))
+            WorkingDirectory=\((node.directory ?? folder(of: node)).replacing("%", with: "%%"))
             Restart=\(restart(lifecycle))
             RestartSec=\(span(lifecycle.backoff.initial))
             KillSignal=\(lifecycle.stop.signal)
             TimeoutStopSec=\(span(stopTimeout(lifecycle)))
             \(node.isBuiltIn ? Self.settingsOfBuiltInNode : settings(ofProgramIn: node))
             """
-        return head + "\n\n" + service.withoutBlankLines
+        return head.withoutBlankLines + "\n" + service.withoutBlankLines
     }
 
     /// A dynamic user has no home, and since systemd 257 may run no file of its folder.
@@ -253,14 +289,7 @@ struct SystemdUnits {
     /// Returns a command whose program is a name in the PATH or an absolute path, as systemd demands.
     private func absolute(_ command: [String], of node: ExportedNode) -> [String] {
         guard command[0].contains("/"), !command[0].hasPrefix("/") else { return command }
-        return [absolute(command[0], in: folder(of: node))] + command.dropFirst()
-    }
-
-    private func absolute(_ path: String, in folder: String) -> String {
-        let parts = "\(folder)/\(path)".split(separator: "/").reduce(into: [Substring]()) { parts, part in
-            if part == ".." { _ = parts.popLast() } else if part != "." { parts.append(part) }
-        }
-        return "/" + parts.joined(separator: "/")
+        return [File.normalised("\(node.directory ?? folder(of: node))/\(command[0])")] + command.dropFirst()
     }
 
     /// Returns a word of a unit file, in quotes where it needs them.
@@ -279,5 +308,11 @@ struct SystemdUnits {
         case ..<" ", "\u{7F}": "\\x" + (scalar.value < 0x10 ? "0" : "") + String(scalar.value, radix: 16)
         default: String(scalar) == credentials ? credentialsFolder : String(scalar)
         }
+    }
+}
+
+extension ExportedNode {
+    fileprivate func listens(on port: Int) -> Bool {
+        ports.contains { $0.number == port } || published.values.contains(port)
     }
 }

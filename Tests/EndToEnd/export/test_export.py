@@ -16,7 +16,7 @@ from examples import require
 
 WRONG_USAGE, WRONG_CONFIGURATION = 2, 4
 
-#: Five clusters that have little in common.
+#: Clusters that have little in common.
 CLUSTERS = {
     "default": "",
     "mixed": """
@@ -44,12 +44,23 @@ health:
   ready: [etcdctl, "--endpoints=127.0.0.1:{{port.client}}", endpoint, health]
 """,
     "separate": (REPOSITORY / "Examples/etcd/cluster.yaml").read_text(),
+    "services": """
+hosts: separate
+template: none
+worker: {command: etcd, directory: ., env_file: .env}
+roles:
+  db: {port: 2379, hostname: store}
+  migrate: {job: true, after: db, restart: {policy: on-failure}, env_file: .env}
+  web: {port: 8000, publish: "8004:8000", after: migrate}
+""",
 }
 
 
 @pytest.fixture(params=CLUSTERS)
 def exported(request: pytest.FixtureRequest, new_cluster: Callable[..., Cluster]) -> Cluster:
-    return new_cluster(CLUSTERS[request.param], base_port=4000)
+    cluster = new_cluster(CLUSTERS[request.param], base_port=4000)
+    (cluster.directory / ".env").write_text("A=b\n")
+    return cluster
 
 
 def image(cluster: Cluster) -> list[str]:
@@ -82,11 +93,11 @@ class TestValidity:
         config = yaml.safe_load(exported.do("config"))
         if hosts == "one" and config.get("hosts") == "separate":
             pytest.skip("one machine cannot run separate hosts")
-        count = config["nodes"]
+        count = config.get("nodes") or len(config["roles"])
         names = ",".join(f"host-{number}.example" for number in range(count))
         exported.do("export", "systemd", "--output", exported.directory / "units", *(["--hosts", names] * (hosts == "several")))
         units = sorted((exported.directory / "units").rglob("*.*"))
-        services = [unit for unit in units if unit.suffix == ".service"]
+        services = [unit for unit in units if unit.suffix == ".service" and "-port." not in unit.name]
         assert len(services) == count
         installed = 'mount --bind "$0" /usr/local/sbin && exec systemd-analyze verify "$@"'
         for folder in {unit.parent for unit in services}:
@@ -100,7 +111,9 @@ def test_the_output_is_stable_and_contains_no_placeholder(exported: Cluster, tar
         options = ["--hosts", "node-1,node-2,node-3"] if "hosts: separate" in exported.do("config") else []
     first, second = (exported.run("export", target, *options) for _ in range(2))
     assert (first.stdout, first.stderr) == (second.stdout, second.stderr)
-    assert not re.search(r"\{\{|[\uE000-\uF8FF\U00100000-\U0010FFFF]|9000000", first.stdout + first.stderr)
+    # The notes on roles advise placeholders.
+    notes = first.stderr.replace("{{", "") if "roles:" in first.stderr else first.stderr
+    assert not re.search(r"\{\{|[\uE000-\uF8FF\U00100000-\U0010FFFF]|9000000", first.stdout + notes)
 
 
 def environments(cluster: Cluster) -> dict[str, dict[str, str]]:

@@ -3,6 +3,7 @@
 import json
 import re
 import secrets
+import shlex
 import subprocess
 from contextlib import contextmanager
 
@@ -102,6 +103,22 @@ def test_a_set_can_begin_and_cease_to_be_renewed_by_hand(new_cluster, kubectl):
         result = apply(kubectl, new_cluster(config, base_port=4000).do("export", "kubernetes", "--namespace", "strategy"))
         assert result.returncode == 0, result.stderr
         assert kubectl("get", "--namespace=strategy", "statefulset/node", "--output=jsonpath={.spec.updateStrategy.type}").stdout == strategy
+
+
+def test_the_comments_make_the_secret_and_let_a_job_change(new_cluster, kubectl, tmp_path):
+    kubectl("create", "namespace", "jobs").check_returncode()
+    variables = tmp_path / ".env"
+    variables.write_text("A=b\n")
+    roles = "{db: {}, migrate: {job: true, after: db}}"
+    cluster = new_cluster(f"hosts: separate\nworker: {{command: a, env_file: {json.dumps(str(variables))}}}\nroles: {roles}")
+    first, second = (cluster.do("export", "kubernetes", "--namespace", "jobs", "--image", image) for image in ("a:1", "a:2"))
+    create, delete = map(shlex.split, re.findall(r"(?m)^#   kubectl (.*)", first))
+    kubectl(*create).check_returncode()
+    assert f"secretRef: {{name: {create[3]}}}" in first
+    apply(kubectl, first).check_returncode()
+    assert "field is immutable" in apply(kubectl, second).stderr
+    kubectl(*delete).check_returncode()
+    assert "job.batch/migrate-1 created" in apply(kubectl, second).stdout
 
 
 def test_the_server_refuses_a_misspelt_field(new_cluster, kubectl):

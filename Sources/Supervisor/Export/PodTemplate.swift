@@ -1,0 +1,192 @@
+import Basics
+import ClusterConfig
+
+/// Private-use characters that stand for text that Kubernetes fills in.
+enum PodVariable {
+    static let name = "\u{E000}", host = "\u{E001}", address = "\u{E002}", namespace = "\u{E003}", index = "\u{E004}"
+
+    /// The variables that Kubernetes fills in, with the fields of the pod that they come from.
+    static let fields = [
+        (name: "POD_INDEX", path: "metadata.labels['apps.kubernetes.io/pod-index']"),
+        (name: "POD_IP", path: "status.podIP"), (name: "POD_NAMESPACE", path: "metadata.namespace"),
+    ]
+
+    static func isIn(_ text: String) -> Bool { [name, host, address, namespace, index].contains(where: text.contains) }
+}
+
+/// The pods of a ``NodeSet``, as its ``StatefulSet`` or a ``KubernetesJob`` describes them.
+struct PodTemplate {
+    let set: NodeSet
+    /// The cluster's name.
+    let cluster: String
+    let image: String
+    /// The variables in the ConfigMap.
+    let common: [String: String]
+    let settingsHash: String
+
+    var node: ExportedNode { self.set.nodes[0] }
+    var selector: String { "\(instance), app.kubernetes.io/component: \(self.set.name.yamlScalar)" }
+    private var instance: String { "app.kubernetes.io/instance: \(cluster.yamlScalar)" }
+
+    /// Returns the key `template`, with a further label and further lines of the pod's `spec`.
+    func lines(label: String? = nil, settings: [String] = []) -> [String] {
+        let isPublic = node.isPublic ? "\(cluster)-public: \"true\"" : nil
+        let labels = [selector + node.roleLabel(in: cluster), isPublic, label].compactMap(\.self).joined(
+            separator: ", "
+        )
+        // The last source wins, so `env` in the ConfigMap overrides these.
+        let secrets = node.variableFiles.map { "- secretRef: {name: \(cluster)-\($0.name)}" }
+        return """
+            template:
+              metadata:
+                labels: {\(labels)}
+                annotations: {settings-sha256: \(settingsHash.yamlQuoted)}  # makes the pods out of date when the ConfigMap changes
+              spec:
+                \(settings.indented(4))
+                automountServiceAccountToken: false
+                enableServiceLinks: false
+                terminationGracePeriodSeconds: \(node.lifecycle.stop.timeout.roundedUpToSeconds)
+                topologySpreadConstraints:
+                  - maxSkew: 1
+                    topologyKey: kubernetes.io/hostname
+                    whenUnsatisfiable: ScheduleAnyway
+                    labelSelector:
+                      matchLabels: {\(instance)}
+                \((node.isBuiltIn ? podOfBuiltInNode : podOfProgram).indented(4))
+                containers:
+                  - name: node
+                    image: \(image.yamlQuoted)
+                    \((node.isBuiltIn ? containerOfBuiltInNode : containerOfProgram).indented(8))
+                    \(node.settings.worker.usesTerminal ? "tty: true" : "")
+                    \(node.settings.worker.takesInput ? "stdin: true" : "")
+                    envFrom:
+                      \(secrets.indented(10))
+                      - configMapRef: {name: \(cluster.yamlScalar)}
+                    env:
+                      \(environment.indented(10))
+                    \(node.ports.isEmpty ? "" : "ports:")
+                      \(node.ports.map { "- {name: \($0.kubernetesName), containerPort: \($0.number)}" }.indented(10))
+                    \(probes.indented(8))
+                    resources:
+                      requests: {cpu: 20m, memory: 32Mi}
+            """.split(separator: "\n").map { String($0) }
+    }
+
+    /// The mode is 0440 in decimal, because readers of YAML 1.1 and 1.2 disagree about a leading zero.
+    private var podOfBuiltInNode: [String] {
+        [
+            "securityContext:", "  runAsNonRoot: true", "  runAsUser: 65532", "  runAsGroup: 65532",
+            "  fsGroup: 65532  # lets the nodes write to their volumes", "  seccompProfile: {type: RuntimeDefault}",
+            "volumes:", "  - {name: secrets, secret: {secretName: \(cluster.yamlScalar), defaultMode: \(0o440)}}",
+        ]
+    }
+
+    private var containerOfBuiltInNode: [String] {
+        [
+            "securityContext:", "  allowPrivilegeEscalation: false", "  readOnlyRootFilesystem: true",
+            "  capabilities: {drop: [ALL]}", "volumeMounts:", "  - {name: data, mountPath: /data}",
+            "  - {name: secrets, mountPath: /run/secrets/\(cluster), readOnly: true}",
+        ]
+    }
+
+    /// By default, `fsGroup` would open all files to the group at each start, and some programs refuse such keys.
+    private var podOfProgram: [String] {
+        ["securityContext: {fsGroup: 65532, fsGroupChangePolicy: OnRootMismatch}  # lets any user write to the volume"]
+            + (node.hasShell ? [] : ["shareProcessNamespace: true  # as process 1, the program would miss signals"])
+    }
+
+    private var containerOfProgram: [String] {
+        [
+            "command: \(texts(node.containerCommand))", "workingDir: \(node.directory?.yamlQuoted ?? "/data")",
+            "volumeMounts: [{name: data, mountPath: /data}]",
+        ]
+    }
+
+    private var environment: [String] {
+        let own = node.sortedVariables.filter { name, value in
+            common[name] != value && !PodVariable.fields.contains { $0.name == name }
+        }
+        // Kubernetes replaces only variables that were defined before.
+        return PodVariable.fields.flatMap { ["- name: \($0)", "  valueFrom: {fieldRef: {fieldPath: \"\($1)\"}}"] }
+            + own.flatMap { ["- name: \($0.name.yamlScalar)", "  value: \(text($0.value))"] }
+    }
+
+    // MARK: Probes
+
+    /// As under `up`, a slow program is killed only after a limit that the user has set.
+    private var probes: [String] {
+        let settings = node.settings
+        guard let ready = readinessCheck else { return [] }
+        // A full disk makes a built-in node unready, and a restart does not help.
+        let alive = node.isBuiltIn && node.isPublic ? "tcpSocket: {port: mesh}" : ready
+        let hangLimit = settings.hangLimit ?? (alive == ready ? nil : .seconds(30))
+        var probes = [probe("readiness", ready, limit: nil)]
+        if hangLimit != nil || settings.startupLimit != nil {
+            probes.append(probe("startup", alive, limit: settings.startupLimit ?? .day))
+        }
+        return probes + (hangLimit.map { [probe("liveness", alive, limit: $0)] } ?? [])
+    }
+
+    private var readinessCheck: String? {
+        if node.readiness == nil, node.lifecycle.health == nil { return nil }
+        if node.isBuiltIn, node.isPublic { return "httpGet: {path: /healthz, port: mesh}" }
+        if let check = node.containerCheck { return "exec: {command: \(texts(fillingInName(check)))}" }
+        return node.settings.isReadyByPort ? "tcpSocket: {port: mesh}" : nil
+    }
+
+    /// - Parameter limit: how long the check may fail. The first failure comes at once, so one more is allowed.
+    private func probe(_ kind: String, _ check: String, limit: Duration?) -> String {
+        // A command costs much more than a connection.
+        let period: Int64 = check.hasPrefix("exec") ? 10 : 5
+        let threshold = limit.map { ", failureThreshold: \(($0.roundedUpToSeconds - 1) / period + 2)" } ?? ""
+        return "\(kind)Probe: {\(check), periodSeconds: \(period), timeoutSeconds: 30\(threshold)}"
+    }
+
+    /// Returns a probe's command in which a shell fills in the node's name and host.
+    ///
+    /// In a probe, Kubernetes replaces a variable that comes from a field of the pod by nothing.
+    private func fillingInName(_ command: [String]) -> [String] {
+        guard command.contains(where: PodVariable.isIn) else { return command }
+        let values = values(index: "$POD_INDEX")
+        let words = command.map { word in
+            var (filled, literal) = ("", "")
+            for character in word.unicodeScalars.map(String.init) {
+                guard let value = values[character] else {
+                    literal += character
+                    continue
+                }
+                filled += (literal.isEmpty ? "" : ReadableText.forShell(literal)) + "\"\(value)\""
+                literal = ""
+            }
+            return filled + (literal.isEmpty && !word.isEmpty ? "" : ReadableText.forShell(literal))
+        }
+        return ["sh", "-c", "exec " + words.joined(separator: " ")]
+    }
+
+    /// Returns the values of the variables that follow from a pod's index.
+    private func values(index: String) -> [String: String] {
+        [
+            PodVariable.name: "\(node.role?.name.asHostName ?? "node")-\(index)",
+            PodVariable.host: "\(set.name)-\(index).\(cluster)", PodVariable.index: index,
+        ]
+    }
+
+    private func texts(_ texts: [String]) -> String {
+        "[" + texts.map { text($0) }.joined(separator: ", ") + "]"
+    }
+
+    /// Quotes a text, and escapes `$` so that Kubernetes expands only the variables that we have added.
+    private func text(_ text: String) -> String {
+        values(index: "$(POD_INDEX)").reduce(text.doublingDollars) { $0.replacing($1.key, with: $1.value) }
+            .replacing(PodVariable.address, with: "$(POD_IP)")
+            .replacing(PodVariable.namespace, with: "$(POD_NAMESPACE)")
+            .yamlQuoted
+    }
+}
+
+extension ExportedNode {
+    /// Returns the label of the node's role with a comma before it; empty without a role.
+    func roleLabel(in cluster: String) -> String {
+        role.map { ", \(cluster)-role: \($0.name.asHostName.yamlScalar)" } ?? ""
+    }
+}

@@ -39,6 +39,7 @@ class Node:
     ports: dict[str, int]
     directory: Path
     role: str | None = None
+    job: bool = False
 
     @property
     def address(self) -> str:
@@ -163,13 +164,26 @@ class Cluster:
 
     @property
     def nodes(self) -> list[Node]:
+        """The members of the mesh: all nodes but the jobs."""
+        return [node for node in self._nodes_and_jobs() if not node.job]
+
+    def _nodes_and_jobs(self) -> list[Node]:
         return [
-            Node(node["number"], node["name"], node["host"], node["port"], node["ports"], Path(node["directory"]), node.get("role"))
+            Node(
+                node["number"],
+                node["name"],
+                node["host"],
+                node["port"],
+                node["ports"],
+                Path(node["directory"]),
+                node.get("role"),
+                node.get("job", False),
+            )
             for node in self.status()["nodes"]
         ]
 
     def node(self, number: int) -> Node:
-        nodes = {node.number: node for node in self.nodes}
+        nodes = {node.number: node for node in self._nodes_and_jobs()}
         if number not in nodes:
             raise LookupError(f"there is no node {number!r}; the nodes have the numbers {list(nodes)}")
         return nodes[number]

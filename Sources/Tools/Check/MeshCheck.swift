@@ -87,7 +87,7 @@ struct MeshCheck {
             let crashing = nodes.first { $0.restarts >= NodeCheck.maxCrashes && $0.lastExit?.explanation != nil }
             guard let crashing, let summary = crashing.lastExit?.explanation?.summary else { return nil }
             return
-                "\(crashing.name) keeps exiting: \(summary.replacing(mesh.layout.nodePath(crashing.name), with: "."))"
+                "\(crashing.name) keeps exiting: \(summary.replacing(mesh.workingPath(of: mesh.node(crashing.number)), with: "."))"
         }
         do {
             let check = try NodeCheck(try nodes(count), control, until: deadline)
@@ -110,7 +110,11 @@ struct MeshCheck {
                 let address = try WebSocketURL(node.address)
                 let (folder, loopback) = (mesh.layout.nodePath(node.name), mesh.loopback)
                 let actual = loopback.isPlain ? nil : loopback.actualAddresses(of: number, port: address.port)
-                return CheckedNode(name: node.name, address: address, folder: folder, actualAddresses: actual)
+                var checked = CheckedNode(name: node.name, address: address, folder: folder, actualAddresses: actual)
+                if case let directory = mesh.workingPath(of: node), directory != folder {
+                    checked.directory = directory
+                }
+                return checked
             } catch {
                 throw .control("\(node.name) has no WebSocket address: \(error)")
             }
@@ -120,13 +124,13 @@ struct MeshCheck {
     /// Returns the new lines in the nodes' logs, without stack traces. With several nodes, each line starts with the node's name.
     private func newLog(of logs: [LogFile]) -> NodeControl.Log {
         var crash: CrashReason?
-        let lines = logs.map { log in
+        let lines = zip(1..., logs).map { number, log in
             var lines = log.readNew()
             while log.hasMore, !log.isUnsettled {
                 lines = (lines + log.readNew()).suffix(CrashDiagnosis.searchedLineCount)
             }
             // Remove the temporary folder from paths, because it is gone by the time that the user reads them.
-            let folder = mesh.layout.nodePath(log.node)
+            let folder = mesh.workingPath(of: mesh.node(number))
             crash = crash ?? CrashReason(log: lines.map { $0.text.replacing(folder, with: ".") })
             return CrashDiagnosis.relevantLines(lines).suffix(Self.logLineCount).map { line in
                 (logs.count > 1 ? "\(log.node)  \(line)" : line).shortened(to: Self.maxLogLineLength)

@@ -1,4 +1,5 @@
 import Basics
+import ClusterConfig
 import ClusterFiles
 import CommandKit
 import ControlAPI
@@ -19,11 +20,28 @@ extension TemporaryMesh {
         ]
     }
 
-    private var warningsOfFiles: [String] {
-        let outside = contents.outside.map {
-            "\($0) is outside the cluster's directory, so the program uses the real one; "
-                + "if it writes there, add: --copy \(ReadableText.forShell($0))"
+    /// Returns the canonical path of the folder in which a node of the copy runs.
+    package func workingPath(of node: NodeSettings) -> String {
+        guard node.worker.directory != nil else { return layout.nodePath(node.name) }
+        return Directory.resolved(enclosure.redirected(node.workingPath(in: layout)))
+    }
+
+    /// A warning for each `directory` that has no copy, such as /tmp.
+    private var warningsOfDirectories: [String] {
+        let paths = (1...plan.nodes).map { workingPath(of: node($0)) }
+        return Set(paths).filter { !$0.isWithin(enclosure.root) }.sorted().map {
+            "the `directory` \($0) is not copied, so the program works in the real one; "
+                + "name a folder of its own, or add: --copy \(ReadableText.forShell($0))"
         }
+    }
+
+    private var warningsOfFiles: [String] {
+        let outside =
+            warningsOfDirectories
+            + contents.outside.map {
+                "\($0) is outside the cluster's directory, so the program uses the real one; "
+                    + "if it writes there, add: --copy \(ReadableText.forShell($0))"
+            }
         guard enclosure.barrier == nil, !contents.originals.isEmpty else { return outside }
         let linked = contents.linked.isEmpty ? "" : ", or to \(ReadableText.few(contents.linked)), which is not copied,"
         return outside + [
@@ -62,14 +80,15 @@ extension TemporaryMesh {
     /// Looks for a refused write in the nodes' logs, and in what a hook, a client or the checking command has said.
     package func refusedWrite(besidesLogs said: String) -> RefusedWrite? {
         guard let barrier = enclosure.barrier else { return nil }
-        let ofNodes = (1...plan.nodes).map { node($0).name }.compactMap { name in
+        let ofNodes = (1...plan.nodes).map { node($0) }.compactMap { node in
+            let name = node.name
             let log = LogFile(of: name, at: layout.logPath(of: name), timeout: .zero)
             let lines = log.lines(from: 0, atMostBytes: Self.searchedLogBytes).map(\.text)
-            return RefusedWrite(in: lines, of: name, workingIn: layout.nodePath(name), behind: barrier)
+            return RefusedWrite(in: lines, of: name, workingIn: workingPath(of: node), behind: barrier)
         }
-        // Hooks run in a node's folder, and the commands of hunt.yaml in the cluster's.
+        // Hooks run in a node's working directory, and the commands of hunt.yaml in the cluster's.
         let lines = said.split(separator: "\n").map(String.init)
-        let ofCommands = [layout.nodePath(node(1).name), layout.directory].compactMap {
+        let ofCommands = [workingPath(of: node(1)), layout.directory].compactMap {
             RefusedWrite(in: lines, of: "a command", workingIn: $0, behind: barrier)
         }
         let all = ofNodes + ofCommands

@@ -55,7 +55,7 @@ package final class LiveCluster {
         CurrentProcess.raiseDescriptorLimit()
         self.plan = plan
         self.origin = origin
-        let numbers = status.nodes.map(\.number)
+        let numbers = status.members.map(\.number)
         waits = Waits(settle: plan.settle, roundTrip: plan.cluster.slowestRoundTrip(among: numbers))
         loop = try HuntLoop(until: nil)
         control = try ControlClient(layout, DaemonWaiter(invocation, layout, loop.signals))
@@ -69,7 +69,7 @@ package final class LiveCluster {
 
     /// Throws if cluster.yaml has been edited so that a request would go to somebody else's port.
     private static func requireSameAddresses(in plan: ClusterPlan, as status: ClusterStatus) throws(Failure) {
-        for node in status.nodes where plan.role(named: node.role) != nil {
+        for node in status.members where plan.role(named: node.role) != nil {
             let planned = plan.node(node.number)
             let hasPorts = planned.port == node.port && planned.namedPorts.allSatisfy { node.ports[$0.name] == $0.port }
             if hasPorts, planned.host == node.host { continue }
@@ -142,14 +142,21 @@ extension ClusterStatus {
         }
     }
 
+    /// Throws if the user has chosen a job to take writes.
+    package func refuseJobs(among names: [String]) throws(Failure) {
+        guard let job = nodes.first(where: { $0.isJob && names.contains($0.name) }) else { return }
+        throw Failure(.usage, "\(job.nameWithRole) is a job, which takes no writes", advice: "Name another node")
+    }
+
     /// Returns the nodes that may get writes.
     ///
     /// - Parameter names: those that the user has chosen; nil for all that take the plan's writes.
     package func writers(_ names: [String]?, by plan: HuntPlan) throws(Failure) -> [Int] {
         let missing = (names ?? []).filter { name in !nodes.contains { $0.name == name } }
         guard missing.isEmpty else { throw .noNodes(missing) }
+        try refuseJobs(among: names ?? [])
         let takesWrites = { (node: NodeStatus) in RoleName.isChosen(node.role, by: plan.traits.rolesOfWrites) }
-        let chosen = nodes.filter { names?.contains($0.name) ?? takesWrites($0) }
+        let chosen = members.filter { names?.contains($0.name) ?? takesWrites($0) }
         if let other = chosen.first(where: { !takesWrites($0) }) {
             let roles = ReadableText.list(plan.traits.rolesOfWrites?.sorted() ?? [])
             throw Failure(.usage, "\(other.name) takes no writes: hunt.yaml sends them only to \(roles)")

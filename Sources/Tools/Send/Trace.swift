@@ -123,7 +123,7 @@ struct Reach: Equatable {
         let reached = status.readyNodes(reachableFrom: origin, unknownPeers: ready)
         nodes = status.nodes.map(\.name).filter(reached.contains)
         areAllEqual = status.mesh.isConverged == true && !status.hasUnknownPools
-        others = status.nodes.filter { !reached.contains($0.name) }.map { node in
+        others = status.members.filter { !reached.contains($0.name) }.map { node in
             Other(name: node.name, reason: node.state == .ready ? "no link leads there" : node.state.rawValue)
         }
     }

@@ -1,4 +1,5 @@
 import ClusterConfig
+import ClusterFiles
 import ControlAPI
 import DaemonNetwork
 import HTTP1
@@ -13,6 +14,7 @@ extension ControlServer {
         guard let seconds = Int(text), (-limit...limit).contains(seconds) else {
             throw APIError(.badRequest, "seconds is \"\(text)\"; expected a whole number from \(-limit) to \(limit)")
         }
+        if seconds != 0 { try requireMember(node) }
         let answer = { reply(.success(node.status().json)) }
         // The next process begins with the right time.
         if seconds == 0, node.lifecycle.process == nil { return answer() }
@@ -25,6 +27,7 @@ extension ControlServer {
     func setDisk(of node: Node, _ request: ControlRequest, _ reply: Reply) throws(APIError) {
         let (delay, disk) = (try request.seconds("delay"), network.disk(of: node.name))
         let fails = request.head.query("fail") == nil ? nil : try request.flag("fail")
+        if delay ?? .zero > .zero || fails == true { try requireMember(node) }
         if delay ?? .zero > .zero { try network.requireSlowDisks() }
         if fails == true { try network.requireDiskErrors() }
         // Each parameter leaves the other fault alone. A request without any ends the delay.
@@ -60,7 +63,7 @@ extension ControlServer {
         }
         let names =
             list == "all"
-            ? parts.nodes.all.map(\.name)
+            ? parts.nodes.all.filter { !$0.planned.isJob }.map(\.name)
             : list.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
         let named = try names.map(findNodes).joined()
         let text = request.head.query("torn") ?? "0"
@@ -68,6 +71,11 @@ extension ControlServer {
             throw APIError(.badRequest, "torn is \"\(text)\"; expected a share from 0 to below 1")
         }
         let nodes = parts.nodes.all.filter { node in named.contains { $0 === node } }
+        for node in nodes { try requireMember(node) }
+        // A copy contains the working directories, and all of it is followed.
+        let notes = nodes.filter { parts.copy == nil && $0.settings.worksOutsideCluster(in: parts.layout) }.map {
+            "the `directory` of \($0.name) lies outside the cluster's directory, where files keep everything"
+        }
         let downtime = try request.seconds("for")
         let cut = PowerCut(
             layout: parts.layout,
@@ -79,12 +87,18 @@ extension ControlServer {
             downtime: downtime,
             tornShare: share
         )
-        cut.begin { [self] in
+        cut.begin { [self] outcome in
             for node in nodes {
                 network.book.record(.unplugged(node: node.number))
             }
             cluster.saver.saveChanges()
-            reply($0.map(\.json))
+            reply(
+                outcome.map { result -> JSONValue in
+                    var result = result
+                    result.notes += notes
+                    return result.json
+                }
+            )
         }
     }
 
@@ -92,7 +106,13 @@ extension ControlServer {
         let (cache, names) = (try pageCache(), parts.nodes.all.map(\.name))
         let path = request.head.query("file").map { $0.hasPrefix("/") ? $0 : "\(parts.layout.directory)/\($0)" }
         cache.synchronised(path, among: names)
+        for job in parts.nodes.all where job.isDone && path == nil { cache.release(job: job.name) }
         reply(.success(NodeNames(names).json))
+    }
+
+    func requireMember(_ node: Node) throws(APIError) {
+        guard node.planned.isJob else { return }
+        throw APIError(.conflict, "\(node.planned.nameWithRole) is a job, which gets no faults; leave it out")
     }
 
     private func pageCache() throws(APIError) -> PageCache {

@@ -21,6 +21,7 @@ extension ControlServer {
 
     func wipe(_ node: Node, _ reply: Reply) throws(APIError) {
         try requireCopy()
+        try requireMember(node)
         guard node.lifecycle.isAtRest else { throw APIError(.conflict, "cannot wipe \(node.name): stop it first") }
         network.pageCache?.forget(node.name)
         try cluster.store.wipe(node.stored, among: parts.nodes.visible(to: node))

@@ -1,3 +1,4 @@
+import ClusterConfig
 import ControlAPI
 import JSON
 
@@ -35,6 +36,9 @@ extension ControlServer {
         if let name {
             let named = try findNodes(name)
             let node = named.first { $0.state == .ready } ?? named[0]
+            if node.planned.isJob {
+                throw APIError(.conflict, "\(node.planned.nameWithRole) is a job; submit to another node")
+            }
             guard node.driver.intake != .never else {
                 throw APIError(
                     .conflict,

@@ -111,6 +111,13 @@ package final class PageCache {
         (unfollowed[node], outsiders[node]) = (nil, nil)
     }
 
+    /// Stops counting a finished job among the writers, so that a file which it has prepared for a node can lose that
+    /// node's changes. Write the job's own changes back first.
+    package func release(job: String) {
+        forget(job)
+        for file in files.values { file.writers.remove(job) }
+    }
+
     private func follow(_ node: String, _ step: () throws(SystemCallError) -> Void) {
         do {
             try step()
@@ -146,6 +153,12 @@ package final class PageCache {
     }
 
     private func isVolatile(_ path: String) -> Bool { path.isBelow(root) && layout.isData(path) }
+
+    /// Names a file by its path from the cluster's directory, unless it lies in a copy's own temporary folder.
+    private func displayName(of path: String) -> String {
+        let tops = [path, layout.directory].map { $0.dropFirst(root.count).split(separator: "/").first }
+        return path.isBelow(layout.directory) || tops[0] == tops[1] ? layout.name(of: path) : path
+    }
 
     private func watchCloses(at path: String) throws(SystemCallError) {
         if closes == nil { closes = try FileWatch() }
@@ -235,7 +248,7 @@ package final class PageCache {
             (path: try file.path(), file: file)
         }
         for (path, file) in own.sorted(on: \.path) where isVolatile(path) {
-            let name = String(path.trimmingPrefix(layout.directory + "/"))
+            let name = displayName(of: path)
             var reason = file.writers.count > 1 ? "several nodes write to it" : nil
             do {
                 if reason == nil, try file.mayHaveForeignChanges() {

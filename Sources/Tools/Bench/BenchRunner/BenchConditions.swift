@@ -21,7 +21,7 @@ struct BenchConditions {
     func restartedNodes() -> [String]? {
         // `describe` reports a daemon that does not answer.
         guard let pids = (try? client.status())?.nodes.map(\.pid) else { return nil }
-        return before.nodes.filter { $0.state == .ready && !pids.contains($0.pid) }.map(\.name)
+        return before.members.filter { $0.state == .ready && !pids.contains($0.pid) }.map(\.name)
     }
 
     /// - Parameter churn: nil unless the run was that of a copy with `--churn`.
@@ -29,7 +29,7 @@ struct BenchConditions {
         try meter.giveUp()
         result.label = before.name
         result.network = network
-        let unready = before.nodes.filter { $0.state != .ready }.map { "\($0.name) (\($0.state.rawValue))" }
+        let unready = before.members.filter { $0.state != .ready }.map { "\($0.name) (\($0.state.rawValue))" }
         if !unready.isEmpty { result.warnings.append("The figures leave out \(ReadableText.list(unready)).") }
         switch wasBusy?() {
         case true?:
@@ -64,18 +64,18 @@ struct BenchConditions {
         if before.supervisor?.pid != after.supervisor?.pid { return "The daemon was replaced" }
         if before.wirePID != after.wirePID { return "The wire process exited and closed the nodes' connections" }
         guard let churn else {
-            return before.nodes.map(\.pid) == after.nodes.map(\.pid) ? nil : "Nodes have started or stopped"
+            return before.members.map(\.pid) == after.members.map(\.pid) ? nil : "Nodes have started or stopped"
         }
-        let hasCrashed = churn.hasRemovedRestartedNode || after.nodes.contains { $0.restarts > 0 || $0.pid == nil }
+        let hasCrashed = churn.hasRemovedRestartedNode || after.members.contains { $0.restarts > 0 || $0.pid == nil }
         return hasCrashed && after.wirePID == nil ? "Nodes have crashed" : nil
     }
 
     private var network: String? {
-        let regions = Set(before.nodes.compactMap(\.region)).count
-        let hidden = before.nodes.count { $0.nat != nil }
+        let regions = Set(before.members.compactMap(\.region)).count
+        let hidden = before.members.count { $0.nat != nil }
         var parts = regions > 0 ? [ReadableText.count(regions, "region")] : []
         for (lines, rate) in [("uplinks", \NodeStatus.uplinkBytesPerSecond), ("downlinks", \.downlinkBytesPerSecond)] {
-            let rates = Set(before.nodes.map { $0[keyPath: rate] })
+            let rates = Set(before.members.map { $0[keyPath: rate] })
             guard let slowest = rates.compactMap(\.self).min() else { continue }
             parts.append("\(lines) \(rates.count == 1 ? "of" : "from") \(ReadableText.rate(slowest))")
         }

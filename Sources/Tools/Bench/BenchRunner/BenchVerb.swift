@@ -61,6 +61,7 @@ enum BenchVerb {
         }
         let client = try ControlClient(invocation)
         let status = try client.status()
+        try status.refuseJobs(among: options.sources ?? [])
         let described = try HuntPlan.describing(status, in: layout)
         if options.minPause == nil, try described == nil ? true : status.prefersTransactions() {
             let result = try measureAsPeer(options, client, canRead: described != nil, invocation)
@@ -88,7 +89,7 @@ enum BenchVerb {
             let roundTrip = try client.layout.loadPlan().slowestRoundTrip(among: conditions.before.readyNumbers)
             load.timeout = Waits(settle: load.timeout, roundTrip: roundTrip).settle
         }
-        if canRead, !conditions.before.nodes.contains(where: \.speaksWebSocket) { return nil }
+        if canRead, !conditions.before.members.contains(where: \.speaksWebSocket) { return nil }
         var line = LiveLine(invocation.console)
         defer { line.clear() }
         let report: BroadcastReport
@@ -142,6 +143,12 @@ enum BenchVerb {
         }
         try plan.requireReads(toTell: "how values spread")
         try Churn.requirePossible(in: plan.cluster, options)
+        if options.churn != 0, plan.cluster.sample(of: plan.cluster.largestRole).worksOutsideItsFolder(in: layout) {
+            invocation.console.note(
+                "a newcomer finds what earlier nodes have written in its `directory`; "
+                    + "for an empty start, write `directory: \"{{name}}\"` in cluster.yaml"
+            )
+        }
         let signals = try reporting(SignalWatch([.interrupt, .terminate, .hangUp]))
         let wholes = try TemporaryMesh.wholePaths(invocation)
         let mesh = try TemporaryMesh(forCommand: plan.cluster, in: layout, copyingWhole: wholes, onFreePorts: false)

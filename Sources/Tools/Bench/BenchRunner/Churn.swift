@@ -56,7 +56,7 @@ final class Churn {
         let cluster = poller.cluster
         self.poller = poller
         for node in nodes { members[node] = .zero }
-        spared = Self.spared(in: cluster.plan.cluster, options)
+        spared = Self.spared(in: cluster.plan.cluster, options).filter { !cluster.plan.cluster.node($0).isJob }
         control = ControlQueue(cluster.control.layout, cluster.control.waiter, cluster.loop.transport.loop)
         perSecond = (options.churn ?? 0) * Double(nodes.count) / 60
         // A program that has to be told of its members, as one with Raft does, takes one change at a time.

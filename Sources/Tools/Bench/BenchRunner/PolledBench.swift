@@ -60,7 +60,7 @@ final class PolledBench {
         self.invocation = invocation
         valueBytes = try Self.valueBytes(for: plan, options, of: invocation.verb)
         conditions = try BenchConditions(cluster.control)
-        try reporting(cluster.client.follow(members: conditions.before.nodes.map(\.number)))
+        try reporting(cluster.client.follow(members: conditions.before.members.map(\.number)))
         sources = try conditions.before.writers(options.sources, by: plan)
         let minPause = options.minPause ?? ValuePoller.usualPause
         poller = ValuePoller(cluster, timeout: cluster.waits.settle, minPause: minPause)

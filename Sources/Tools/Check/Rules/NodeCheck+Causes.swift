@@ -39,9 +39,9 @@ extension NodeCheck {
 
     /// Returns lines of a file in the form `index.js:7  socket.send(message);`.
     ///
-    /// - Parameter path: absolute, or relative to the node's folder.
+    /// - Parameter path: absolute, or relative to the node's working directory.
     private func quote(_ path: String, where isWanted: (Int, Substring) -> Bool) -> [String] {
-        let path = path.hasPrefix("/") ? path : "\(node.folder ?? "")/\(path)"
+        let path = path.hasPrefix("/") ? path : "\(node.directory ?? node.folder ?? "")/\(path)"
         // An argument need not be a file, and the source of a compiled program need not be here.
         guard (try? FileInfo.ifExists(at: path, followingLinks: true))?.kind == .regular,
             let bytes = try? File.read(path, limitInBytes: Self.maxSourceBytes)

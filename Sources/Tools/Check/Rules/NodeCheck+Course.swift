@@ -126,7 +126,13 @@ extension NodeCheck {
         }
     }
 
+    /// Skips a rule about what the program writes into the node's folder, if the program runs elsewhere.
+    func requireWorkInOwnFolder() throws(CheckError) {
+        if node.directory != nil { throw .impossible("the program runs in its `directory`, not in the node's folder") }
+    }
+
     func hasEqualFolders() throws(CheckError) {
+        try requireWorkInOwnFolder()
         // Programs that are just starting have not written anything yet.
         for node in nodes { _ = try connect(to: node) }
         let folders = nodes.compactMap(\.folder)

@@ -13,6 +13,7 @@ extension NodeCheck {
     }
 
     func storesOnce() throws(CheckError) {
+        try requireWorkInOwnFolder()
         let path = "\(node.folder ?? "")/transactions.json"
         guard try checking(FileInfo.ifExists(at: path)) != nil else {
             throw .impossible("the node has no transactions.json")

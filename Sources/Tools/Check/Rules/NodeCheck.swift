@@ -17,6 +17,8 @@ package struct CheckedNode: Sendable {
     package let address: WebSocketURL
     /// Its folder; nil if somebody else has started it.
     package let folder: String?
+    /// The folder in which its program runs, if `directory` names another than its own.
+    package var directory: String?
     /// Where it is in a copy with a loopback of its own; nil if its address tells.
     let actualAddresses: [SocketAddress]?
 

@@ -14,9 +14,12 @@ package struct Profile: FaultProfile {
     private static let slowStart: Duration = .seconds(3)
     /// Messages are read in the first so many lives, and then in one of so many.
     private static let censusInterval = 16
+    private static let reasonAgainstWipe =
+        "a wipe empties only a node's own folder, so it needs `directory: \"{{name}}\"` in cluster.yaml"
 
     // MARK: What the user has said
 
+    /// The number of members, which leaves out the jobs.
     package let nodes: Int
     package var wantedKinds = Fault.Kind.usual
     /// The faults that a correct program has to survive; nil for the usual ones. Advice names no others.
@@ -161,21 +164,20 @@ package struct Profile: FaultProfile {
     package var canTrapFileCalls: Bool { obstacles[.disk] == nil }
     /// Whether each write gets a key of its own, so that none replaces another.
     package var hasKeyForEachWrite: Bool { writesKeys && habits.contains(.replacesValues) }
-    package var writers: [Int] { cast.nodes(in: cast.ofWrites, among: 1...nodes) }
-    package var readers: [Int] { cast.nodes(in: cast.ofReads, among: 1...nodes) }
+    package var writers: [Int] { cast.nodes(in: cast.ofWrites, among: founders) }
+    package var readers: [Int] { cast.nodes(in: cast.ofReads, among: founders) }
 
     /// A title for each node. Only the nodes that take writes can lead or follow.
     package var titles: [Title] {
         let led = hasLeader ? writers : []
         return (hasLeader ? Title.all(nodes: led.count, hasLeader: true) : [])
-            + (1...nodes).filter { !led.contains($0) }.map(Title.node)
+            + founders.filter { !led.contains($0) }.map(Title.node)
     }
 
     /// Returns the titles that may name a node of these roles; nil for all.
     package func titles(in roles: Set<String>?) -> [Title] {
         titles.filter { title in
-            let candidates = if case .node(let number) = title { [number] } else { writers }
-            return !cast.nodes(in: roles, among: candidates).isEmpty
+            !cast.nodes(in: roles, among: candidates(for: title)).isEmpty
         }
     }
 
@@ -200,9 +202,14 @@ package struct Profile: FaultProfile {
         if areSingledOut, !hasContestedMessages, kinds.contains(.race), Set(kinds).count > 1 {
             untried["no type of message has been sent by several nodes so far"] = [.race]
         }
-        return untried.compactMap { reason, kinds in
+        let spared = founders.filter { !cast.canWipe($0) }.compactMap(cast.role).distinct
+        let onWipes =
+            spared.isEmpty || !kinds.contains(.wipe)
+            ? [] : ["not tried: wipe in \(ReadableText.list(spared)) (\(Self.reasonAgainstWipe))"]
+        let notes: [String] = untried.compactMap { reason, kinds in
             reason.map { "not tried: \(kinds.map(\.name).joined(separator: ", ")) (\($0))" }
-        }.sorted()
+        }
+        return notes.sorted() + onWipes
     }
 
     /// Returns why a fault of a written story cannot happen; nil if it may.
@@ -211,16 +218,35 @@ package struct Profile: FaultProfile {
             let known = commands.isEmpty ? "" : ", only \(ReadableText.list(commands.keys.sorted()))"
             return "hunt.yaml has no \(name) among its `commands`\(known)"
         }
+        if fault.kind == .wipe, !candidates(for: fault.titles.first).contains(where: cast.canWipe),
+            !cast.workingElsewhere.isEmpty
+        {
+            return Self.reasonAgainstWipe
+        }
         if fault.trigger?.isAfterCall == true, !stopsAfterCalls { return "`after` needs Linux 5.19" }
         if let trigger = fault.trigger, let obstacle = obstacles[trigger.fileCall == nil ? .hold : .disk] {
             return obstacles[fault.kind] ?? obstacle
         }
         guard fault.kind.needs.contains(.nat) else { return obstacles[fault.kind] }
-        guard case .node(let node) = fault.titles.first, node <= nodes else { return reason(against: fault.kind) }
+        guard case .node(let node) = fault.titles.first, node <= size else { return reason(against: fault.kind) }
         return nodesBehindNAT.contains(node) ? nil : "\(nodeName(node)) has no `nat` in cluster.yaml"
     }
 
+    /// Returns the nodes that may have a title.
+    private func candidates(for title: Title?) -> [Int] {
+        switch title {
+        case .node(let number): [number]
+        case .role(let name): cast.nodes(in: [name], among: founders)
+        case .leader, .follower: writers
+        default: founders
+        }
+    }
+
     private func reason(against kind: Fault.Kind) -> String? {
+        if kind == .wipe, !founders.allSatisfy(cast.canWipe), titles(in: Set(cast.roles(for: kind) ?? [])).isEmpty {
+            let few = founders.contains(where: cast.canWipe) ? ", in a role of several nodes" : ""
+            return Self.reasonAgainstWipe + few
+        }
         if kind != .join, let roles = cast.roles(for: kind), titles(in: Set(roles)).isEmpty {
             return cast.chosen[kind].map { "there are too few nodes in \($0.joined(separator: " and "))" }
                 ?? "no role has enough nodes"

@@ -10,6 +10,8 @@ import Posix
 /// What is kept of a life that has broken a promise.
 struct Evidence {
     let breach: Breach
+    /// The text of the breach, with the nodes' roles.
+    let headline: String
     /// The document of the history, with the witnesses marked.
     let history: JSONValue
     /// The steps in words; the last one is the breach.
@@ -25,6 +27,7 @@ struct Evidence {
     init(of breach: Breach, in life: Life, _ setup: HuntSetup) throws(Failure) {
         let (plan, layout) = (setup.plan, life.cluster.mesh.layout)
         self.breach = plan.dialect.qualified(breach, in: life.history)
+        headline = life.history.namingRoles(in: self.breach.text)
         overload = life.load.caveat(on: breach)
         history = life.history.json(keep: plan.keep.name, breach: breach)
         let writes = plan.keep.needs.writes
@@ -38,19 +41,21 @@ struct Evidence {
         let told =
             (Self.decisiveRound(of: life, breach) ?? Self.witnessedRound(of: life.story, past, breach, steps)
             ?? all.map(\.text)).map(ReadableText.onOneLine)
-        sentences = past.namingRoles(in: told + [ending])
-        outline = past.namingRoles(
-            in: steps(of: past.excerpt(around: breach)).map { ReadableText.onOneLine($0.text) } + [ending]
-        )
+        sentences = (told + [ending]).map(past.namingRoles)
+        let excerpt = steps(of: past.excerpt(around: breach)).map { ReadableText.onOneLine($0.text) }
+        outline = (excerpt + [ending]).map(past.namingRoles)
         let shown = (past.forbidden == nil ? life.history : past).condensed(keeping: breach.witnesses, writes: writes)
         let start = Timestamp(milliseconds: life.storyStart / 1_000)
         var (run, status) = try Record.recorded(since: start, layout, setup.invocation)
-        for (time, text) in all { run.add(step: text, atMicroseconds: life.storyStart + time.nanoseconds / 1_000) }
-        run.add(step: ending, atMicroseconds: Timestamp.microsecondsNow())
+        for (time, text) in all {
+            run.add(step: past.namingRoles(in: text), atMicroseconds: life.storyStart + time.nanoseconds / 1_000)
+        }
+        run.add(step: past.namingRoles(in: ending), atMicroseconds: Timestamp.microsecondsNow())
         let promise = (plan.checkers + [Checkers.afterHealing]).first { $0.name == breach.promise }?.promise
         run.tell(finding: [
             "start": .string(Timestamp.text(microseconds: life.storyStart)),
             "promise": .string(self.breach.marking(promise ?? "every node answers reads again after healing")),
+            "headline": .string(past.namingRoles(in: breach.text)),
             "story": .string(life.story.text(comments: [])),
             "history": shown.json(keep: plan.keep.name, breach: breach),
         ])

@@ -4,6 +4,7 @@ import HuntModel
 import HuntSearch
 import HuntStories
 import Posix
+import Workload
 
 /// Runs saved stories.
 extension Hunt {
@@ -28,7 +29,7 @@ extension Hunt {
         }
         let start = MonotonicClock.now()
         for (file, story) in try files.map({ file throws(Failure) in
-            (file, try file.load(roles: setup.cluster.roleNames))
+            (file, try file.load(roles: setup.cluster.memberRoleNames, jobs: setup.jobs))
         }) {
             let earlier = report.stories.count
             line.show { [unowned self] in
@@ -98,8 +99,8 @@ extension Hunt {
                     if try follow(first, evidence, hunter) { return }
                     continue
                 }
-                if hunter.isSuspectPending, let breach = entry.evidence?.breach {
-                    try print("\(file.path): \(ReadableText.onOneLine(breach.text))")
+                if hunter.isSuspectPending, let headline = entry.evidence?.headline {
+                    try print("\(file.path): \(ReadableText.onOneLine(headline))")
                 }
                 if try isConfirmed(hunter) { return }
                 _ = try reporting(file.folders.delete())

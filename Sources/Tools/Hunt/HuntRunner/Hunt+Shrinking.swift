@@ -14,7 +14,7 @@ extension Hunt {
     func follow(_ life: Life, _ evidence: Evidence, _ hunter: Hunter) throws(Failure) -> Bool {
         let mayBeSlow = evidence.breach.property == .convergence && life.load.isHigh
         if report.coverage.lives > 0 { try print(report.prelude) }
-        try print(style(.bad, "✗ life \(report.coverage.lives + 1): ") + ReadableText.onOneLine(evidence.breach.text))
+        try print(style(.bad, "✗ life \(report.coverage.lives + 1): ") + ReadableText.onOneLine(evidence.headline))
         let file = try save(life.story, evidence)
         report.stories = [.init(file: file, story: life.story, trial: Trial(lives: 1, breaches: 1), evidence: evidence)]
         keepFolders(of: life, evidence, beside: file)

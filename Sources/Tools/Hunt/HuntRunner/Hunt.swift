@@ -182,7 +182,7 @@ final class Hunt {
         report.keptFolders[path] = nil
         do {
             let story = life.story.text(comments: evidence.sentences)
-            guard try file.folders.save(from: life.cluster.mesh.layout, story: story) else {
+            guard try file.folders.save(from: life.cluster.mesh, story: story) else {
                 return report.notes.append("the nodes' folders were not kept, because \(path) is not the hunt's")
             }
             report.keptFolders[path] = life.story

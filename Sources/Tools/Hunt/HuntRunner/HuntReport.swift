@@ -162,7 +162,7 @@ struct HuntReport {
         let error = (interruption ?? (doubts.isEmpty ? nil : doubts)).map(JUnitFile.Case.Result.error)
         guard !stories.isEmpty else { return [JUnitFile.Case(name: "hunt", result: error ?? .passed)] }
         return stories.map { entry in
-            let failure = entry.evidence.map { JUnitFile.Case.Result.failure($0.breach.text, lines: $0.sentences) }
+            let failure = entry.evidence.map { JUnitFile.Case.Result.failure($0.headline, lines: $0.sentences) }
             return JUnitFile.Case(
                 name: entry.file.path,
                 result: failure ?? error ?? entry.trial.gap.map { .skipped($0) } ?? .passed

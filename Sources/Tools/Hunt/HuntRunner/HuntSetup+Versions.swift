@@ -14,13 +14,16 @@ extension HuntSetup {
     func findOldVersion(typed: String?) throws(Failure) -> OldVersion? {
         let name = typed.map { text in cluster.roleNames.first { text.hasPrefix("\($0):") } } ?? plan.oldRole
         let role = name.flatMap(cluster.role)
+        if let name, role?.isJob == true {
+            throw Failure(.usage, "\(name) is a job, which a hunt does not upgrade", advice: "Name another role")
+        }
         let text = typed.map { String($0.dropFirst(name.map { $0.count + 1 } ?? 0)) }
         guard
             let command = try text.map({ text throws(Failure) in try self.command(in: text, of: role) })
                 ?? plan.oldCommand
         else { return nil }
-        let inheriting = cluster.roles.filter {
-            cluster.roles.count == 1 || $0.worker.command == cluster.worker.command
+        let inheriting = cluster.memberRoles.filter {
+            cluster.memberRoles.count == 1 || $0.worker.command == cluster.worker.command
         }
         let version = OldVersion(
             command,
@@ -64,13 +67,19 @@ extension HuntSetup {
         }
     }
 
-    /// Lets a word lead to the file that it names in the cluster's directory. The command runs in a node's folder, but
-    /// people complete its paths where they type.
+    /// Lets a word lead to the file that it names in the cluster's directory. The command runs in a node's folder or
+    /// in its `directory`, but people complete its paths where they type.
     private func located(_ word: String, for role: RolePlan) -> String {
         func isFile(_ path: String) -> Bool { (try? FileInfo(at: path, followingLinks: true))?.kind == .regular }
-        let inNode =
-            word.hasPrefix("../")
-            ? layout.directory + word.dropFirst(2) : "\(layout.path(of: role.template))/\(word)"
+        let node = cluster.sample(of: role)
+        let inNode: String =
+            if node.worksOutsideItsFolder(in: layout) {
+                "\(node.workingPath(in: layout))/\(word)"
+            } else if word.hasPrefix("../") {
+                layout.directory + word.dropFirst(2)
+            } else {
+                "\(layout.path(of: role.template))/\(word)"
+            }
         let path = "\(layout.directory)/\(word)"
         guard !word.hasPrefix("/"), !role.worker.command.contains(word), !isFile(inNode), isFile(path) else {
             return word

@@ -48,6 +48,10 @@ struct HuntSetup {
             let way = cluster.roles.count > 1 ? "lower `nodes` of the roles" : "supervisor hunt --nodes 5"
             throw Failure(.configuration, message, advice: "Few nodes show most bugs: \(way)")
         }
+        if cluster.foundingMembers.isEmpty {
+            let advice = "Add a role that keeps running to cluster.yaml"
+            throw Failure(.configuration, "all nodes are jobs, which get no faults", advice: advice)
+        }
         for note in ClusterSearch(from: layout).misnamed("hunt.yaml") { invocation.console.note(note) }
         do {
             plan = try HuntPlan.load("\(layout.directory)/hunt.yaml", for: cluster) ?? .usual(for: cluster)
@@ -62,7 +66,7 @@ struct HuntSetup {
         let directory = layout.directory
         let names = plan.keep.needs.command == nil ? [] : try reporting(Directory.list(directory))
         usersFiles = names.map { Directory.resolved("\(directory)/\($0)") }.filter { $0.isBelow(directory) }
-        let words = try Self.faults(in: arguments[Hunt.faults], roles: cluster.roleNames, of: verb)
+        let words = try Self.faults(in: arguments[Hunt.faults], for: cluster, of: verb)
         kinds = words.map(Fault.Kind.named) ?? plan.faults ?? Fault.Kind.usual
         if words == nil, !plan.rolesOfCommands.isEmpty, !kinds.contains(.command) { kinds.append(.command) }
         if let words { plan.rolesOfFaults = Fault.Kind.roles(in: words) }
@@ -84,7 +88,8 @@ struct HuntSetup {
 
     /// The profile of a program that has not run yet.
     var profile: Profile {
-        var profile = Profile(nodes: cluster.nodes, settle: plan.settle)
+        let members = cluster.foundingMembers
+        var profile = Profile(nodes: members.count, settle: plan.settle)
         profile.wantedKinds = kinds
         profile.fairKinds = plan.fairFaults?.kinds
         profile.keys = plan.keys
@@ -93,11 +98,11 @@ struct HuntSetup {
         profile.reads = plan.keep.needs.readsDuringFaults
         profile.life = plan.life
         profile.volume = Volume(wanted: plan.volume)
-        profile.maxDown = plan.maxDown ?? cluster.nodes
+        profile.maxDown = plan.maxDown ?? members.count
         profile.commands = plan.rolesOfCommands
         profile.stopsAfterCalls = InterceptedCalls.outlastSignals
         profile.cast = cast
-        profile.nodesBehindNAT = (1...cluster.nodes).filter { cluster.node($0).place.nat != nil }
+        profile.nodesBehindNAT = members.filter { $0.place.nat != nil }.map(\.number)
         let joins = kinds.contains(.join) ? Story.maxJoins : 0
         profile.roundTrip = cluster.slowestRoundTrip(among: Array(cluster.nodeNumbers.prefix(cluster.nodes + joins)))
         profile.oldVersion = oldVersion
@@ -107,9 +112,22 @@ struct HuntSetup {
         return profile
     }
 
+    /// The role of each node that is a job.
+    var jobs: [Int: String] {
+        var jobs: [Int: String] = [:]
+        for number in 1...cluster.nodes where cluster.node(number).isJob {
+            jobs[number] = cluster.role(of: number)?.name
+        }
+        return jobs
+    }
+
     var cast: Cast {
         var cast = Cast()
         for number in 1...cluster.nodes { cast.ofNode[number] = cluster.role(of: number) }
+        cast.jobs = Set(jobs.keys)
+        for node in cluster.foundingMembers where node.worksOutsideItsFolder(in: layout) {
+            cast.workingElsewhere.insert(node.role?.name)
+        }
         cast.ofWrites = plan.traits.rolesOfWrites
         cast.ofReads = plan.traits.rolesOfReads
         cast.announcingLeaves = Set(cluster.allRoles.filter { $0.hooks.commands[.removed] != nil }.map(\.name))
@@ -119,7 +137,8 @@ struct HuntSetup {
     }
 
     /// Returns the words of `--faults`.
-    private static func faults(in list: String?, roles: [String], of verb: Verb) throws(Failure) -> [String]? {
+    private static func faults(in list: String?, for cluster: ClusterPlan, of verb: Verb) throws(Failure) -> [String]? {
+        let roles = cluster.memberRoleNames
         let words = list?.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
         for word in words ?? [] where !Fault.Kind.isWord(word) {
             guard let role = Fault.Kind.withRole(word)?.role else {
@@ -129,6 +148,9 @@ struct HuntSetup {
                 )
             }
             if roles.contains(role) { continue }
+            if cluster.roleNames.contains(role) {
+                throw .usage("--faults names \(role), which is a job and gets no faults", of: verb)
+            }
             throw .usage(
                 "--faults names \(role), which is no role in cluster.yaml" + NearestName.advice(role, in: roles),
                 of: verb
@@ -141,12 +163,15 @@ struct HuntSetup {
     var introduction: String {
         let program = cluster.node(1).program
         let command = ReadableText.onOneLine(program.command.joined(separator: " "))
-        let roles = cluster.roles.filter { $0.nodes > 0 }.map { "\($0.nodes) \($0.name ?? "")" }.joined(separator: ", ")
+        let roles = cluster.memberRoles.filter { $0.nodes > 0 }.map { "\($0.nodes) \($0.name ?? "")" }.joined(
+            separator: ", "
+        )
         let subject =
             cluster.roles.count > 1
             ? "\(cluster.name) (\(roles))"
             : program.isBuiltIn ? "the built-in node" : command.count > 50 ? cluster.name : command
-        return "hunting in \(ReadableText.count(cluster.nodes, "node")) of \(subject), with seed \(seed)\n"
+        return
+            "hunting in \(ReadableText.count(cluster.foundingMembers.count, "node")) of \(subject), with seed \(seed)\n"
             + "the promise: \(plan.keep.promise)"
             + plan.checkers.filter { $0.name == Checkers.never.name }.map { "; and \($0.promise)" }.joined()
             + (plan.legend.map { "\n\($0)" } ?? "")

@@ -56,7 +56,8 @@ final class HuntedCluster {
     /// The last event before the latest reset.
     private var eventCursor = 0
     private var isResting = false
-    var nodes: ClosedRange<Int> { 1...mesh.plan.nodes }
+    /// The members with which each life begins.
+    let nodes: [Int]
 
     /// Creates the files; nothing runs yet.
     ///
@@ -81,16 +82,17 @@ final class HuntedCluster {
         let (transport, signals) = (huntLoop.transport, huntLoop.signals)
         self.mesh = mesh
         self.plan = plan
-        profile = Profile(nodes: mesh.plan.nodes, settle: plan.settle)
+        let members = mesh.plan.foundingMembers
+        nodes = members.map(\.number)
+        profile = Profile(nodes: members.count, settle: plan.settle)
         if !mesh.plan.carrier.hasConnections { profile.traffic = .messages }
         loop = transport.loop
         let console = invocation.console
         waiter = DaemonWaiter(invocation, mesh.layout, signals)
         control = ControlQueue(mesh.layout, waiter, loop)
-        let nodes = (1...mesh.plan.nodes).map(mesh.node)
         client = WorkloadClient(
             plan,
-            nodes: nodes,
+            nodes: members,
             in: mesh.layout,
             transport,
             enclosure: mesh.enclosure,
@@ -125,7 +127,8 @@ final class HuntedCluster {
             .reset,
             [
                 "formed": formation.seconds, "disks": preparation.interceptsSyncs, "power": preparation.tracksWrites,
-                "files": preparation.interceptsFileCalls, "errors": preparation.interceptsWrites, "nodes": nodes.count,
+                "files": preparation.interceptsFileCalls, "errors": preparation.interceptsWrites,
+                "nodes": mesh.plan.nodes,
             ]
         )
         let roster = Roster(profile, startsOld: preparation.startsOld)
@@ -209,9 +212,12 @@ final class HuntedCluster {
     /// - Parameter origin: the time from which theirs count, in microseconds since 1970.
     func crashes(origin: Int64) throws(Failure) -> [History.Crash] {
         var crashes: [History.Crash] = []
+        let jobs = profile.cast.jobs.map(nodeName)
         let stream = try EventStream<ClusterEvent>(mesh.layout, waiter, after: eventCursor, follows: false)
         try stream.readAll { event in
             guard let reason = event.crash, let node = event.node, let time = Timestamp(event.time) else { return }
+            // The reset has waited until each job succeeded, so this was an attempt that its policy has retried.
+            if jobs.contains(node) { return }
             let at = Duration.microseconds(time.milliseconds * 1_000 - origin)
             crashes.append(History.Crash(of: node, at: at, reason: relative(reason)))
         }
@@ -229,8 +235,12 @@ final class HuntedCluster {
         ]
         let usual = plan.dialect.advice(on: call, afterWaiting: flaw.wait)
         let roles = call.isRead ? plan.traits.rolesOfReads : plan.traits.rolesOfWrites
-        let mayLackRole = plan.traits.isAdjustable && roles == nil && mesh.plan.roles.count > 1
-        let hint = mayLackRole ? "If only some nodes take requests, name their `role` in write and read\n" : ""
+        let mayLackRole = plan.traits.isAdjustable && roles == nil && mesh.plan.memberRoles.count > 1
+        var hint = mayLackRole ? "If only some nodes take requests, name their `role` in write and read\n" : ""
+        if flaw.isOldData, !profile.cast.workingElsewhere.isEmpty {
+            hint =
+                "Each life begins with a copy of the nodes' `directory`, including the data that `up` has left there\n"
+        }
         return Failure(
             .configuration,
             lines.compactMap(\.self).joined(separator: "\n"),
@@ -277,6 +287,14 @@ final class HuntedCluster {
             + notesOnPower.sorted() + [mesh.noteOnOutsideData(status)].compactMap(\.self)
     }
 
+    /// Returns a note if some of these faults cannot reach the files in a node's working directory.
+    func noteOnUnreachedFiles(by kinds: [Fault.Kind]) -> String? {
+        let outside = mesh.plan.foundingMembers.filter { !mesh.workingPath(of: $0).isWithin(mesh.layout.directory) }
+        guard !outside.isEmpty, kinds.contains(where: \.beginsAtFileCalls) else { return nil }
+        return "disk-error and faults at file calls reach only the files in the cluster's directory, "
+            + "and the `directory` of \(ReadableText.few(outside.map(\.nameWithRole))) lies outside it"
+    }
+
     /// Returns why this machine or configuration does not allow a kind of fault; nil if it does.
     func obstacle(to kind: Fault.Kind) throws(Failure) -> String? {
         for need in kind.needs {
@@ -296,7 +314,7 @@ final class HuntedCluster {
             let network = ActiveFault.network(under: [.slightDelay], nodes: nodes)
             return try refusal(of: APICall(.setFaults, body: network.json.bytes()))
         case .interceptedSyncs, .trackedWrites, .interceptedWrites: return wireObstacle ?? mesh.obstacle
-        case .clocks: return try refusal(of: APICall(.clock, on: "node-1", ["seconds": 0]))
+        case .clocks: return try refusal(of: APICall(.clock, on: nodeName(nodes[0]), ["seconds": 0]))
         case .changingMembers:
             return mesh.plan.carrier.hasConnections ? mesh.obstacle : "Maelstrom's nodes are fixed at their start"
         // The profile, the kind and the setup check these without a daemon.

@@ -64,7 +64,7 @@ final class Hunter {
         // This life notices if the survey's writes have survived the reset. Only the verdict of a command matters here, so
         // other checkers get the short waits of a probe.
         let story = Story(
-            nodes: profile.nodes,
+            nodes: profile.size,
             requests: [ClientRequest(at: 0, value: "v1", node: .node(profile.writers[0]))]
         )
         var attempt: Attempt? = Attempt(story, for: plan.keep.needs.command == nil ? .probe(candidate: 0) : .search)
@@ -85,8 +85,9 @@ final class Hunter {
             profile.timeOfLostWrites = life.start?.timeOfLostWrites ?? .zero
             profile.requestTime = life.history.shortestRequest
         }
-        remarks = survey.findings.notes
-        for note in try survey.findings.notes + newRemarks() { line.note(note) }
+        let notes = survey.findings.notes + [cluster.noteOnUnreachedFiles(by: setup.kinds)].compactMap(\.self)
+        remarks = notes
+        for note in try notes + newRemarks() { line.note(note) }
     }
 
     /// Returns what the copies have noticed since the last call: traffic that faults do not reach, and services of the

@@ -1,6 +1,7 @@
 import Basics
 import ClusterConfig
 import ClusterFiles
+import Copies
 import Glibc
 import Posix
 
@@ -13,15 +14,18 @@ struct KeptFolders {
     /// This file marks a folder as ours, and says what it holds.
     private static let readme = "README.txt"
 
+    /// A file of the copy, and its name among the kept ones.
+    private typealias Entry = (source: String, name: String, bytes: Int64)
+
     let path: String
 
     /// Replaces the copied folders. Returns false, and changes nothing, if the path belongs to the user.
     ///
     /// - Parameter story: the story's text, which goes into the folder's README.
-    func save(from layout: Layout, story: String) throws(SystemCallError) -> Bool {
+    func save(from mesh: TemporaryMesh, story: String) throws(SystemCallError) -> Bool {
         guard try delete() else { return false }
         do {
-            try fill(from: layout, story: story)
+            try fill(from: mesh, story: story)
         } catch {
             // Half a copy would keep the disk full, and the shorter story needs room.
             try Tree.deleteAny(path)
@@ -30,20 +34,23 @@ struct KeptFolders {
         return true
     }
 
-    private func fill(from layout: Layout, story: String) throws(SystemCallError) {
+    private func fill(from mesh: TemporaryMesh, story: String) throws(SystemCallError) {
         try Directory.createParents(of: "\(path)/\(Self.readme)")
         try File.create("\(path)/\(Self.readme)", with: [])
         try File.create("\(path)/.gitignore", with: Array("*\n".utf8))
-        var files: [(name: String, bytes: Int64)] = []
-        for node in try Directory.list(layout.directory) where NodeName.number(ofName: node) != nil {
-            Self.list(node, in: layout.directory, into: &files)
+        let written = Self.writtenInWorkingDirectories(of: mesh)
+        var files = written
+        for node in try Directory.list(mesh.layout.directory) where NodeName.number(ofName: node) != nil {
+            for (source, info) in mesh.files(in: mesh.layout.nodePath(node)) {
+                files.append((source, String(source.dropFirst(mesh.layout.directory.count + 1)), info.sizeInBytes))
+            }
         }
         let limit = ReadableText.byteCount(Int(Self.maxBytes))
         var (room, omitted) = (Self.maxBytes, [String]())
-        for (index, (name, _)) in files.sorted(on: \.bytes).enumerated() {
+        for (index, (source, name, _)) in files.sorted(on: \.bytes).enumerated() {
             var reason = index < Self.maxFiles ? "over \(limit) in all" : "more than \(Self.maxFiles) files"
             do {
-                if index < Self.maxFiles, let copied = try copy(name, from: layout.directory, within: room) {
+                if index < Self.maxFiles, let copied = try copy(source, as: name, within: room) {
                     room -= copied
                     continue
                 }
@@ -55,8 +62,15 @@ struct KeptFolders {
             _ = try File.remove("\(path)/\(name)")
             omitted.append("\(name) (\(reason))")
         }
+        let legend =
+            written.isEmpty
+            ? []
+            : [
+                "node-N.directory has the new and changed files in that node's `directory`, which other nodes may share."
+            ]
         let gap = omitted.isEmpty ? [] : ["", "Left out:"] + omitted
-        let lines = ["The folders of the nodes, when the hunt gave its verdict on this story:", "", story] + gap
+        let lines =
+            ["The folders of the nodes, when the hunt gave its verdict on this story:", "", story] + legend + gap
         try File.replace("\(path)/\(Self.readme)", with: Array((lines.joined(separator: "\n") + "\n").utf8))
     }
 
@@ -69,17 +83,33 @@ struct KeptFolders {
         return true
     }
 
-    /// Adds the regular files below a name. It skips what vanishes meanwhile.
-    private static func list(_ name: String, in root: String, into files: inout [(name: String, bytes: Int64)]) {
-        guard let info = try? FileInfo(at: "\(root)/\(name)") else { return }
-        if info.kind == .regular { files.append((name, info.sizeInBytes)) }
-        guard info.kind == .folder else { return }
-        for entry in (try? Directory.list("\(root)/\(name)")) ?? [] { list("\(name)/\(entry)", in: root, into: &files) }
+    /// Returns the new and changed files in each `directory`. The other files there are the user's project.
+    private static func writtenInWorkingDirectories(of mesh: TemporaryMesh) -> [Entry] {
+        let (layout, enclosure) = (mesh.layout, mesh.enclosure)
+        var owners: [String: String] = [:]
+        for node in (1...mesh.plan.nodes).map(mesh.node).sorted(on: { $0.isJob ? Int.max : $0.number }) {
+            let folder = mesh.workingPath(of: node)
+            guard folder.isWithin(enclosure.mirror), !layout.isInNodeFolder(folder) else { continue }
+            owners[folder] = owners[folder] ?? node.name
+        }
+        var entries: [String: Entry] = [:]
+        // If one working directory contains another, a file belongs to the inner one, which comes later.
+        for (folder, node) in owners.sorted(on: \.key) {
+            for (source, info) in mesh.files(in: folder) {
+                let isOurs =
+                    layout.isInNodeFolder(source) || source.isBelow(layout.stateFolder) || source == layout.configFile
+                if isOurs || source[...].has("/__pycache__/") { continue }
+                let original = try? FileInfo(at: enclosure.snapshot + source.dropFirst(enclosure.mirror.count))
+                if original?.modifiedMilliseconds == info.modifiedMilliseconds { continue }
+                entries[source] = (source, "\(node).directory\(source.dropFirst(folder.count))", info.sizeInBytes)
+            }
+        }
+        return Array(entries.values)
     }
 
     /// Copies a file without its zeros, of which preallocated logs are full. Returns the bytes used; nil if they do not fit.
-    private func copy(_ name: String, from root: String, within room: Int64) throws(SystemCallError) -> Int64? {
-        let source = try File.open("\(root)/\(name)", .reading)
+    private func copy(_ original: String, as name: String, within room: Int64) throws(SystemCallError) -> Int64? {
+        let source = try File.open(original, .reading)
         let size = try FileInfo(of: source, path: name).sizeInBytes
         try Directory.createParents(of: "\(path)/\(name)")
         let target = try File.open("\(path)/\(name)", .creating, mode: 0o600)

@@ -56,13 +56,13 @@ struct StoryFile {
         return try reporting(FileInfo.ifExists(at: folder)) == nil ? [] : try reporting(Directory.list(folder))
     }
 
-    func load(roles: [String]) throws(Failure) -> Story {
+    func load(roles: [String], jobs: [Int: String]) throws(Failure) -> Story {
         guard try reporting(FileInfo.ifExists(at: path)) != nil else {
             throw Failure(.usage, "there is no story \(path)", advice: "Run all stories with: supervisor hunt again")
         }
         let bytes = TextDecoder.decode(try reporting(File.read(path, limitInBytes: Self.maxBytes)))
         do {
-            return try Story(parsing: String(decoding: bytes, as: UTF8.self), roles: roles)
+            return try Story(parsing: String(decoding: bytes, as: UTF8.self), roles: roles, jobs: jobs)
         } catch {
             throw Failure(.configuration, "\(path):\(error.line): \(error.message)")
         }

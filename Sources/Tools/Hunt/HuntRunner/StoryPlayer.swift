@@ -239,7 +239,7 @@ final class StoryPlayer {
         if let earlier = race?.index { end(earlier) }
         // The nodes that take writes elect the leader, unless they are too few for that.
         let writers = faults.roster.writers
-        let parties = writers.count > 2 ? writers : Array(1...story.nodes)
+        let parties = writers.count > 2 ? writers : cluster.nodes
         let director = RaceDirector(order, of: fault, leader: leader, nodes: parties)
         let player = RacePlayer(director, named: trap(of: index), in: cluster, since: start) { [weak self] in
             self?.grant($0, toRace: index)

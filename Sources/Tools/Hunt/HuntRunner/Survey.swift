@@ -33,7 +33,7 @@ struct Survey {
         (self.cluster, self.loop) = (cluster, loop)
         defer { cluster.cancel() }
         findings.profile.formsLinks = try loop.wait {
-            cluster.reset(known, for: Attempt(Story(nodes: known.nodes), for: .search), done: $0)
+            cluster.reset(known, for: Attempt(Story(nodes: known.size), for: .search), done: $0)
         }
         .get().isFormed
         var warmUp: WarmUp?

@@ -86,7 +86,7 @@ package final class WorkloadClient {
     /// Takes over who is in the cluster, and reads the ids that the hook `init` has printed since the last call.
     package func follow(_ roster: Roster) throws(SystemCallError) {
         // The newcomers of the previous life are gone, with their ids.
-        if roster.newcomer == nil { nodes.removeAll { $0.number > roster.founders } }
+        if roster.newcomer == nil { nodes.removeAll { $0.number > roster.size } }
         try follow(members: roster.present, roles: roster.cast.ofNode)
         members = roster.members
     }
@@ -270,7 +270,8 @@ package final class WorkloadClient {
     func run(_ command: [String], as request: RequestPlan, at node: NodeSettings, _ exchange: Exchange) {
         var variables: [String: String]
         do {
-            variables = try node.filled(among: memberSettings).environment
+            variables = try node.filled(among: memberSettings)
+                .withVariablesOfFiles(in: layout, inheriting: CurrentProcess.environment()).environment
         } catch {
             return exchange.fail("\(error)")
         }

@@ -92,7 +92,7 @@
 class Finding {
   /** @param {any} run the document that SavedRun.swift writes */
   constructor(run) {
-    const { history, start, promise, story, command } = run.finding;
+    const { history, start, promise, story, command, headline } = run.finding;
     const origin = microsecondsOf(start);
     /** @type {(documents: any[], more: (document: any) => object) => any[]} */
     const read = (documents, more) => documents.map((one) => ({ ...one, ...more(one) })).sort(byBeginning);
@@ -107,6 +107,10 @@ class Finding {
     this.history = history;
     /** @type {{promise: string, text: string, values: string[], messages?: {cursor: number}[]}} */
     this.breach = history.breach;
+    /** @type {string} the breach in words, with the nodes' roles */
+    this.headline = headline ?? this.breach.text;
+    /** @type {Record<string, string>} the role of each node; empty unless there are several roles */
+    this.roles = new Set(Object.values(this.history.roles ?? {})).size > 1 ? history.roles : {};
     // An excuse does not cover a value of the breach, such as one that only some members have kept.
     const excused = new Set(this.history.excused?.filter((value) => !this.breach.values.includes(value)));
     /** @type {PastCall[]} */
@@ -136,11 +140,11 @@ class Finding {
     this.witnesses = [...this.calls.filter((call) => call.witness), ...messages.filter(({ cursor }) => cited.has(cursor))];
     this.witnesses.forEach((witness, index) => { witness.letter = letterOf(index); });
 
-    // The status lacks the nodes that have left.
+    // The status lacks the nodes that have left. Jobs have ended before the story, so they get no lane.
     const movers = this.faults.filter(changesMembers).flatMap(({ nodes }) => nodes);
     /** @type {string[]} */
     this.nodes = [...new Set([
-      ...run.status.nodes.map((/** @type {{name: string}} */ node) => node.name),
+      ...run.status.nodes.filter((/** @type {{job?: boolean}} */ node) => !node.job).map((/** @type {{name: string}} */ node) => node.name),
       ...[...this.calls, ...this.crashes].map(({ node }) => node),
       ...this.messages.flatMap(({ from, to }) => [from, to]),
       ...movers,

@@ -34,15 +34,15 @@ class FindingPage {
   #part(id) { return /** @type {HTMLElement} */ (byId(id)); }
 
   #introduce() {
-    const { about, breach, phases, faults } = this.finding;
+    const { about, headline, phases, faults } = this.finding;
     const date = new Date(about.start).toLocaleDateString('en-GB', { dateStyle: 'long' });
-    document.title = `${about.name}: ${breach.text}`;
+    document.title = `${about.name}: ${headline}`;
     setText(this.#part('origin'), `supervisor ${about.command ? 'maelstrom test' : 'hunt'} · ${about.name} · ${sizeText(this.finding)} · ${date}`);
-    this.#part('breach').append(...unbroken(breach.text));
+    this.#part('breach').append(...unbroken(headline));
     setText(this.#part('promise'), promiseText(this.finding));
     setText(this.#part('story'), about.story ?? about.command);
     this.#part('saving').hidden = !about.story;
-    this.#part('breach').classList.toggle('long', breach.text.length > 110);
+    this.#part('breach').classList.toggle('long', headline.length > 110);
     this.#part('key-fault').hidden = !faults.length;
     for (const version of ['old', 'new']) this.#part(`key-${version}`).hidden = !phases.flat().some(({ state }) => state === version);
   }

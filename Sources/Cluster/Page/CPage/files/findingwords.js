@@ -18,11 +18,11 @@ function fewValues(values) {
 }
 
 /**
- * Returns the pieces of a sentence, so that no line ends inside `node-1`, `200 ms` or `v1 → v2`.
+ * Returns the pieces of a sentence, so that no line ends inside `node-1 (web)`, `200 ms` or `v1 → v2`.
  * @param {string} text
  */
 const unbroken = (text) =>
-  text.split(/(\bnode-\d{1,4}\b|\b\d{1,6} m?s\b|\bv\d{1,6} → v\d{1,6}\b)/).map((piece, index) => (index % 2 ? element('span', { class: 'whole' }, piece) : piece));
+  text.split(/(\bnode-\d{1,4}\b(?: \([a-z][\w-]{0,11}\))?|\b\d{1,6} m?s\b|\bv\d{1,6} → v\d{1,6}\b)/).map((piece, index) => (index % 2 ? element('span', { class: 'whole' }, piece) : piece));
 
 /** @param {number} time microseconds */
 function spanText(time) {
@@ -116,6 +116,9 @@ function fateText({ fate, began, ended, duplicated, reordered, reason }) {
  */
 const faultLabel = ({ text }) => text.replace(/^while .* is on its way, /, '');
 
+/** @type {(node: string, roles: Record<string, string>) => string} `node-2 (web)`, or only the name */
+const nodeWithRole = (node, roles) => (roles[node] ? `${node} (${roles[node]})` : node);
+
 /** @param {PastCrash} crash */
 const crashText = ({ reason, repeats }) => `crashes${repeats.length ? ` (first of ${repeats.length + 1})` : ''}: ${reason}`;
 
@@ -125,10 +128,11 @@ const crashText = ({ reason, repeats }) => `crashes${repeats.length ? ` (first o
  * @param {Finding} finding
  */
 function itemText(item, finding) {
-  if (item.is === 'call') return `${askedText(item, finding)} at ${item.node}: ${toldText(item)}`;
-  if (item.is === 'crash') return `${item.node} ${crashText(item)}`;
-  if (item.is === 'fault') return item.text;
-  return [`${messageName(item)} from ${item.from} to ${item.to}`, fateText(item)].filter(Boolean).join(': ');
+  const named = (/** @type {string} */ node) => nodeWithRole(node, finding.roles);
+  if (item.is === 'call') return `${askedText(item, finding)} at ${named(item.node)}: ${toldText(item)}`;
+  if (item.is === 'crash') return `${named(item.node)} ${crashText(item)}`;
+  if (item.is === 'fault') return item.text.replace(/(?<=^| )node-\d+(?=$|[ ,;])/g, named);
+  return [`${messageName(item)} from ${named(item.from)} to ${named(item.to)}`, fateText(item)].filter(Boolean).join(': ');
 }
 
 /**

@@ -53,17 +53,17 @@ extension History {
         return "while \(subject(of: write, writes)) is still open, "
     }
 
-    /// Adds a node's role where the sentences first name it, as in "node-1 (tracker) is killed".
-    package func namingRoles(in sentences: [String]) -> [String] {
-        var unnamed = roles
-        return sentences.map { sentence in
-            sentence.split(separator: " ", omittingEmptySubsequences: false).map { word in
-                let name = word.last.map(",;:".contains) == true ? word.dropLast() : word
-                return unnamed.removeValue(forKey: String(name)).map { "\(name) (\($0))" + word[name.endIndex...] }
-                    ?? String(word)
-            }
-            .joined(separator: " ")
+    /// Adds a node's role where a sentence first names it, as in "node-1 (tracker) is killed", if there are several roles.
+    /// The text after a colon quotes the program, so it stays as it is.
+    package func namingRoles(in sentence: String) -> String {
+        var unnamed = Set(roles.values).count > 1 ? roles : [:]
+        return sentence.split(separator: " ", omittingEmptySubsequences: false).map { word -> String in
+            let name = word.last.map(",;:".contains) == true ? word.dropLast() : word
+            let role = unnamed.removeValue(forKey: String(name))
+            if word.last == ":" { unnamed = [:] }
+            return role.map { "\(name) (\($0))\(word[name.endIndex...])" } ?? String(word)
         }
+        .joined(separator: " ")
     }
 
     /// Returns this life with only one fault of its story, and what that has caused.

@@ -96,7 +96,9 @@ package struct FirstWrite: Sendable {
                     "\nIf \(old) is not a stored value, add an `each` to read in hunt.yaml that matches only the values"
             }
             let problem = "a new cluster already holds \(old), so its data does not seem to start empty"
-            throw Flaw(problem: problem, call: read, advice: advice)
+            var flaw = Flaw(problem: problem, call: read, advice: advice)
+            flaw.isOldData = true
+            throw flaw
         }
     }
 

@@ -9,6 +9,8 @@ package struct Flaw: Error, Sendable {
     package let advice: String?
     /// How long the hunt has tried; nil if more time cannot help.
     package let wait: Duration?
+    /// Whether a new cluster has shown data from before its start.
+    package var isOldData = false
 
     package init(problem: String, call: Call, advice: String? = nil, wait: Duration? = nil) {
         (self.problem, self.call, self.advice, self.wait) = (problem, call, advice, wait)

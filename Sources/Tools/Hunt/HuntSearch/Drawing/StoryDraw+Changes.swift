@@ -15,7 +15,7 @@ extension StoryDraw {
             steps += titles.reversed().prefix(number(in: 1...count)).map { (.downgrade, $0) }
         }
         let span = max(minSpan, min(profile.tempo, Self.minSeriesTempo))
-        var story = Story(nodes: profile.nodes)
+        var story = Story(nodes: profile.size)
         story.oldCommand = profile.oldVersion?.typed
         addEpisode(to: &story, at: 0, span: span, faults: 0, requests: 3...6)
         // A large cluster gets fewer episodes, so that the story stays within its limit of steps.

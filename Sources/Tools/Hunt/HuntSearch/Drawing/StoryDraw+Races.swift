@@ -19,7 +19,7 @@ extension StoryDraw {
         let type = pick([racingTypes.first, racingTypes.first, rare(among: racingTypes, orAny: false)])
         var unusual = elections(of: type)[0]
         unusual.faults[0].race?.moves = anyMoves(among: audience(without: .leader))
-        var story = Story(nodes: profile.nodes)
+        var story = Story(nodes: profile.size)
         for election in (elections(of: type) + [unusual]).shuffled(using: &random) {
             guard story.faults.isEmpty || .milliseconds(story.end + election.end) <= Self.maxSeriesTime else {
                 break
@@ -60,7 +60,7 @@ extension StoryDraw {
         ).map { race in
             let length = (profile.failoverTimeout ?? profile.tempo) / 2
             return Story(
-                nodes: profile.nodes,
+                nodes: profile.size,
                 faults: [Fault(kind: .race, at: 0, length: length, titles: [.leader], race: race)]
             )
         }

@@ -26,7 +26,7 @@ extension StoryDraw {
 
     /// Returns a story in which a majority or all nodes are killed, perhaps after another fault.
     mutating func reboot() -> Story {
-        var story = Story(nodes: profile.nodes)
+        var story = Story(nodes: profile.size)
         addEpisode(to: &story, at: 0, span: minSpan, faults: pick([0, 0, 1]), requests: 2...6)
         addReboot(to: &story, at: pick([story.end + 1, number(in: 0...story.end)]))
         return story
@@ -59,7 +59,7 @@ extension StoryDraw {
 
     /// Returns a story that is only a burst.
     func burst(of count: Int) -> Story {
-        var story = Story(nodes: profile.nodes)
+        var story = Story(nodes: profile.size)
         add([ClientRequest(at: 0, burstOf: count, node: profile.titles[0], isAwaited: true)], [], to: &story, at: 0)
         return story
     }
@@ -149,7 +149,7 @@ extension StoryDraw {
             own = ClientRequest(at: 1, burstOf: 2 * count, node: absent, isAwaited: false)
             own.isAtOnce = true
         }
-        var story = Story(nodes: profile.nodes)
+        var story = Story(nodes: profile.size)
         let burst = ClientRequest(at: 2, burstOf: count, node: writer, isAwaited: true)
         add([own, burst], [Fault(kind: kind, at: 0, length: Fault.moment, titles: [absent])], to: &story, at: 0)
         return story
@@ -218,7 +218,7 @@ extension StoryDraw {
             fault.trigger?.delay = min(max(Self.callDelays.lowerBound, profile.tempo), Self.callDelays.upperBound)
         }
         if let amount = kind.amount { fault.amount = pick(amount.choices(Fault.moment, profile)) }
-        var story = Story(nodes: profile.nodes)
+        var story = Story(nodes: profile.size)
         story.oldCommand = entry.cause.oldCommand
         add(entry.cause.requests, entry.cause.faults, to: &story, at: Fault.timeToArm)
         story.faults.append(fault)

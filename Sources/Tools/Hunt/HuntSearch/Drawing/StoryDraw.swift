@@ -41,7 +41,7 @@ struct StoryDraw {
         let span = episodeSpan()
         let drawn = maxFaults == 1 ? 1 : number(in: 1...maxFaults)
         let count = drawn > 1 && use(.mixtures) ? drawn : 1
-        var story = Story(nodes: profile.nodes)
+        var story = Story(nodes: profile.size)
         addEpisode(
             to: &story,
             at: 0,
@@ -61,7 +61,7 @@ struct StoryDraw {
 
     /// Returns a story of many short episodes.
     mutating func series() -> Story {
-        var story = Story(nodes: profile.nodes)
+        var story = Story(nodes: profile.size)
         var time = 0
         isSeries = true
         let length = min(Self.maxStretch, Self.seriesLength * max(profile.tempo, Self.minSeriesTempo))
@@ -79,7 +79,7 @@ struct StoryDraw {
     /// Returns a story that keeps the leader away until another takes over; nil if no allowed fault can do that.
     func absence(within limit: Milliseconds) -> Story? {
         guard let kind = kindOfAbsence else { return nil }
-        var story = Story(nodes: profile.nodes)
+        var story = Story(nodes: profile.size)
         let fault = Fault(kind: kind, at: 0, length: Fault.moment, titles: [.leader])
         add(failover(at: 1, within: limit), [fault], to: &story, at: 0)
         return story
@@ -87,16 +87,24 @@ struct StoryDraw {
 
     /// Returns a story that keeps a node away for longer than an election, in case it is a leader that clients cannot see.
     /// Returns nil unless the program seems to have such a leader.
-    func absence(ofNode number: Int) -> Story? {
-        guard let kind = kindOfAbsence, let election = profile.electionTime, !profile.hasLeader, number <= profile.nodes
+    ///
+    /// - Parameter place: which of the founders, from 1.
+    func absence(ofMember place: Int) -> Story? {
+        guard let kind = kindOfAbsence, let election = profile.electionTime, !profile.hasLeader, place <= profile.nodes
         else { return nil }
+        let number = profile.founders[place - 1]
         let fault = Fault(kind: kind, at: 0, length: Int(election * 1.5 / .milliseconds(1)), titles: [.node(number)])
         let writes = [
             ClientRequest(at: 1, value: "v", node: .node(number)),
-            ClientRequest(at: fault.length - 2, value: "v", node: .node(number % profile.nodes + 1), isAwaited: true),
+            ClientRequest(
+                at: fault.length - 2,
+                value: "v",
+                node: .node(profile.founders[place % profile.nodes]),
+                isAwaited: true
+            ),
         ]
         let read = ClientRequest(at: fault.length - 1, value: nil, node: .node(number))
-        var story = Story(nodes: profile.nodes)
+        var story = Story(nodes: profile.size)
         add(writes + (profile.reads ? [read] : []), [fault], to: &story, at: 0)
         return story
     }

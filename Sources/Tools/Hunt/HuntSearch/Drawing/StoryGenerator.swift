@@ -90,7 +90,7 @@ package struct StoryGenerator: Sendable {
 
     private func story(from draw: inout StoryDraw, mayBeLong: Bool) -> Story {
         if mayBeLong, draw.profile.life == nil, drawn.isMultiple(of: Self.seriesCycle),
-            let story = draw.absence(ofNode: drawn / Self.seriesCycle), draw.use(.absences)
+            let story = draw.absence(ofMember: drawn / Self.seriesCycle), draw.use(.absences)
         {
             return story
         }

@@ -26,7 +26,7 @@ package struct Candidate: Sendable {
         self.strategies = strategies
         size = (
             story.stepCount + story.faults.count + (story.mixesVersions ? 1 : 0),
-            story.faults.flatMap(\.simpler).count + story.requests.reduce(0) { $0 + $1.count - 1 } * story.rounds
+            story.faults.flatMap { $0.simpler() }.count + story.requests.reduce(0) { $0 + $1.count - 1 } * story.rounds
         )
     }
 
@@ -106,10 +106,11 @@ package struct Candidate: Sendable {
         return groups.flatMap(\.self).map { Candidate($0.story, by: $0.strategies, isWidened: true) }
     }
 
-    /// The stories that are a little smaller than this one.
-    var reductions: [Candidate] {
+    /// Returns the stories that are a little smaller than this one.
+    func reductions(_ profile: Profile) -> [Candidate] {
         derive(story.withFewer(\.faults), by: .fewerFaults) + derive(story.withFewer(\.requests), by: .fewerRequests)
-            + derive(story.withSmallerBursts, by: .smallerBursts) + derive(story.withSimplerFaults, by: .simplerFaults)
+            + derive(story.withSmallerBursts, by: .smallerBursts)
+            + derive(story.withSimplerFaults(profile), by: .simplerFaults)
     }
 
     func derive(_ stories: [Story], by strategy: Strategy) -> [Candidate] {

@@ -282,7 +282,7 @@ package struct Shrinker: Sendable {
         let candidate = candidates[place]
         // Guesses that only vary the details of a guess would keep the repetitions waiting.
         let guesses = candidate.guesses(profile).filter { place == 0 || $0.size.steps < candidate.size.steps }
-        let new = (guesses: enter(guesses), reductions: enter(candidate.reductions))
+        let new = (guesses: enter(guesses), reductions: enter(candidate.reductions(profile)))
         proposals[place] = new
         if place == 0 || candidate.isLong { openGuesses += new.guesses.filter { place == 0 || !candidates[$0].isLong } }
         return new

@@ -166,7 +166,7 @@ extension Story {
             }
             return [[Fault(kind: .cut, at: 0, length: Fault.moment, titles: [reader])], deaf]
                 .filter { profile.kinds.contains($0[0].kind) }
-                .map { Story(nodes: profile.nodes, requests: requests, faults: $0).inTurn(tempo: profile.tempo) }
+                .map { Story(nodes: profile.size, requests: requests, faults: $0).inTurn(tempo: profile.tempo) }
         }
     }
 

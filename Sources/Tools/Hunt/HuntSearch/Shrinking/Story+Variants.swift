@@ -90,8 +90,11 @@ extension Story {
         }
     }
 
-    var withSimplerFaults: [Story] {
-        faults.indices.flatMap { index in faults[index].simpler.map { fault in changed { $0.faults[index] = fault } } }
+    func withSimplerFaults(_ profile: Profile) -> [Story] {
+        faults.indices.flatMap { index in
+            faults[index].simpler(firstMember: profile.founders[0]).map { fault in changed { $0.faults[index] = fault }
+            }
+        }
     }
 
     /// False if the story waits for a new leader but has no fault. No election would happen, and the wait would time
@@ -104,8 +107,8 @@ extension Story {
 }
 
 extension Fault {
-    /// The fault without one of its details.
-    var simpler: [Fault] {
+    /// Returns the variants of the fault that lack one of its details.
+    func simpler(firstMember: Int = 1) -> [Fault] {
         let changes: [(inout Fault) -> Void] = [
             // A race ends by itself, so its length is only a limit.
             { if $0.race == nil { $0.length = min($0.length, Self.moment) } },
@@ -113,7 +116,11 @@ extension Fault {
             { $0.trigger?.delay = nil },
             { if $0.kind.amount?.option != nil { $0.amount = 0 } },
             { if $0.kind == .kill, $0.titles.count > 1 { $0.titles.removeLast() } },
-            { if $0.kind == .kill, $0.titles.isEmpty { $0.titles = [$0.fileCall == nil ? .node(1) : .caller] } },
+            {
+                if $0.kind == .kill, $0.titles.isEmpty {
+                    $0.titles = [$0.fileCall == nil ? .node(firstMember) : .caller]
+                }
+            },
             { $0.race?.count = 1 },
             // The other moves of a race stay. Without one of them it often still breaks the promise, but only by luck.
             { $0.race?.moves.removeAll(where: \.isRestart) },

@@ -10,3 +10,10 @@ package protocol FaultProfile: Sendable {
     var startTime: Duration { get }
     var recoveryTime: Duration { get }
 }
+
+extension FaultProfile {
+    /// The number of nodes including the jobs, as the first line of a story gives it.
+    package var size: Int { nodes + cast.jobs.count }
+    /// The members with which a life begins. Jobs leave gaps in their numbers.
+    package var founders: [Int] { (1...size).filter { !cast.jobs.contains($0) } }
+}

@@ -3,6 +3,10 @@ import ClusterConfig
 /// Maps nodes to roles, and limits a hunt's requests and faults to roles. A cluster without roles leaves it empty.
 package struct Cast: Sendable {
     package var ofNode: [Int: NodeRole] = [:]
+    /// The nodes that have run to their end before a story begins. They are no members.
+    package var jobs: Set<Int> = []
+    /// The roles whose `directory` lies outside their nodes' folders. A wipe would leave their data, so they get none.
+    package var workingElsewhere: Set<String?> = []
     /// The roles at which clients write and read; nil for all.
     package var ofWrites: Set<String>?
     package var ofReads: Set<String>?
@@ -17,6 +21,8 @@ package struct Cast: Sendable {
 
     package func role(of node: Int) -> String? { ofNode[node]?.name }
 
+    package func canWipe(_ node: Int) -> Bool { !workingElsewhere.contains(role(of: node)) }
+
     package func nodes(in roles: Set<String>?, among nodes: some Sequence<Int>) -> [Int] {
         nodes.filter { RoleName.isChosen(role(of: $0), by: roles) }
     }
@@ -27,5 +33,6 @@ package struct Cast: Sendable {
         guard kind == .leave || kind == .wipe else { return chosen[kind] ?? (kind == .join ? [usualNewcomer] : nil) }
         let sizes = Dictionary(grouping: ofNode.values, by: \.name).mapValues(\.count)
         return (chosen[kind] ?? sizes.keys.sorted()).filter { kind.obstacle(among: sizes[$0] ?? 0) == nil }
+            .filter { kind != .wipe || !workingElsewhere.contains($0) }
     }
 }

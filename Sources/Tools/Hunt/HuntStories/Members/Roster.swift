@@ -10,12 +10,13 @@ package struct Roster: Sendable {
     /// How many recent messages per node decide the ranks. Earlier messages may belong to an election.
     private static let messagesPerNode = 4
 
-    /// The number of nodes when the story began.
-    package let founders: Int
+    /// The number of nodes when the story began, including the jobs. Newcomers get higher numbers.
+    package let size: Int
+    private let founders: [Int]
     /// The roles of the founders and of all newcomers.
     package private(set) var cast: Cast
     private let oldVersion: OldVersion?
-    /// The nodes that the daemon has.
+    /// The nodes that the daemon has, without the jobs.
     package private(set) var present: [Int]
     /// The founders, from the one with the fewest messages before the round to the one with the most.
     package private(set) var byTraffic: [Int] = []
@@ -31,10 +32,11 @@ package struct Roster: Sendable {
     private var current: ProgramVersion
 
     package init(_ profile: any FaultProfile, startsOld: Bool = false) {
-        founders = profile.nodes
+        size = profile.size
+        founders = profile.founders
         cast = profile.cast
         oldVersion = profile.oldVersion
-        present = Array(1...founders)
+        present = founders
         old = []
         current = startsOld ? .old : .new
         if startsOld { old = Set(present.filter(hasVersions)) }
@@ -42,8 +44,8 @@ package struct Roster: Sendable {
 
     /// Orders the founders by their share of the latest messages.
     package mutating func rank(by messages: [NodeMessage]) {
-        let latest = messages.suffix(Self.messagesPerNode * founders)
-        byTraffic = (1...founders).sorted(on: { node in latest.count { [$0.from, $0.to].contains(nodeName(node)) } })
+        let latest = messages.suffix(Self.messagesPerNode * founders.count)
+        byTraffic = founders.sorted(on: { node in latest.count { [$0.from, $0.to].contains(nodeName(node)) } })
     }
 
     /// The nodes that have to keep the promise.
@@ -80,7 +82,7 @@ package struct Roster: Sendable {
         }
         guard fault.nodes.allSatisfy((fault.kind.isOfNode ? running : present).contains) else { return nil }
         // The parties of a race are chosen among the founders.
-        if fault.kind.targets == .race, settled != Array(1...founders) || changing != nil { return nil }
+        if fault.kind.targets == .race, settled != founders || changing != nil { return nil }
         if comeback == .empty {
             guard allowsWipe(of: fault.nodes[0]) else { return nil }
             wiped.formUnion(fault.nodes)
@@ -106,7 +108,7 @@ package struct Roster: Sendable {
     }
 
     private mutating func addNewcomer(to role: String?) -> Int {
-        let node = (newcomer ?? founders) + 1
+        let node = (newcomer ?? size) + 1
         cast.ofNode[node] = role.map { NodeRole($0, index: everyone(in: role).count + 1) }
         newcomer = node
         present.append(node)
@@ -120,7 +122,7 @@ package struct Roster: Sendable {
 
     /// Returns the nodes that a role has had in this life.
     private func everyone(in role: String?) -> [Int] {
-        (1...(newcomer ?? founders)).filter { cast.role(of: $0) == role }
+        (1...(newcomer ?? size)).filter { cast.role(of: $0) == role }
     }
 
     /// A newcomer counts before it has any data, so the others need a majority without it.
@@ -128,7 +130,7 @@ package struct Roster: Sendable {
         let (all, remaining) = (everyone(in: role), everyone(in: role).filter(present.contains))
         let intact = remaining.count { !wiped.contains($0) }
         let counted = cast.announcingLeaves.contains(role) ? remaining.count : all.count
-        return changing == nil && (newcomer ?? founders) < founders + Story.maxJoins
+        return changing == nil && (newcomer ?? size) < size + Story.maxJoins
             && (intact == counted || 2 * intact > counted + 1)
     }
 
@@ -141,8 +143,8 @@ package struct Roster: Sendable {
     /// because such a pair is a primary with its backup, and counts no votes.
     private func allowsWipe(of node: Int) -> Bool {
         let all = everyone(in: cast.role(of: node))
-        let isIntactPair = all.count == 2 && all.allSatisfy { $0 <= founders && ($0 == node || !wiped.contains($0)) }
-        return changing == nil && node <= founders
+        let isIntactPair = all.count == 2 && all.allSatisfy { $0 <= size && ($0 == node || !wiped.contains($0)) }
+        return changing == nil && node <= size && cast.canWipe(node)
             && (isIntactPair || hasMajority(all.filter(present.contains), inRoleOf: node, without: wiped.union([node])))
     }
 
@@ -153,7 +155,7 @@ package struct Roster: Sendable {
         if announcesLeave(of: node) { return 2 * intact.count > members.count }
         // Without a hook, the program may still count the nodes that have left, with or without the newcomers.
         let all = everyone(in: cast.role(of: node))
-        let first = all.count { $0 <= founders }
-        return (first == 0 || 2 * intact.count { $0 <= founders } > first) && 2 * intact.count > all.count
+        let first = all.count { $0 <= size }
+        return (first == 0 || 2 * intact.count { $0 <= size } > first) && 2 * intact.count > all.count
     }
 }

@@ -35,10 +35,12 @@ extension Story {
         return (head + version + lines).map { $0 + "\n" }.joined()
     }
 
-    /// - Parameter roles: the roles in cluster.yaml.
-    package init(parsing text: String, roles: [String] = []) throws(StoryError) {
+    /// - Parameters:
+    ///   - roles: the roles in cluster.yaml that a step may name.
+    ///   - jobs: the role of each node that is a job.
+    package init(parsing text: String, roles: [String] = [], jobs: [Int: String] = [:]) throws(StoryError) {
         var lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).enumerated()
-            .map { StoryLine(number: $0 + 1, $1, roles: roles) }.filter { !$0.words.isEmpty }[...]
+            .map { StoryLine(number: $0 + 1, $1, roles: roles, jobs: jobs) }.filter { !$0.words.isEmpty }[...]
         var head = lines.popFirst() ?? StoryLine(number: 1, "")
         guard head.skip("nodes") else { throw head.expected("the number of nodes, such as \"nodes 3\"") }
         self.init(nodes: try head.number(in: Self.nodeCounts))
@@ -53,18 +55,18 @@ extension Story {
             try readVersion(&line)
             lines.removeFirst()
         }
-        try readSteps(lines)
+        try readSteps(lines, members: max(1, nodes - jobs.count))
         if !startsOld, faults.first(where: \.kind.changesVersion)?.kind == .upgrade { oldCommand = "" }
     }
 
-    private mutating func readSteps(_ lines: ArraySlice<StoryLine>) throws(StoryError) {
+    private mutating func readSteps(_ lines: ArraySlice<StoryLine>, members: Int) throws(StoryError) {
         var (requests, faults) = (requests, faults)
         var (joins, triggers, maxTriggers) = (0, 0, Self.maxTriggers)
         for var line in lines {
             guard requests.count + faults.count < Self.maxSteps / rounds else {
                 throw line.mistake("a story has at most \(Self.maxSteps) steps" + inAllRounds)
             }
-            (line.nodes, line.joins) = (nodes, joins)
+            (line.nodes, line.joins) = (members, joins)
             let at = try line.milliseconds(in: Self.times)
             guard let kind = line.words.first.flatMap({ Fault.Kind(named: String($0)) }) else {
                 requests.append(try line.isBurst ? readBurst(at: at, &line) : readRequest(at: at, &line))
@@ -192,7 +194,7 @@ extension Fault {
         if let obstacle = kind.obstacle(among: line.nodes) { throw line.mistake(obstacle) }
         if kind.targets == .race {
             if line.skip("without") {
-                guard let title = line.title(ofMessage: false) else { throw line.expected("a node") }
+                guard let title = try line.title(ofMessage: false) else { throw line.expected("a node") }
                 titles = [title]
             }
             guard line.skip("for") else { throw line.expected("\"without\" and a node, or \"for\"") }
@@ -205,7 +207,7 @@ extension Fault {
             command = String(name)
             _ = line.skip("at")
         }
-        while let title = line.title(ofMessage: true) { titles.append(title) }
+        while let title = try line.title(ofMessage: true) { titles.append(title) }
         amount = try kind.amount?.read(from: &line) ?? 0
         let word = kind.changesMembers ? "over" : "for"
         if line.skip(word) {
@@ -279,7 +281,7 @@ extension Fault.Trigger {
         let nth = try line.number(in: Self.places)
         self.init(type: try line.type(), nth: nth)
         if line.skip("from") {
-            guard let title = line.title(ofMessage: false) else { throw line.expected("a node") }
+            guard let title = try line.title(ofMessage: false) else { throw line.expected("a node") }
             from = title
         }
         if try line.skipWait() { timeout = try line.milliseconds(in: 1...Story.times.upperBound) }

@@ -4,14 +4,17 @@ import ClusterConfig
 struct StoryLine {
     let number: Int
     var words: ArraySlice<Substring>
+    /// The number of members, which leaves out the jobs.
     var nodes = 1
     /// The number of joins in earlier lines.
     var joins = 0
     /// The whole line, with any comment.
     let text: Substring
     private let roles: [String]
+    private let jobs: [Int: String]
 
-    init(number: Int, _ text: Substring, roles: [String] = []) {
+    init(number: Int, _ text: Substring, roles: [String] = [], jobs: [Int: String] = [:]) {
+        self.jobs = jobs
         self.roles = roles
         self.number = number
         self.text = text
@@ -20,15 +23,24 @@ struct StoryLine {
 
     mutating func skip(_ word: String) -> Bool { words.first == word[...] && words.popFirst() != nil }
 
-    mutating func title(ofMessage: Bool) -> Title? {
+    mutating func title(ofMessage: Bool) throws(StoryError) -> Title? {
+        if let word = words.first.map(String.init),
+            let job = jobs.first(where: { [nodeName($0.key), $0.value].contains(word) })
+        {
+            let subject = word == job.value ? word : "\(word) (\(job.value))"
+            throw mistake("\(subject) is a job, which gets no faults and no requests; name another node")
+        }
         let titles =
-            Title.all(nodes: nodes + joins, hasLeader: false) + Title.all(nodes: nodes, hasLeader: true) + [.newcomer]
+            Title.all(nodes: nodes + jobs.count + joins, hasLeader: false) + Title.all(nodes: nodes, hasLeader: true)
+            + [.newcomer]
             + roles.map(Title.role) + [.busiest, .quietest]
         return (titles + (ofMessage ? [.sender, .receiver, .caller] : [])).first { skip($0.word) }
     }
 
     /// The words with which an error asks for a node.
-    var anyNode: String { nodes + joins == 1 ? "node-1" : "one of the \(nodes + joins) nodes" }
+    var anyNode: String {
+        nodes + joins == 1 ? (jobs.isEmpty ? "node-1" : "a node") : "one of the \(nodes + joins) nodes"
+    }
 
     /// Whether the words begin like `write 6000 values`.
     var isBurst: Bool {
@@ -37,7 +49,7 @@ struct StoryLine {
 
     /// Reads `at` and a node.
     mutating func nodeOfRequest() throws(StoryError) -> Title {
-        guard skip("at"), let node = skip(Title.formerLeader.word) ? .formerLeader : title(ofMessage: false) else {
+        guard skip("at"), let node = try skip(Title.formerLeader.word) ? .formerLeader : title(ofMessage: false) else {
             throw expected("\"at\" and a node")
         }
         return node

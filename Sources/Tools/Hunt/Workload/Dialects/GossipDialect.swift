@@ -36,7 +36,9 @@ final class GossipDialect: Dialect {
     }
 
     func text(of call: Call, at node: NodeSettings) -> String {
-        call.isRead ? "a read of \(node.name)/transactions.json" : "a TRANSACTION to \(node.name)"
+        let request = call.isRead ? "a read of \(node.name)/transactions.json" : "a TRANSACTION to \(node.name)"
+        guard node.workingDirectory != node.name else { return request }
+        return "\(request) (its pool is read in its own folder, not in its `directory`)"
     }
 
     func advice(on call: Call, afterWaiting wait: Duration?) -> String {

@@ -121,7 +121,7 @@ extension HuntPlan {
         readCommands(section)
         volume = section.value("volume", as: .integer(0...Story.maxVolume / 2)) ?? volume
         maxDown = section.value("max_down", as: .integer(Story.nodeCounts)) ?? maxDown
-        oldRole = section.value("from_role", as: .role(among: cluster.roleNames))
+        oldRole = section.value("from_role", as: .role(among: cluster.memberRoleNames))
         oldCommand = cluster.workerCommand(
             "from",
             in: section,
@@ -244,7 +244,8 @@ extension HuntPlan {
         let schema = ConfigSchema.Scalar.words(names, aliases: aliases + ["(join|leave)[: ].+"])
         let name = ConfigValueKind.string("one of \(names.joined(separator: ", "))\(withRoles)", schema: schema) {
             [cluster] word in
-            Fault.Kind.isWord(word) || Fault.Kind.withRole(word).map { cluster.roleNames.contains($0.role) } == true
+            Fault.Kind.isWord(word)
+                || Fault.Kind.withRole(word).map { cluster.memberRoleNames.contains($0.role) } == true
         }
         let words = file.list("faults", of: name, example: "[kill, cut]", default: [])
         faults = Fault.Kind.named(words)

@@ -82,9 +82,9 @@ struct RequestSection {
         self.section = section
         self.purpose = purpose
         self.content = content
-        let named = section.value("role", as: .role(among: cluster.roleNames)).map { [$0] } ?? usual
-        nodes = cluster.allRoles.filter { named?.contains($0.name ?? "") ?? true }.map(cluster.sample)
-        roleCount = cluster.allRoles.count
+        let named = section.value("role", as: .role(among: cluster.memberRoleNames)).map { [$0] } ?? usual
+        nodes = cluster.memberRoles.filter { named?.contains($0.name ?? "") ?? true }.map(cluster.sample)
+        roleCount = cluster.memberRoles.count
         if let role = cluster.roles.first(where: { $0.nodes == 0 && named == [$0.name ?? ""] }), section.has("role") {
             section.report("role", "is \(role.name ?? ""), which has no nodes; raise its `nodes` in cluster.yaml")
         }

@@ -78,8 +78,9 @@ extension OpenAPI {
                 "maelstrom": object(["messages": count, "stale_answers": count, "changes": count]),
                 "lateness": object(["messages": count, "late": count, "late_seconds": ["type": "number"]]),
                 "has_pools": flag, "takes_submissions": flag, "wire_pid": count, "client_faults": flag,
+                "roles": list(object(["name": text, "after": list(text), "job": flag])),
             ],
-            optional: ["sample", "maelstrom", "lateness", "wire_pid", "client_faults"]
+            optional: ["sample", "maelstrom", "lateness", "wire_pid", "client_faults", "roles"]
         )
     }
 
@@ -186,9 +187,9 @@ extension OpenAPI {
             [
                 "name": text, "role": text, "out_of_date": list(text), "changed": list(text), "kept": list(text),
                 "old_lists": list(text), "variables": list(text), "changed_variables": list(text),
-                "guessed_since_ms": count, "variables_known": flag,
+                "guessed_since_ms": count, "variables_known": flag, "job": flag,
             ],
-            optional: ["role", "old_lists", "variables", "changed_variables", "guessed_since_ms", "variables_known"]
+            optional: ["role", "old_lists", "variables", "changed_variables", "guessed_since_ms", "variables_known", "job"]
         )
         return object(
             [

@@ -2,16 +2,19 @@ import Basics
 import ClusterFiles
 import CommandKit
 import ControlAPI
+import Inspect
 
 /// Tells of each node that crashes or is given up, and of each hook that fails, for `up --foreground` and `--watch`.
 struct CrashNews {
+    private let roles: RecordedRoles
     /// Nil once the daemon has exited.
     private var events: EventStream<ClusterEvent>?
     /// Whether the daemon has said that the cluster goes down.
     private(set) var hasSeenShutdown = false
 
     /// Subscribes, so that no later crash is missed.
-    init(_ layout: Layout, _ waiter: DaemonWaiter) throws(Failure) {
+    init(_ layout: Layout, _ waiter: DaemonWaiter, _ roles: RecordedRoles) throws(Failure) {
+        self.roles = roles
         events = try EventStream(layout, waiter)
     }
 
@@ -36,16 +39,18 @@ struct CrashNews {
         }
         if news.contains(where: \.announcesShutdown) { hasSeenShutdown = true }
         return news.compactMap { event in
-            if event.kind == .hookFailed { return ReadableText.harmless(event.message) }
+            let labels = roles.read()
+            let message = labels.message(of: event)
+            if event.kind == .hookFailed { return ReadableText.harmless(message) }
             guard event.kind == .nodeState, let node = event.node else { return nil }
             if event.state == .failed, event.message.hasPrefix("\(node): failed") {
-                return "\(event.message)\nStart it again with: supervisor start \(node)"
+                return "\(message)\nStart it again with: supervisor start \(node)"
             }
-            if event.message.contains("its folder was deleted") { return event.message }
+            if event.message.contains("its folder was deleted") { return message }
             guard !explained.contains(node), let reason = event.crash else { return nil }
             let exit = event.message.dropFirst("\(node): ".count)
             let verb = exit.hasPrefix("exit code 0;") ? "exited" : "crashed"
-            return "\(node) \(verb): \(exit)" + (exit.hasPrefix(reason) ? "" : "\n    \(reason)")
+            return "\(labels.label(of: node)) \(verb): \(exit)" + (exit.hasPrefix(reason) ? "" : "\n    \(reason)")
         }
     }
 }

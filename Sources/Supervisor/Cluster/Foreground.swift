@@ -36,8 +36,9 @@ struct Foreground {
         // Without a watch, `up` itself waits for the mesh.
         startedAt = watch == nil ? nil : MonotonicClock.now()
         held = startedAt.map { ([], $0 + Self.maxHold) }
-        printer = try LogPrinter(invocation)
-        news = try CrashNews(client.layout, client.waiter)
+        let roles = RecordedRoles(client.layout)
+        printer = try LogPrinter(invocation, roles)
+        news = try CrashNews(client.layout, client.waiter, roles)
         // Following a log takes several descriptors.
         CurrentProcess.raiseDescriptorLimit()
         logs = try Self.followNewLines(in: client.layout)

@@ -1,6 +1,7 @@
 import Basics
 import ClusterFiles
 import ControlAPI
+import Inspect
 import Posix
 import Supervision
 
@@ -18,7 +19,7 @@ final class CrashSearch {
         let isReport: Bool
 
         /// Returns a sentence for each kind of crash, in the order of their first appearance.
-        static func sentences(_ crashes: [Crash]) -> [String] {
+        static func sentences(_ crashes: [Crash], _ labels: RoleLabels) -> [String] {
             var counts: [Crash: Int] = [:]
             var kinds: [Crash] = []
             for crash in crashes {
@@ -28,7 +29,8 @@ final class CrashSearch {
             let unquoted = crashes.count - kinds.reduce(0) { $0 + counts[$1, default: 0] }
             return kinds.map { crash in
                 let times = counts[crash].flatMap { $0 > 1 ? " \($0) times" : nil } ?? ""
-                let deed = crash.isReport ? "a sanitizer in \(crash.node) has reported" : "\(crash.node) has crashed"
+                let node = labels.label(of: crash.node)
+                let deed = crash.isReport ? "a sanitizer in \(node) has reported" : "\(node) has crashed"
                 return "\(deed)\(times): \(crash.reason)"
             } + (unquoted > 0 ? ["the logs have \(unquoted) more"] : [])
         }

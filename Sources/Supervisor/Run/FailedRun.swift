@@ -36,12 +36,12 @@ struct FailedRun {
     }
 
     /// Returns the end of each node's log.
-    func lastLines(of mesh: TemporaryMesh) -> [String] {
+    func lastLines(of mesh: TemporaryMesh, _ labels: RoleLabels) -> [String] {
         // `keep` reports a folder that cannot be listed.
         ((try? Self.nodes(of: mesh.layout)) ?? []).map { name in
             let lines = LogFile(of: name, at: mesh.layout.logPath(of: name)).tail(lines: Self.shownLines)
             let end = lines.isEmpty ? "is empty" : "ends with:" + lines.map { "\n    \($0.text)" }.joined()
-            return "the log of \(name) \(end)"
+            return "the log of \(labels.label(of: name)) \(end)"
         }
     }
 

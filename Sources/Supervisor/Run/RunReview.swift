@@ -3,6 +3,7 @@ import ClusterFiles
 import CommandKit
 import ControlAPI
 import Copies
+import Inspect
 import Posix
 
 /// Collects what a test leaves in its copy, before the copy is deleted.
@@ -28,6 +29,7 @@ final class RunReview {
     private let invocation: Invocation
     private let crashes: CrashSearch
     private let coverage: CoverageFiles
+    private let roles: RecordedRoles
 
     init(of mesh: TemporaryMesh, _ coverage: CoverageFiles, _ failedRun: FailedRun, _ invocation: Invocation) {
         self.mesh = mesh
@@ -35,6 +37,7 @@ final class RunReview {
         self.invocation = invocation
         crashes = CrashSearch(mesh.layout, readsLogs: mesh.plan.runsOwnPrograms)
         self.coverage = coverage
+        roles = RecordedRoles(mesh.layout)
     }
 
     /// Call this before the test begins, which may delete the cluster's events.
@@ -49,7 +52,7 @@ final class RunReview {
     func finish(hasFailed: Bool, name: String? = nil) -> Findings { review(hasFailed, name, isLast: true) }
 
     private func review(_ hasFailed: Bool, _ name: String?, isLast: Bool) -> Findings {
-        var findings = Findings(logs: hasFailed ? failedRun.lastLines(of: mesh) : [])
+        var findings = Findings(logs: hasFailed ? failedRun.lastLines(of: mesh, roles.read()) : [])
         var found = crashes.news()
         // The page has to show the mesh as the test has left it, and the logs have to include the stop.
         var page = hasFailed || !found.isEmpty ? failedRun.page(of: mesh) : nil
@@ -65,7 +68,7 @@ final class RunReview {
             findings.notes.append(mesh.note(on: refusal))
         }
         findings.notes += crashes.takeDoubts()
-        findings.crashes = CrashSearch.Crash.sentences(found)
+        findings.crashes = CrashSearch.Crash.sentences(found, roles.read())
         findings.fails = !found.isEmpty && invocation.arguments.has(Self.failOnCrash)
         if page == nil, !found.isEmpty { page = failedRun.page(of: mesh) }
         findings.evidence = page.map { failedRun.keep(mesh, $0, named: name, &findings.notes) }

@@ -31,6 +31,7 @@ enum Events {
         if follows { Readable.endWaitsWithReaderOfOutput() }
         let layout = try invocation.layout()
         var cursor = try invocation.arguments.number(since, in: 0...(.max), of: invocation.verb) ?? (follows ? nil : 0)
+        let roles = RecordedRoles(layout, includingPast: cursor != nil)
         var isConnected = false
         do throws(Failure) {
             let stream = try EventStream<ClusterEvent>(
@@ -44,7 +45,7 @@ enum Events {
             reading: while true {
                 switch try stream.next(until: end) {
                 case .event(let event):
-                    try show(event, invocation)
+                    try show(event, roles, invocation)
                     cursor = event.cursor
                 case .timeUp: break
                 case .end: break reading
@@ -57,10 +58,10 @@ enum Events {
             // The daemon writes each event to its file before sending it, so the file has everything that is missing.
             guard let recorded = try reporting(RecentEvents.left(at: layout.eventsPath)) else { throw error }
             if let unknown = cursor, unknown > recorded.lastCursor, !isConnected {
-                try show(RecentEvents.warning(ofUnknown: unknown), invocation)
+                try show(RecentEvents.warning(ofUnknown: unknown), roles, invocation)
                 cursor = 0
             }
-            for event in recorded.events(after: cursor ?? .max) { try show(event, invocation) }
+            for event in recorded.events(after: cursor ?? .max) { try show(event, roles, invocation) }
             guard follows else {
                 let directory = layout.directory
                 return invocation.console.note(
@@ -72,16 +73,19 @@ enum Events {
         if follows { invocation.console.note("the cluster was taken down") }
     }
 
-    private static func show(_ event: ClusterEvent, _ invocation: Invocation) throws(Failure) {
-        try invocation.console.print(invocation.wantsJSON ? event.json.text() : text(event, invocation.console))
+    private static func show(_ event: ClusterEvent, _ roles: RecordedRoles, _ invocation: Invocation) throws(Failure) {
+        let console = invocation.console
+        try console.print(invocation.wantsJSON ? event.json.text() : text(event, roles.read(), console))
     }
 
-    private static func text(_ event: ClusterEvent, _ console: Console) -> String {
+    private static func text(_ event: ClusterEvent, _ labels: RoleLabels, _ console: Console) -> String {
         let style = console.style
         let tone: Style.Tone? = [.warning, .hookFailed].contains(event.kind) || event.state == .failed ? .bad : nil
         // Most messages begin with the node's name.
-        let node = event.node.flatMap { event.message.hasPrefix($0) ? nil : style(.strong, $0) + "  " } ?? ""
-        let message = console.isScreen ? ReadableText.harmless(event.message) : event.message
+        let label = event.node.flatMap { event.message.hasPrefix($0) ? nil : labels.label(of: $0, at: event.time) }
+        let node = label.map { style(.strong, $0) + "  " } ?? ""
+        let sentence = labels.message(of: event)
+        let message = console.isScreen ? ReadableText.harmless(sentence) : sentence
         return style(.faint, event.time) + "  " + node + style(tone, message)
     }
 }

@@ -50,7 +50,7 @@ enum Logs {
         let follows = arguments.has(follow)
         if follows { Readable.endWaitsWithReaderOfOutput() }
         try check(logs, layout, needing: follows ? [] : names ?? [])
-        var printer = try LogPrinter(invocation)
+        var printer = try LogPrinter(invocation, RecordedRoles(layout), nodes: names)
         let daemon = follows ? try daemon(of: layout, invocation) : nil
         if follows { try reporting(logs.follow()) }
         var history = logs.history(last: count, since: earliest)
@@ -122,17 +122,22 @@ enum Logs {
     }
 }
 
-/// Prints log lines with the node's name in front.
+/// Prints log lines with the node's name and role in front.
 package struct LogPrinter {
     private let console: Console
     private let asJSON: Bool
     private let showsTime: Bool
     /// Selects lines; nil for all.
     private let expression: RegularExpression?
-    /// The length of the longest name so far.
+    private let roles: RecordedRoles?
+    /// The nodes whose lines may come; nil for all.
+    private let nodes: Set<String>?
+    /// The length of the longest label so far.
     private var width = 0
 
-    package init(_ invocation: Invocation) throws(Failure) {
+    package init(_ invocation: Invocation, _ roles: RecordedRoles? = nil, nodes: [String]? = nil) throws(Failure) {
+        self.roles = roles
+        self.nodes = nodes.map { Set($0) }
         console = invocation.console
         asJSON = invocation.wantsJSON
         showsTime = invocation.arguments.has(Logs.time)
@@ -142,8 +147,11 @@ package struct LogPrinter {
     package mutating func print(_ all: [LogLine]) throws(Failure) {
         let lines = expression.map { expression in all.filter { expression.matches($0.text) } } ?? all
         if lines.isEmpty { return }
-        width = lines.reduce(width) { max($0, $1.node.count) }
-        let texts = lines.map { asJSON ? $0.json.text(.compact) : text($0) }
+        let labels = roles?.read() ?? RoleLabels()
+        // Leave room for the roles that have printed nothing yet, so that their first line does not move the column.
+        let expected = labels.nodes.filter { nodes?.contains($0) ?? true }
+        width = (expected + lines.map(\.node)).reduce(width) { max($0, labels.label(of: $1).count) }
+        let texts = lines.map { asJSON ? $0.json.text(.compact) : text($0, label: labels.label(of: $0.node)) }
         try console.print(texts.joined(separator: "\n"))
     }
 
@@ -162,9 +170,9 @@ package struct LogPrinter {
         console.style.hasColours ? text.coloured(escaping: ReadableText.harmless) : ReadableText.harmless(text.plain)
     }
 
-    private func text(_ line: LogLine) -> String {
+    private func text(_ line: LogLine, label: String) -> String {
         let text = console.isScreen ? shown(ColouredText(line.text)) : line.text
-        let name = console.style(.of(node: line.node), line.node.leftAligned(in: width) + " |")
+        let name = console.style(.of(node: line.node), label.leftAligned(in: width) + " |")
         guard showsTime else { return "\(name) \(text)" }
         // Without the date and the zone.
         let time = "\(Timestamp(milliseconds: line.milliseconds))".dropFirst(11).dropLast()

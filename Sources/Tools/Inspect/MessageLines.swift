@@ -20,8 +20,12 @@ struct MessageLines {
     private static let gap = "  "
     private static let timeWidth = "10:34:01.123456".count
     private static let sizeWidth = "999 kB".count
+    /// A role may take one in this many of a terminal's columns. Longer ones are cut.
+    private static let columnsPerRoleCharacter = 8
 
+    var labels = RoleLabels()
     private let style: Style
+    private var maxRoleLength = Int.max
     private var nodeWidth = 0
     private var typeWidth = "TRANSACTION".count
 
@@ -31,8 +35,9 @@ struct MessageLines {
 
     /// - Parameter width: the most characters in a line; nil for no limit.
     mutating func text(of messages: [NodeMessage], width: Int?) -> [String] {
+        maxRoleLength = width.map { $0 / Self.columnsPerRoleCharacter } ?? .max
         for message in messages {
-            nodeWidth = max(nodeWidth, message.from.count, message.to.count)
+            nodeWidth = max(nodeWidth, label(message.from, in: message).count, label(message.to, in: message).count)
             typeWidth = max(typeWidth, min((message.type ?? message.kind).count, Self.maxTypeLength))
         }
         var room = width.map { $0 - 2 * nodeWidth - " → ".count - typeWidth - 2 * Self.gap.count } ?? .max
@@ -49,7 +54,7 @@ struct MessageLines {
         let size = ReadableText.byteCount(message.bytes)
         let columns = [
             showsTime ? style(.faint, String(message.time.dropFirst("2026-11-21T".count).dropLast())) : nil,
-            node(message.from) + " → " + node(message.to),
+            node(message.from, in: message) + " → " + node(message.to, in: message),
             style(.strong, type) + type.padding(to: typeWidth),
             showsSize ? style(.faint, size.rightAligned(in: Self.sizeWidth)) : nil,
             text(message, room: room),
@@ -57,8 +62,13 @@ struct MessageLines {
         return columns.compactMap(\.self).filter { !$0.isEmpty }.joined(separator: Self.gap)
     }
 
-    private func node(_ name: String) -> String {
-        style(.of(node: name), name) + name.padding(to: nodeWidth)
+    private func label(_ name: String, in message: NodeMessage) -> String {
+        labels.label(of: name, at: message.time, maxRoleLength: maxRoleLength)
+    }
+
+    private func node(_ name: String, in message: NodeMessage) -> String {
+        let text = label(name, in: message)
+        return style(.of(node: name), text) + text.padding(to: nodeWidth)
     }
 
     /// Returns what a fault did to the message, then its data.

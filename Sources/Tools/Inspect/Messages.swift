@@ -48,12 +48,12 @@ enum Messages {
         let count = try arguments.numberOrAll(Self.count, of: invocation.verb)
         let layout = try invocation.layout()
         if !filter.nodes.isEmpty {
-            let known = try ControlClient(invocation).status().members
+            let known = try ControlClient(invocation).status().linkEnds
             let missing = filter.nodes.filter { !known.contains($0) }
             // An unknown node is a usage error here, unlike in other verbs. Scripts may rely on that exit code.
             if !missing.isEmpty { throw Failure.noNodes(missing).exiting(with: .usage) }
         }
-        var output = MessageOutput(invocation, filter)
+        var output = MessageOutput(invocation, filter, RecordedRoles(layout, includingPast: true))
         guard arguments.has(follow) else {
             try showRecorded(count ?? 100, &output, layout, invocation)
             return
@@ -199,10 +199,12 @@ struct MessageOutput {
     let filter: MessageFilter
     private let console: Console
     private let asJSON: Bool
+    private let roles: RecordedRoles
     private var lines: MessageLines
     private(set) var hasShownMessages = false
 
-    init(_ invocation: Invocation, _ filter: MessageFilter) {
+    init(_ invocation: Invocation, _ filter: MessageFilter, _ roles: RecordedRoles) {
+        self.roles = roles
         self.filter = filter
         console = invocation.console
         asJSON = invocation.wantsJSON
@@ -234,6 +236,7 @@ struct MessageOutput {
                 output.append(UInt8(ascii: "\n"))
             }
         } else {
+            lines.labels = roles.read()
             for line in lines.text(of: messages, width: console.width) { output += (line + "\n").utf8 }
         }
         try console.write(output)

@@ -7,7 +7,7 @@ const { readFileSync } = require('node:fs');
 const { test } = require('node:test');
 const { runInThisContext } = require('node:vm');
 
-for (const name of ['math', 'dom', 'labels', 'mesh', 'agreement', 'film', 'layout', 'regions', 'flows', 'graph', 'projector', 'reports']) {
+for (const name of ['math', 'dom', 'labels', 'mesh', 'agreement', 'film', 'layout', 'regions', 'rolelabels', 'roles', 'flows', 'graph', 'projector', 'reports']) {
   const filename = `${__dirname}/../../../Sources/Cluster/Page/CPage/files/${name}.js`;
   runInThisContext(readFileSync(filename, 'utf8'), { filename });
 }
@@ -237,4 +237,50 @@ test('a count of bytes that begins anew has no rate', () => {
 test('a long transaction is the same however a node spaces it', () => {
   const cut = (space) => `{"type":${space}"TRANSACTION",${space}"data":${space}{"a":${space}"${'x'.repeat(5000)}`.slice(0, 4096);
   assert.equal(identify(cut('')).id, identify(cut(' ')).id);
+});
+
+// Takes `name:nodes:depth` for each role. A role called migrate is a job.
+function roleGroups(text) {
+  const names = nodes(200);
+  return text.split(' ').map((word) => word.split(':')).map(([role, count, depth]) => (
+    { role, depth: Number(depth), isJob: role === 'migrate', hasPeers: false, members: names.splice(0, count) }));
+}
+
+const SHOP = 'db:1:0 migrate:1:1 web:1:2 worker:2:2';
+const SYSTEMS = [
+  SHOP, 'db:1:0', 'db:1:0 web:1:1', 'a:1:0 b:2:0 c:1:0', 'tracker:1:0 peer:12:1', 'a:3:0 b:3:1 c:3:2', 'a:1:0 b:40:1 c:1:2', 'a:2:0 b:70:1',
+  'a:1:0 b:1:1 c:1:2 d:1:3 e:1:4 f:1:5 g:1:6 h:1:7', 'db:1:0 recommendationservice:2:1 order-events-consumer:5:1',
+];
+
+test('nodes with roles stand apart, in sight, and off all links', () => {
+  for (const system of SYSTEMS) {
+    const roles = roleGroups(system), members = membersOf(roles.filter(({ isJob }) => !isJob));
+    for (const [width, height] of ROOMS) {
+      for (const cut of [0, 1, members.length >> 1]) {
+        const layout = arrangeRoles(roles, cut ? [members.slice(0, cut), members.slice(cut)] : [], width, height);
+        const { places, size } = layout, all = [...places.values()], title = `${system}, cut at ${cut}, in ${width} by ${height}`;
+        assert.ok(size > 3 && members.every((name) => places.has(name)), title);
+        assert.ok(all.every((place) => isInBox(place, { x: 0, y: 0, width, height }, size)), title);
+        assert.ok(pairs(all).every(([a, b]) => distance(a, b) > 2 * size), title);
+        for (const ends of members.length > RING_UP_TO ? [] : pairs(members)) {
+          const way = linkBetween(layout, ...ends);
+          assert.ok([...places].every(([name, place]) => ends.includes(name) || distanceToWay(place, way) > size), `${ends}: ${title}`);
+        }
+      }
+    }
+  }
+});
+
+test('roles stand in the order of after', () => {
+  const depths = roleDepths([{ name: 'web', after: ['db', 'migrate'] }, { name: 'migrate', after: ['db'] }, { name: 'db', after: [] }]);
+  assert.deepEqual([...depths.values()], [2, 1, 0]);
+  for (const [axis, room] of [['x', [1075, 535]], ['y', [390, 600]]]) {
+    const [db, migrate, web, worker] = [...arrangeRoles(roleGroups(SHOP), [], ...room).places.values()].map((place) => place[axis]);
+    assert.ok(db < migrate && migrate < web && web === worker);
+  }
+});
+
+test('a role that does not fit into its nodes stands beside them', () => {
+  assert.deepEqual(fitRole('order-events-consumer').lines, ['order-', 'events-', 'consumer']);
+  assert.deepEqual(arrangeRoles(roleGroups('tracker:1:0 peer:40:1'), [], 1075, 535).headings.map(({ text }) => text), ['tracker', 'peer']);
 });

@@ -80,6 +80,7 @@ def test_the_page_shows_roles_and_adds_to_the_selected_one(new_cluster, page):
     page.click("[data-node=node-1]")
     page.wait("document.querySelector('[data-fact=role]')?.textContent.includes('hub')")
     page.click("#add")
+    page.click("#roles :focus")
     page.wait(f"{shown} === 'hub,peer,peer,hub'")
 
 

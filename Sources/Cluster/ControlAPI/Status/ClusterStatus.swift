@@ -17,6 +17,20 @@ package struct ClusterStatus: Equatable, Sendable {
         }
     }
 
+    /// An entry of `roles` in cluster.yaml.
+    package struct Role: Equatable, Sendable {
+        package var name: String
+        /// The roles that its key `after` names.
+        package var after: [String]
+        package var isJob: Bool
+
+        package init(_ name: String, after: [String] = [], isJob: Bool = false) {
+            self.name = name
+            self.after = after
+            self.isJob = isJob
+        }
+    }
+
     package var name: String
     package var directory: String
     /// Nil if no daemon runs and the status comes from the state file.
@@ -24,6 +38,8 @@ package struct ClusterStatus: Equatable, Sendable {
     package var mesh: MeshStatus
     /// Ordered by number.
     package var nodes: [NodeStatus]
+    /// In the order of cluster.yaml, including those without nodes. Empty if no daemon runs.
+    package var roles: [Role] = []
     /// What the supervisor cannot do for this cluster, why, and what to change; a sentence each.
     package var notes: [String] = []
     /// Those of the notes that name traffic between nodes which faults do not reach.
@@ -70,6 +86,7 @@ package struct ClusterStatus: Equatable, Sendable {
         mesh = try MeshStatus(try fields.object("mesh"))
         nodes = []
         for node in try fields.objects("nodes") { nodes.append(try NodeStatus(node)) }
+        for role in try fields.optional("roles", fields.objects) ?? [] { roles.append(try Role(role)) }
         notes = try fields.optional("notes", fields.strings) ?? []
         unreached = try fields.optional("unreached", fields.strings) ?? []
         caveats = try fields.optional("caveats", fields.strings) ?? []
@@ -94,6 +111,7 @@ package struct ClusterStatus: Equatable, Sendable {
         ]
         (members["sample"], members["maelstrom"]) = (sample, pipeTraffic?.json)
         members["lateness"] = lateness?.json
+        if !roles.isEmpty { members["roles"] = .array(roles.map(\.json)) }
         if hasClient { members["client_faults"] = true }
         members["wire_pid"] = wirePID.map(JSONValue.integer)
         return .object(members)
@@ -110,6 +128,16 @@ extension ClusterStatus.Supervisor {
     var json: JSONValue {
         ["pid": .integer(pid), "version": .string(version), "uptime_seconds": .seconds(uptimeSeconds)]
     }
+}
+
+extension ClusterStatus.Role {
+    init(_ fields: FieldReader) throws(DocumentError) {
+        name = try fields.string("name")
+        after = try fields.strings("after")
+        isJob = try fields.bool("job")
+    }
+
+    var json: JSONValue { ["name": .string(name), "after": .strings(after), "job": .bool(isJob)] }
 }
 
 /// The state of the mesh.

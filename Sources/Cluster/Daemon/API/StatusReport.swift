@@ -93,6 +93,9 @@ final class StatusReport {
             mesh: parts.mesh.progress(during: hooks.running).mesh,
             nodes: nodes.map(status)
         )
+        status.roles = parts.plan.roles.compactMap { role in
+            role.name.map { ClusterStatus.Role($0, after: role.after, isJob: role.isJob) }
+        }
         status.mesh.blocked = hooks.blockedCount
         status.notes = parts.plan.warnings
         network.describe(in: &status)

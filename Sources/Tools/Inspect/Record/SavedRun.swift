@@ -77,9 +77,11 @@ package struct SavedRun {
 
     package mutating func add(_ line: LogLine) { logLines.append(line.json.bytes()) }
 
-    /// Keeps where a removed node stood in the network, which the status at the end no longer says.
+    /// Keeps a removed node's role and its place in the network, which the status at the end no longer says.
     mutating func add(former node: NodeStatus) {
         var place: JSONObject = ["name": .string(node.name), "public": .bool(node.isPublic)]
+        place["role"] = node.role.map(JSONValue.string)
+        if node.isJob { place["job"] = .bool(true) }
         place["region"] = node.region.map { .string($0.rawValue) }
         place["nat"] = node.nat.map { .string($0.rawValue) }
         formerNodes.append(JSONValue.object(place).bytes())

@@ -91,7 +91,7 @@ final class TopFeed {
         do throws(Failure) {
             let request = try PendingRequest(APICall(operation, on: node), to: layout, waiter)
             operations.append(Operation(operation: operation, node: node, request: request))
-            state.notice = TopState.Notice(text: "\(operation.rawValue) \(node) …")
+            state.notice = TopState.Notice(text: "\(operation.rawValue) \(state.labels.label(of: node)) …")
         } catch {
             state.notice = TopState.Notice(text: error.message, isFailure: true)
         }
@@ -161,7 +161,8 @@ final class TopFeed {
         operations.removeAll { operation in
             do throws(Failure) {
                 if try operation.request.response() == nil { return false }
-                state.notice = TopState.Notice(text: "\(operation.operation.deed) \(operation.node)")
+                let node = state.labels.label(of: operation.node)
+                state.notice = TopState.Notice(text: "\(operation.operation.deed) \(node)")
             } catch {
                 state.notice = TopState.Notice(text: error.message, isFailure: true)
             }

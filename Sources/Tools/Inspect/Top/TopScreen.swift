@@ -28,6 +28,7 @@ struct TopScreen {
     private let nodes: [NodeStatus]
     private let chosen: NodeStatus?
     private let hasCounts: Bool
+    private let labels: RoleLabels
 
     init(_ state: TopState, size: Terminal.Size, style: Style) {
         self.state = state
@@ -35,6 +36,7 @@ struct TopScreen {
         self.style = style
         nodes = state.nodes
         chosen = state.chosen
+        labels = state.labels
         hasCounts = state.status.nodes.contains { $0.traffic != nil }
     }
 
@@ -75,18 +77,26 @@ struct TopScreen {
     }
 
     private var mesh: [String] {
-        let (mesh, progress) = (state.status.mesh, state.status.progress)
+        var withoutJobs = state.status
+        withoutJobs.nodes.removeAll(where: \.isJob)
+        let (mesh, progress) = (withoutJobs.mesh, withoutJobs.progress)
         let isReady = progress.ready == progress.nodes
         let count = isReady ? progress.readyText : "\(progress.ready) of \(progress.nodes) nodes ready"
         var parts = [isReady ? count : style(.caution, count)]
         if progress.ready > 1 {
             parts.append(progress.linksText)
-            if !progress.isLinkless {
+            if mesh.isFormed, mesh.idle > 0 {
+                parts.append("\(mesh.idle) idle")
+            } else if !progress.isLinkless {
                 parts.insert(mark(mesh.isFormed, mesh.isSparse ? "connected" : "formed"), at: 0)
                 if state.status.hasPools {
                     parts.insert(mesh.isConverged.map { mark($0, "converged") } ?? "pools unknown", at: 1)
                 }
             }
+        }
+        for (word, tone) in [("running", Style.Tone.caution), ("failed", .bad)] {
+            let jobs = state.status.nodes.count { $0.isJob && $0.stateWord == word }
+            if jobs > 0 { parts.append(style(tone, "\(ReadableText.count(jobs, "job")) \(word)")) }
         }
         let faults = mesh.faults.count
         if faults > 0 { parts.append(style(.bad, "✂ " + ReadableText.count(faults, "fault"))) }
@@ -99,11 +109,14 @@ struct TopScreen {
 
     // MARK: Nodes
 
+    private var filteredFields: String { labels.nodes.isEmpty ? "name or state" : "name, role or state" }
+
     /// Returns the headings and at most `rows` nodes around the chosen one, and which of all nodes these are.
     private func table(_ rows: Int) -> (lines: [String], shown: Range<Int>) {
         guard let chosen, let index = nodes.firstIndex(where: { $0.name == chosen.name }) else {
             let text =
-                state.status.nodes.isEmpty ? "there are no nodes" : "no node's name or state has \"\(state.filter)\""
+                state.status.nodes.isEmpty
+                ? "there are no nodes" : "no node's \(filteredFields) has \"\(state.filter)\""
             return (["", "  " + style(.caution, text)], 0..<0)
         }
         let rows = min(max(rows, 1), nodes.count)
@@ -120,7 +133,9 @@ struct TopScreen {
     }
 
     private func tableLines(_ style: Style) -> [String] {
-        let first: [(String, Table.Alignment)] = [("NODE", .left), ("ROLE", .left), (heading("STATE", .state), .left)]
+        let first: [(String, Table.Alignment)] = [
+            ("NODE", .left), ("ROLE", .left), (heading("STATE", .state), .left), ("PUBLISHED", .left),
+        ]
         let figures: [(String, Table.Alignment)] = [
             (heading("PEERS", .peers), .right),
             ("TRANSACTIONS", .right),
@@ -149,7 +164,7 @@ struct TopScreen {
             "MEMORY", "CPU", "NAT", "REGION",
         ]
             + bytes + [
-                "RESTARTS", "OUT/s", "IN/s", "PEERS",
+                "PUBLISHED", "RESTARTS", "OUT/s", "IN/s", "PEERS",
             ]
     }
 
@@ -165,7 +180,8 @@ struct TopScreen {
             Table.Cell(node.name, .strong),
             Table.Cell(node.role ?? ""),
             // Wide enough for most states, so that a change moves no column.
-            Table.Cell(node.state.rawValue.leftAligned(in: 8), node.state.tone),
+            Table.Cell(node.stateWord.leftAligned(in: 8), node.isDone ? .good : node.state.tone),
+            Table.Cell(node.publishedText),
         ]
         return first + StatusTable.networkCells(of: node) + [
             Table.Cell(node.peers.map { String($0.count) } ?? "-"),
@@ -207,7 +223,7 @@ struct TopScreen {
     // MARK: Messages and logs
 
     private func divider(_ shown: Range<Int>) -> String {
-        let name = chosen?.name ?? ""
+        let name = labels.label(of: chosen?.name ?? "")
         let title =
             switch state.pane {
             case .messages: "messages"
@@ -254,7 +270,8 @@ struct TopScreen {
         let shown = links.prefix(links.count < rows ? rows : max(1, rows - 2))
         for link in shown {
             table.append([
-                Table.Cell(link.from, .of(node: link.from)), Table.Cell(link.to, .of(node: link.to)),
+                Table.Cell(labels.label(of: link.from), .of(node: link.from)),
+                Table.Cell(labels.label(of: link.to), .of(node: link.to)),
                 bytes(link.bytesPerSecond), bytes(link.sent), bytes(link.received),
                 Table.Cell(String(repeating: "■", count: link.sent * Self.longestBar / most), .cyan),
             ])
@@ -280,12 +297,13 @@ struct TopScreen {
             return [style(.faint, state.silence.map(ReadableText.onOneLine) ?? advice)]
         }
         var lines = MessageLines(style)
+        lines.labels = labels
         return lines.text(of: newest, width: size.columns)
     }
 
     private func log(_ rows: Int) -> [String] {
         guard let chosen else { return [] }
-        if state.log.isEmpty { return [style(.faint, "\(chosen.name) has logged nothing yet")] }
+        if state.log.isEmpty { return [style(.faint, "\(labels.label(of: chosen.name)) has logged nothing yet")] }
         return state.log.suffix(rows).map { line in
             let text = ReadableText.onOneLine(ColouredText(line.text).plain.replacing("\t", with: "    "))
             let word = text.prefix { $0 != " " }
@@ -373,6 +391,7 @@ enum TopHelp {
 extension NodeStatus {
     /// `port 4001`, or the host with everything that the node listens on.
     fileprivate var place: String {
+        if isJob { return "a job" }
         let ports = listens?.isEmpty == false ? socketsText() : "\(port)"
         return host == "localhost" ? "port \(ports)" : "\(host), port \(ports)"
     }

@@ -6,15 +6,18 @@
 
 const SETTLED_MS = 1_000;                // how long nothing may arrive before a difference is a problem
 const LINKING_MS = 5_000;                // how long ready nodes may take to link before a missing link is a problem
+const LONGEST_SIDES = 44;                // characters; a partition with longer names of roles is told by numbers
 const STARTING_STATES = ['created', 'starting'];
-const HARMLESS_STATES = [...STARTING_STATES, 'stopping', 'stopped'];
+const HARMLESS_STATES = [...STARTING_STATES, 'running', 'stopping', 'stopped'];
 
 // Returns a `level` and a `text` about the nodes and their links.
 function formationOf(mesh, { time }, { names, groups, ready, troubled, cut, verdict }) {
   const says = (level, text) => ({ level, text });
   const groupName = (group) => (names.length > FEW_NODES ? group.length : group.map(shortName).join(' '));
+  const sides = mesh.hasRoles ? groups.map((group) => rolesIn(mesh, group, names)).join(' | ') : '';
+  if (sides && sides.length <= LONGEST_SIDES) return says('bad', `Partitioned ${sides}`);
   if (groups.length) return says('bad', `Partitioned ${groups.map(groupName).join(' | ')}`);
-  if (troubled.length) return troubleOf(troubled);
+  if (troubled.length) return troubleOf(mesh, troubled);
   if (verdict.formed) return says('good', 'Formed');
   if (cut) return says('bad', `${count(cut, 'link')} cut`);
   if (verdict.isLinkless) return says('good', `${count(ready.length, 'node')} ready`);
@@ -23,11 +26,24 @@ function formationOf(mesh, { time }, { names, groups, ready, troubled, cut, verd
   return time - since < LINKING_MS ? says('busy', 'Forming') : says('bad', 'Links missing');
 }
 
-function troubleOf(troubled) {
+// Returns "db, web" for a group of a partition. A role that is split gets the numbers of its nodes: "2 3 (web)".
+function rolesIn(mesh, group, names) {
+  const roles = mesh.roleGroups(names).flatMap(({ role, members }) => {
+    const inside = members.filter((name) => group.includes(name));
+    if (inside.length === 0) return [];
+    return inside.length < members.length ? `${inside.map(shortName).join(' ')} (${role})` : role;
+  });
+  return [...group.filter((name) => name === CLIENT), ...roles].join(', ');
+}
+
+function troubleOf(mesh, all) {
+  // The nodes that wait for a job are not the news.
+  const jobs = all.filter(({ name, state }) => mesh.isJob(name) && ['running', 'failed'].includes(state));
+  const troubled = jobs.length ? all.filter(({ state }) => !STARTING_STATES.includes(state)) : all;
   const states = [...new Set(troubled.map(({ state }) => state))];
   const level = states.every((state) => HARMLESS_STATES.includes(state)) ? 'busy' : 'bad';
   const word = states.length === 1 ? states[0].replace('backoff', 'crashed') : 'not ready';
-  if (troubled.length === 1) return { level, text: `${troubled[0].name} ${word}` };
+  if (troubled.length === 1) return { level, text: `${mesh.labelOf(troubled[0].name)} ${word}` };
   const isForming = states.every((state) => STARTING_STATES.includes(state));
   return { level, text: isForming ? 'Forming' : `${troubled.length} nodes ${word}` };
 }

@@ -10,7 +10,7 @@ class Controls {
   constructor({ projector, mesh, film, player, view, source, story, lesson, act, select }) {
     Object.assign(this, { mesh, film, player, view, source, story, act, select });
     const commands = {
-      send: () => this.#send(), add: () => act('add', mesh.sites.get(view.node)), heal: () => act('heal'),
+      send: () => this.#send(), add: () => (mesh.hasRoles ? this.#offerRoles() : act('add', mesh.sites.get(view.node))), heal: () => act('heal'),
       'slow-motion': () => act('slow-motion', { on: byId('slow-motion').ariaPressed !== 'true' }),
       'help-button': () => byId('help').showModal(),
       play: () => (source.isLive || player.playing ? player.toggle() : player.replay()),
@@ -19,7 +19,7 @@ class Controls {
     for (const [id, run] of Object.entries(commands)) byId(id).addEventListener('click', run);
     byId('speed').append(...SPEEDS.map((speed) => element('option', { value: speed }, `${speed}×`)));
     byId('speed').addEventListener('change', ({ target }) => player.setSpeed(Number(target.value)));
-    byId('filter').addEventListener('input', ({ target }) => { view.matches = parseFilter(target.value); });
+    byId('filter').addEventListener('input', ({ target }) => { view.matches = parseFilter(target.value, (name) => mesh.roleOf(name)); });
     const turn = (direction) => (story ?? lesson)?.turn(direction);
     const arrow = (direction) => ({ shiftKey }) => ((story || lesson?.isOn) && !shiftKey ? turn(direction) : this.#step(direction));
     this.keys = {
@@ -90,13 +90,16 @@ class Controls {
     const missed = this.mesh.missedBefore(time, 1000);
     const [region = 'none', ...others] = this.mesh.regions;      // one region gets no map
     const where = region === 'none' || others.length ? '' : ` in ${regionName(region)}`;
-    const parts = [count(names.length, 'node') + where, count(links, 'link') + (links > 0 && names.length > this.mesh.maxUnbundled ? ' in bundles' : '')];
+    const jobs = names.filter((name) => this.mesh.isJob(name)).length;
+    const parts = [count(names.length - jobs, 'node') + where, count(links, 'link') + (links > 0 && names.length > this.mesh.maxUnbundled ? ' in bundles' : '')];
+    if (jobs) parts.splice(1, 0, count(jobs, 'job'));
     const rate = this.mesh.trafficAt(time).flows.reduce((sum, flow) => sum + flow.rate, 0);
     if (rate && this.mesh.hasNoPools) parts.push(byteRate(rate));
     if (missed) parts.push(`${count(missed, 'message')} a second not shown`);
     setText(byId('counts'), parts.map((part) => part.replaceAll(' ', '\u00a0')).join('  '));
     this.#speak(verdict.time, time);
     byId('slow-motion').setAttribute('aria-pressed', Boolean(slowMotion));
+    setAttribute(byId('add'), 'aria-haspopup', this.mesh.hasRoles ? 'dialog' : 'false');
     byId('heal').disabled = !faulty;
     document.body.classList.toggle('no-pools', this.mesh.hasNoPools);
     document.body.classList.toggle('no-send', this.mesh.cannotSend);
@@ -105,6 +108,20 @@ class Controls {
   // Tells a screen reader how the mesh is, once that has settled.
   #speak(since, time) {
     if (time - since > SETTLED_MS) setText(byId('spoken'), `${byId('formed').textContent}, ${byId('converged').textContent}`);
+  }
+
+  // Opens a menu below the button. The role of the selected node has the focus, so that Enter adds another like it.
+  #offerRoles() {
+    const { mesh } = this, menu = byId('roles'), { names } = mesh.arrangements.at(-1);
+    const buttons = mesh.roles.map(({ name: role, job }) => element('button', { 'data-role': role, onclick: () => this.act('add', { role }) },
+      element('b', {}, role), element('small', {}, count(names.filter((name) => mesh.roleOf(name) === role).length, job ? 'job' : 'node'))));
+    menu.firstChild.replaceChildren(...buttons);
+    menu.onkeydown = ({ key, target }) => ({ ArrowDown: target.nextElementSibling, ArrowUp: target.previousElementSibling })[key]?.focus();
+    menu.showModal();
+    const { left, bottom } = byId('add').getBoundingClientRect();
+    menu.style.left = `${within(left, 8, innerWidth - menu.offsetWidth - 8)}px`;
+    menu.style.top = `${within(bottom + 6, 8, innerHeight - menu.offsetHeight - 8)}px`;
+    buttons.find(({ dataset }) => dataset.role === mesh.roleOf(this.view.node))?.focus();
   }
 
   // To the selected node or to any, so that waves come from everywhere.
@@ -137,7 +154,7 @@ class Controls {
   }
 
   #selectNext(direction) {
-    const { names } = this.mesh.arrangements.at(-1);
+    const names = this.mesh.inOrderOfRoles(this.mesh.arrangements.at(-1).names);
     const i = names.indexOf(this.view.node), first = direction > 0 ? 0 : names.length - 1;
     this.select({ node: names[i < 0 ? first : (i + direction + names.length) % names.length] });
   }

@@ -51,10 +51,10 @@ class Diagram {
   show(moment, seconds) {
     this.#turnPage(moment.position, seconds);
     const arrangement = this.mesh.arrangementAt(moment.time);
-    const state = [this.start, this.film.revision, arrangement, moment.chosen, moment.matches];
+    const state = [this.start, this.film.revision, this.mesh.siteRevision, arrangement, moment.chosen, moment.matches];
     const same = this.painted && state.every((value, i) => value === this.painted[i]);
     if (!same) {
-      const names = this.mesh.hasClient ? [CLIENT, ...arrangement.names] : arrangement.names;
+      const names = [...this.mesh.hasClient ? [CLIENT] : [], ...this.mesh.inOrderOfRoles(arrangement.names)];
       this.lanes = new Map(names.map((name, i) => [name, i]));
       this.lane = (this.height - RULER - MARGIN) / names.length;
       this.lower.clearRect(0, 0, this.width, this.height);
@@ -95,16 +95,36 @@ class Diagram {
   #paintNames(names) {
     const { lower: c, palette, lane } = this;
     const size = parseFloat(this.style.fontSize), isTall = lane >= 1.33 * size;
-    const label = (name) => (isTall ? name : shortName(name));
+    const left = EDGE + (this.mesh.hasRoles ? this.#paintRoles(names, size) : 0), isWide = left === EDGE || left < this.width / 6;
+    const label = (name) => (isTall && isWide ? name : shortName(name));
     const step = [1, 2, 5, 10, 20, 50].find((every) => every * lane >= 0.86 * size) ?? 100;
-    c.font = this.#font(600, isTall ? 0.87 : 0.75);
-    this.gutter = EDGE + MARGIN + Math.ceil(Math.max(0, ...names.map((name) => c.measureText(label(name)).width)));
+    c.font = this.#font(this.mesh.hasRoles ? 400 : 600, isTall ? 0.87 : 0.75);
+    this.gutter = left + MARGIN + Math.ceil(Math.max(0, ...names.map((name) => c.measureText(label(name)).width)));
     c.fillStyle = palette.soft;
     c.textAlign = 'left';
     c.textBaseline = 'middle';
-    for (const name of names) {
-      if (nodeNumber(name) % step === 0) c.fillText(label(name), EDGE, this.y(name));
+    for (const [i, name] of names.entries()) {
+      if ((this.mesh.hasRoles ? i : nodeNumber(name)) % step === 0) c.fillText(label(name), left, this.y(name));
     }
+  }
+
+  // Writes each role beside a bracket round its lanes, and returns the width that this takes. Where lanes are lower than
+  // the text, the roles with the most nodes get the room.
+  #paintRoles(names, size) {
+    const { lower: c, palette, lane } = this, height = within(lane, 0.7 * size, 0.87 * size), written = [];
+    Object.assign(c, { font: this.#font(600, height / size), textAlign: 'left', textBaseline: 'middle' });
+    const groups = this.mesh.roleGroups(names).map(({ role, members }) => ({ members, text: shortened(role, this.width / 5 / height) }));
+    const width = Math.ceil(Math.max(0, ...groups.map(({ text }) => c.measureText(text).width)));
+    for (const { text, members } of groups.sort((a, b) => b.members.length - a.members.length)) {
+      const top = this.y(members[0]), bottom = this.y(members.at(-1)), y = (top + bottom) / 2, end = Math.min(0.35 * lane, height / 2);
+      c.fillStyle = palette.quiet;
+      c.fillRect(EDGE + width + MARGIN / 2, top - end, 2, bottom - top + 2 * end);
+      if (written.some((other) => Math.abs(other - y) < 0.85 * height)) continue;
+      written.push(y);
+      c.fillStyle = palette.ink;
+      c.fillText(text, EDGE, y);
+    }
+    return width + MARGIN + 2;
   }
 
   // Paints a piece of film. Pieces that are painted one after the other fit together.
@@ -236,7 +256,7 @@ class Diagram {
         c.globalAlpha = 1;
         cross(c, { x: this.x(film.positionOf(time)), y }, within(this.lane / 2, 2, 6), palette.bad);
       }
-      if (state !== 'ready' && state !== 'paused') continue;
+      if (!['ready', 'paused', 'running'].includes(state)) continue;
       const wave = mesh.waveAt(name, moments[i], chosen);
       const left = this.x(film.positionOf(moments[i])), right = this.x(film.positionOf(moments[i + 1]));
       c.globalAlpha = crowded ? 0.4 : 1;
@@ -256,12 +276,12 @@ class Diagram {
       const right = i + 1 < arrangements.length ? this.x(film.positionOf(arrangements[i + 1].time)) : this.x(to);
       if (left > this.x(to)) return;
       const groupOf = (name) => arrangements[i].groups.findIndex((group) => group.includes(name));
-      const names = [...this.lanes.keys()];
+      const names = [...this.lanes.keys()].filter((name) => !this.mesh.isJob(name));
       c.beginPath();
       names.slice(1).forEach((name, above) => {
         const groups = [groupOf(name), groupOf(names[above])];
         if (groups[0] === groups[1] || groups.includes(-1)) return;
-        const y = RULER + (above + 1) * this.lane;
+        const y = RULER + this.lanes.get(name) * this.lane;
         c.moveTo(left, y);
         c.lineTo(right, y);
       });
@@ -379,7 +399,8 @@ class Diagram {
     this.tip.hidden = !message;
     if (!message) return;
     const fate = [...fatesOf(message), !message.lost && message.delayMs && `${milliseconds(message.delayMs)} late`].filter(Boolean).join(', ');
-    const way = ` ${message.from} → ${message.to}${message.datagram ? ' by UDP' : ''} `;
+    const [from, to] = [message.from, message.to].map((name) => this.mesh.labelOf(name, message.time));
+    const way = ` ${from} → ${to}${message.datagram ? ' by UDP' : ''} `;
     this.tip.replaceChildren(element('b', {}, message.type), way, element('b', {}, fate));
     this.tip.style.left = `${within(spot.x - 40, 0, this.width - this.tip.offsetWidth - 8)}px`;
     this.tip.style.top = `${spot.y - this.tip.offsetHeight - 12}px`;

@@ -6,7 +6,7 @@
 /**
  * @typedef {{x: number, y: number}} FlowPoint
  * @typedef {{from: FlowPoint, via: FlowPoint, to: FlowPoint}} FlowWay
- * @typedef {{size: number, places: Map<string, FlowPoint>, islands: Island[], detours: Map<string, FlowWay>}} FlowLayout
+ * @typedef {{size: number, places: Map<string, FlowPoint>, islands: Island[], bands: string[][], detours: Map<string, FlowWay>}} FlowLayout
  * @typedef {{peer: string, bytes_sent: number, bytes_received: number}} PeerBytes
  * @typedef {{from: string, to: string, sent: number, received: number | null, rate: number | null}} Flow
  * @typedef {{time: number, flows: Flow[]}} FlowSample The flows with the most bytes come first.
@@ -73,7 +73,8 @@ class FlowMap {
     // With the square root, a heartbeat stays visible beside a transfer.
     const weightOf = (/** @type {Flow} */ { sent }) => Math.sqrt(sent / shown[0].sent);
     // Many equal arrows get thinner, so that together they leave the picture readable.
-    const share = within(1.8 / shown.reduce((sum, flow) => sum + weightOf(flow), 0), 0.1, 0.36);
+    // Between roles, links pass closer to other nodes.
+    const share = within(1.8 / shown.reduce((sum, flow) => sum + weightOf(flow), 0), 0.1, layout.bands.length ? 0.22 : 0.36);
     // Nodes move close together in a partition, where a wide arrow would be all head.
     const lengths = shown.map(({ from, to }) => wayBetween(layout, from, to)).map((way) => (way ? distance(way.from, way.to) : 0));
     const widest = Math.min(share * layout.size, Math.max(0, ...lengths) / 22);

@@ -19,6 +19,7 @@ const LONGEST_REST_SECONDS = 0.25;       // a still picture is painted again at 
 const MARKS = {
   failed: 'm-5-5 10 10m0-10-10 10', backoff: 'm-5-5 10 10m0-10-10 10', stopped: 'M-4-4h8v8h-8z',
   paused: 'M-3-5v10M3-5v10', stopping: 'M-5 0h10', starting: 'M0-5V5M-5 0l5-5 5 5', unready: 'M0-5v6M0 5v.1',
+  running: 'M-3-5v10l8-5z', done: 'm-6 0 4 4 8-8',
 };
 // The wall round a node that nobody can dial. It has corners, because a ring marks the selection and a wave's arrival.
 const WALLS = {
@@ -33,14 +34,16 @@ class Graph {
     this.bundles = shape('g');
     this.islands = shape('g');
     this.regionNames = shape('g');
+    this.bands = shape('g');
+    this.roleHeadings = shape('g');
     this.tears = shape('g');
     this.links = shape('g');
     this.flows = new FlowMap();
     this.nodes = shape('g');
     this.lasso = shape('path', { class: 'lasso' });
-    stage.append(shape('svg', { 'aria-hidden': 'true' }, this.bundles, this.islands, this.links, this.flows.arrows, this.flows.labels, this.tears));
+    stage.append(shape('svg', { 'aria-hidden': 'true' }, this.bundles, this.islands, this.bands, this.links, this.flows.arrows, this.flows.labels, this.tears));
     this.context = canvasIn(stage);
-    stage.append(shape('svg', { role: 'group', 'aria-label': 'Nodes' }, this.regionNames, this.nodes, this.lasso));
+    stage.append(shape('svg', { role: 'group', 'aria-label': 'Nodes' }, this.regionNames, this.roleHeadings, this.nodes, this.lasso));
     this.linkElements = new Map();
     this.nodeElements = new Map();
     this.#listen();
@@ -129,15 +132,35 @@ class Graph {
   #layoutOf(arrangement) {
     const { mesh } = this, { siteRevision } = mesh;
     if (this.layouts.get(arrangement)?.siteRevision !== siteRevision) {
-      const regionOf = mesh.regions.size > 1 ? (name) => mesh.regionOf(name) : null;
-      this.layouts.set(arrangement, { ...arrange(arrangement.names, arrangement.groups, this.width, this.height, regionOf), siteRevision });
+      this.layouts.set(arrangement, { ...this.#arrange(arrangement), siteRevision });
     }
     return this.layouts.get(arrangement);
+  }
+
+  #arrange({ names, groups }) {
+    const { mesh, width, height } = this, roles = mesh.hasRoles ? mesh.roleGroups(names) : [];
+    const regionOf = mesh.regions.size > 1 ? (name) => mesh.regionOf(name) : null;
+    if (roles.length && !regionOf) return arrangeRoles(roles, groups, width, height);
+    return arrange(mesh.inOrderOfRoles(names).filter((name) => !groups.length || !mesh.isJob(name)), groups, width, height, regionOf);
+  }
+
+  #showRoles(layout) {
+    const { mesh } = this, roles = mesh.hasRoles ? mesh.roleGroups([...layout.places.keys()]).map(({ role }) => role) : [];
+    const isNamed = mesh.hasRoles && !layout.headings.length && layout.size >= smallestNamedNode(roles);
+    const font = 1.2 * smallestRoleFont(roles);
+    this.stage.classList.toggle('named', isNamed);
+    this.stage.classList.toggle('by-roles', mesh.hasRoles && !layout.islands.length);
+    showRoleGroups(this.bands, this.roleHeadings, layout);
+    for (const [name, node] of isNamed ? this.nodeElements : []) {
+      const { role = UNKNOWN_ROLE, published = [] } = mesh.sites.get(name) ?? {};
+      list(node.querySelector('.nameplate'), [[name, role, published, font]], JSON.stringify, (facts) => shape('g', {}, ...nameplate(...facts)));
+    }
   }
 
   #placeElements(layout, time) {
     const { places, size, tears, islands } = layout;
     showIslands(this.islands, this.regionNames, islands);
+    this.#showRoles(layout);
     this.stage.classList.toggle('crowded', places.size > FEW_NODES);
     this.stage.classList.toggle('torn', this.mesh.arrangementAt(time).groups.length > 0);
     this.stage.style.setProperty('--nodes', places.size);
@@ -237,7 +260,7 @@ class Graph {
 
   #createNode(name) {
     const node = shape('g', { class: 'node', 'data-node': name, role: 'button' }, shape('path', { class: 'wall' }),
-      shape('circle', { r: NODE_SIZE }), shape('text', { dy: '.35em' }, String(nodeNumber(name))),
+      shape('circle', { r: NODE_SIZE }), shape('text', { dy: '.35em' }, String(nodeNumber(name))), shape('g', { class: 'nameplate' }),
       shape('g', { class: 'mark', transform: 'translate(29 -29)' }, shape('circle', { r: 13 }), shape('path')), shape('text', { class: 'role', y: 26 }));
     this.nodes.append(node);
     this.nodeElements.set(name, node);

@@ -5,7 +5,7 @@
 // Up to fifty nodes stand on a ring, in the order of their numbers, and their links stay inside it, so no link
 // passes through a node. More nodes fill the room like a honeycomb. A partition gives each group room of its
 // own, the first on the left or at the top, with a tear between them. A cluster with regions gets a map instead
-// of a ring; see regions.js.
+// of a ring; see regions.js. For one with several roles, see roles.js.
 
 const RING_UP_TO = 50;
 const FEW_NODES = 12;                // up to here, each node has room for a text beside it
@@ -31,12 +31,19 @@ function arrange(names, groups, width, height, regionOf = null) {
   const turn = 0.75 - (first.length - 1) / 2 / names.length;
   if (others.length) return joined([spread([...first, ...others, ...rest.flat()], whole, turn)], []);
 
+  const { rooms, tears } = tearApart(whole, parts);
+  const torn = joined(rooms.map((room, i) => spread(parts[i], room)), tears);
+  return regionOf && torn.size < SMALLEST_ON_MAPS ? arrange(names, groups, width, height) : torn;
+}
+
+// Returns a room for each group of nodes, and the tears between the rooms.
+function tearApart(whole, parts) {
+  const { width, height } = whole;
   const axis = width >= 0.8 * height ? 'x' : 'y', [length, across] = axis === 'x' ? [height, width] : [width, height];
   const gap = Math.min(ROOM_FOR_TEAR, across / parts.length / 6);
   const rooms = divide(whole, axis, gap, parts.map((part) => 1 + Math.sqrt(part.length)));
   const tears = rooms.slice(1).map((room) => ({ axis, at: room[axis] - gap / 2, gap, length }));
-  const torn = joined(rooms.map((room, i) => spread(parts[i], room)), tears);
-  return regionOf && torn.size < SMALLEST_ON_MAPS ? arrange(names, groups, width, height) : torn;
+  return { rooms, tears };
 }
 
 // Gives all groups one size of node. Where straight links would touch a node, `bend` is 1.
@@ -44,7 +51,8 @@ function joined(spreads, tears) {
   const size = Math.min(...spreads.map((spread) => spread.size));
   const places = spreads.flatMap(({ places, clearance }) =>
     places.map(([name, place]) => [name, { ...place, bend: clearance < CLEARANCE * size ? 1 : 0 }]));
-  return { size, tears, places: new Map(places), islands: spreads.flatMap(({ islands = [] }) => islands), detours: new Map() };
+  const [islands, bands, headings] = ['islands', 'bands', 'headings'].map((kind) => spreads.flatMap((spread) => spread[kind] ?? []));
+  return { size, tears, places: new Map(places), islands, bands, headings, detours: new Map() };
 }
 
 // The way of messages between two nodes; null if one is gone. A bent way joins the nodes' inner edges. These
@@ -52,6 +60,7 @@ function joined(spreads, tears) {
 function wayBetween({ places, size, detours }, sender, receiver) {
   const a = places.get(sender), b = places.get(receiver);
   if (!a || !b) return null;
+  if (a.swerves?.has(receiver)) return swerving(a, b, a.swerves.get(receiver));
   if (a.region && places.size <= FEW_NODES) {
     const key = `${sender} ${receiver}`;
     if (!detours.has(key)) detours.set(key, wayAround(a, b, [...places.values()], size));
@@ -156,7 +165,7 @@ function between(before, after, share) {
     return { ...island, ...mix(old, island, share), radius: old.radius + (island.radius - old.radius) * share };
   });
   return {
-    places, islands, detours: new Map(), size: before.size + (after.size - before.size) * share,
+    places, islands, bands: after.bands, headings: [], detours: new Map(), size: before.size + (after.size - before.size) * share,
     tears: tears.map((tear) => ({ ...tear, opacity })),
   };
 }

@@ -72,8 +72,10 @@ function select({ node = null, link = null, message = null }) {
 }
 
 function cutOff(inside) {
-  const { names } = mesh.arrangements.at(-1);
-  act('partition', { groups: [inside, names.filter((name) => !inside.includes(name))] });
+  const members = mesh.arrangements.at(-1).names.filter((name) => !mesh.isJob(name));
+  const groups = [true, false].map((side) => members.filter((name) => inside.includes(name) === side));
+  if (groups.every((group) => group.length)) act('partition', { groups });
+  else notify('Partitions do not reach a job. Leave another node on each side of the line');
 }
 
 // Shows how one transaction spread, from its start; all of them again if it is shown already.
@@ -98,7 +100,7 @@ function notify(text) {
 function frame(now) {
   requestAnimationFrame(frame);
   frames += 1;
-  const seconds = Math.min(0.1, (now - last) / 1000);
+  const seconds = within((now - last) / 1000, 0, 0.1);      // the first frame may have begun before this script ran
   if (graph.isStill && frames % QUIET_FRAMES) return;
   last = now;
   const time = source.advance();

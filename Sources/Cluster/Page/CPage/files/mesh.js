@@ -18,6 +18,7 @@ const VALUE_SHOWN_MS = 15_000;           // after its last sighting; nobody read
 const isStale = ({ lastSeen }, time) => time > lastSeen + VALUE_SHOWN_MS;
 const linkKey = (a, b) => (nodeNumber(a) < nodeNumber(b) ? `${a} ${b}` : `${b} ${a}`);
 const CLIENT = 'client';             // the command of `run --client-faults`
+const UNKNOWN_ROLE = '?';            // of a node that was removed before the page's first status
 const nodeNumber = (name) => (name === CLIENT ? 0 : Number(name.slice(name.lastIndexOf('-') + 1)));
 const shortName = (name) => (name === CLIENT ? name : nodeNumber(name));
 const isImpaired = ({ delayMs, loss, rate, duplicate, reorder }) => delayMs > 0 || loss > 0 || rate > 0 || duplicate > 0 || reorder > 0;
@@ -27,7 +28,9 @@ class Mesh {
   constructor() {
     this.nodes = new Map();          // name → { name, states, facts }
     this.links = new Map();          // "node-1 node-2" → { key, ends, states }
-    this.sites = new Map();          // name → { role, region, wall }, which hold for a node's whole life
+    this.sites = new Map();          // name → { role, isJob, published, region, wall }, which do not depend on the moment shown
+    this.roles = [];                 // { name, job, depth } in the order of `after`; empty unless there are several
+    this.peerRoles = new Set();      // the roles whose nodes have linked with each other
     this.siteRevision = 0;
     this.messages = [];
     this.meanLength = 0;             // of their texts, roughly
@@ -50,6 +53,7 @@ class Mesh {
       case 'node': return this.#addNodeState(event);
       case 'facts': this.#addFacts(event); return;
       case 'site': return this.#addSite(event);
+      case 'roles': return this.#addRoles(event);
       case 'link': return this.#addLinkState(event);
       case 'message': return this.#addMessage(event);
       case 'value': return this.#addValue(event);
@@ -92,6 +96,30 @@ class Mesh {
   // What is known of a node besides its state.
   factsAt(name, time) { return atOrFirst(this.nodes.get(name).facts, time) ?? {}; }
 
+  get hasRoles() { return this.roles.length > 0; }
+
+  // Undefined unless the cluster has several roles.
+  roleOf(name) { return this.hasRoles ? this.sites.get(name)?.role : undefined; }
+
+  isJob(name) { return Boolean(this.sites.get(name)?.isJob); }
+
+  // Returns "node-2 (web)". If another node has taken the name since `time`, the role of the earlier one is unknown.
+  labelOf(name, time = Infinity) {
+    const role = this.roleOf(name);
+    const isReplaced = role && this.nodes.get(name)?.states.slice(0, -1).some((one) => one.state === 'removed' && one.time >= time);
+    return role && !isReplaced ? `${name} (${role})` : name;
+  }
+
+  // Groups nodes by their roles. A new node is left out until the next status, so that it appears in its place.
+  roleGroups(names) {
+    const roleOf = (name) => this.roleOf(name) ?? (this.nodes.get(name)?.states.at(-1).state === 'removed' ? UNKNOWN_ROLE : null);
+    return [...this.roles, { name: UNKNOWN_ROLE, depth: this.roles.at(-1)?.depth }].map(({ name: role, depth, job }) => ({
+      role, depth, isJob: Boolean(job), hasPeers: this.peerRoles.has(role), members: names.filter((name) => roleOf(name) === role),
+    })).filter(({ members }) => members.length);
+  }
+
+  inOrderOfRoles(names) { return this.hasRoles ? [...new Set([...membersOf(this.roleGroups(names)), ...names])] : names; }
+
   // The regions of all known nodes, and `none` if some have no region.
   get regions() { return new Set([...this.sites.values()].map(({ region }) => region)); }
 
@@ -114,7 +142,8 @@ class Mesh {
 
   // Returns "2/3" for the nodes that have a wave. A polled value may also be where no read has looked for it.
   reachOf(wave, time) {
-    const { names } = this.arrangementAt(time), rest = names.filter((name) => !(wave.stored.get(name) <= time));
+    const names = this.arrangementAt(time).names.filter((name) => !this.isJob(name));
+    const rest = names.filter((name) => !(wave.stored.get(name) <= time));
     if (wave.stored.size === 0) return 'unknown';
     const isKnown = rest.every((name) => this.isWatched(wave, name, time));
     return `${isKnown ? '' : '≥ '}${names.length - rest.length}/${names.length}`;
@@ -154,7 +183,8 @@ class Mesh {
     const ready = [], troubled = [];
     for (const name of arrangement.names) {
       const { state } = this.nodeAt(name, time);
-      if (state === 'ready') ready.push(name); else troubled.push({ name, state });
+      if (state === 'ready') ready.push(name);
+      else if (state !== 'done') troubled.push({ name, state });
     }
     const neighbours = new Map(arrangement.names.map((name) => [name, 0]));
     let links = 0, cut = 0, impaired = 0;
@@ -227,12 +257,28 @@ class Mesh {
 
   #addSite({ node, ...site }) {
     this.sites.set(node, site);
+    if (this.hasRoles) for (const { key, ends } of this.links.values()) if (ends.includes(node)) this.#notePeers(key);
     this.siteRevision += 1;
     this.revision += 1;
   }
 
+  #addRoles({ roles }) {
+    const depths = roleDepths(roles);
+    this.roles = roles.map((role) => ({ ...role, depth: depths.get(role.name) })).sort((a, b) => a.depth - b.depth);
+    this.siteRevision += 1;
+    this.revision += 1;
+  }
+
+  #notePeers(key) {
+    const [role, other] = key.split(' ').map((name) => this.roleOf(name));
+    if (!role || role !== other || this.peerRoles.has(role)) return;
+    this.peerRoles.add(role);
+    this.siteRevision += 1;
+  }
+
   #addLinkState(event) {
     const key = event.link;
+    if (this.hasRoles && event.state === 'open') this.#notePeers(key);
     if (!this.links.has(key)) this.links.set(key, { key, ends: key.split(' '), states: [] });
     insert(this.links.get(key).states, event);
     this.#noteChange(event.time);

@@ -3,6 +3,7 @@
 // The column beside the graph: the mesh as a whole, or the node, link or message that is selected.
 
 const SHOWN_FLOWS = 6;
+const ROLE_EMS_IN_ROW = 6;
 const SHOWN_LOG_LINES = 40;
 const COLOURS = /\x1b\[[\d;:]*m/g;
 const ERROR_LINE = /^[\w.]*(error|exception|panic)\b/i;
@@ -16,6 +17,7 @@ const ACTIONS = {
   ready: ['restart', 'kill', 'pause', 'stop', 'remove'], unready: ['restart', 'kill', 'stop', 'remove'],
   starting: ['kill', 'stop'], backoff: ['start', 'stop', 'remove'], paused: ['resume', 'kill', 'remove'],
   created: ['start', 'remove'], stopped: ['start', 'remove'], failed: ['start', 'remove'],
+  running: ['stop'], done: ['start', 'remove'],
 };
 const DELAYS_MS = [0, 50, 500, 1000, 3000];
 const LOSSES = [0, 0.1, 0.3, 1];
@@ -98,40 +100,47 @@ class Panel {
     return {
       heading: flows.length ? `Bytes sent${part}` : '',
       items: flows.slice(0, SHOWN_FLOWS).map(({ from, to, sent, rate }) => ({
-        key: `${from} ${to}`, label: `${from} → ${to}`, value: counted > time ? `by ${clockTime(counted)}` : byteRate(rate), figure: byteCount(sent),
+        key: `${from} ${to}`, label: this.#wayName(from, to), value: counted > time ? `by ${clockTime(counted)}` : byteRate(rate), figure: byteCount(sent),
         run: () => this.select({ link: linkKey(from, to) }),
       })),
     };
   }
 
+  // Two whole labels and the figures do not fit in a row, so "node-2 (web)" becomes "2 (web)".
+  #wayName(...ends) {
+    return ends.map((name) => (this.mesh.roleOf(name) ? `${nodeNumber(name)}\u00a0(${shortened(this.mesh.roleOf(name), ROLE_EMS_IN_ROW)})` : name)).join(' → ');
+  }
+
   #ofNode({ node: name, time }) {
     const { state } = this.mesh.nodeAt(name, time);
     const { id, pid, host, port, listens, memoryBytes, restarts, transactions, sent, received, reason } = this.mesh.factsAt(name, time);
-    const { nat, gateway, uplink, downlink } = this.mesh.factsAt(name, time), { role, region = 'none', wall } = this.mesh.sites.get(name) ?? {};
+    const { nat, gateway, uplink, downlink } = this.mesh.factsAt(name, time);
+    const { role, isJob, published, region = 'none', wall } = this.mesh.sites.get(name) ?? {};
     const links = [...this.mesh.links.values()].filter(({ ends }) => ends.includes(name));
     const possible = ACTIONS[state] ?? [], ask = (verb) => this.act(verb, { node: name });
-    const run = (verb) => () => (verb === 'remove' ? confirmRemoval(name, () => ask(verb)) : ask(verb));
+    const run = (verb) => () => (verb === 'remove' ? confirmRemoval(this.mesh.labelOf(name), () => ask(verb)) : ask(verb));
     const actions = BUTTONS.map((verbs) => verbs.find((verb) => possible.includes(verb)) ?? verbs[0])
       .map((verb) => [verb, possible.includes(verb) ? run(verb) : null]);
     if (nat) actions.splice(-1, 0, ['rebind', run('rebind')]);
     // A stopped node reports no byte counts or sockets. Keep their rows in the panel anyway: removing a row would shift
     // the buttons below it, and the user's next click could miss.
-    const hasRow = (fact) => this.mesh.nodes.get(name).facts.some((facts) => (facts[fact] ?? null) !== null);
+    const hasRow = (fact) => !isJob && this.mesh.nodes.get(name).facts.some((facts) => (facts[fact] ?? null) !== null);
     const bytes = (count) => (typeof count === 'number' ? byteCount(count) : '–');
     return {
-      title: name, about: [name], text: reason ?? '',
-      facts: [role && ['role', role], ['state', state], ['pid', pid ?? '–'], ['port', port],
+      title: this.mesh.labelOf(name), about: [name], text: reason ?? '',
+      facts: [role && ['role', role], ['state', state], ['pid', pid ?? '–'], !isJob && ['port', port],
         ['memory', memoryBytes ? `${(memoryBytes / 1e6).toFixed(1)} MB` : '–'],
-        !this.mesh.hasNoPools && ['transactions', transactions], ['restarts', restarts], host && host !== 'localhost' && ['host', host],
+        !this.mesh.hasNoPools && !isJob && ['transactions', transactions], ['restarts', restarts], host && host !== 'localhost' && ['host', host],
         region !== 'none' && ['region', regionName(region)], uplink && ['uplink', byteRate(uplink)], downlink && ['downlink', byteRate(downlink)],
         ...nat ? [['gateway', gateway], ['NAT', nat]] : [], wall === 'firewall' && ['firewall', 'private'],
         ...hasRow('sent') ? [['sent', bytes(sent)], ['received', bytes(received)]] : [],
         hasRow('listens') && ['listens on', listens === '' ? 'nothing' : listens ?? '–'],
+        published && ['published', published.map((one) => `localhost:${one.port}${one.to === port ? '' : `→${one.to}`}`).join(' ')],
         id && ['id', id]].filter(Boolean),
       actions: this.source.isLive ? actions : [],
       heading: links.length ? 'Links' : '',
       items: links.map(({ key, ends }) => ({
-        key, label: ends.find((end) => end !== name), value: describeLink(this.mesh.linkAt(key, time)),
+        key, label: this.mesh.labelOf(ends.find((end) => end !== name)), value: describeLink(this.mesh.linkAt(key, time)),
         run: () => this.select({ link: key }),
       })),
     };
@@ -146,7 +155,7 @@ class Panel {
       { name, value, values, describe, choose: (chosen) => impair({ [member]: chosen }) });
     const bytes = this.mesh.trafficAt(time).flows.filter(({ from, to }) => linkKey(from, to) === key).map(describeFlow).sort();
     return {
-      title: ends.join(' – '), about: ends, text: bytes.join('\n'),
+      title: ends.map((end) => this.mesh.labelOf(end)).join(' – '), about: ends, text: bytes.join('\n'),
       facts: isLive ? [['state', state]] : [['state', state], ['delay', `${delayMs} ms`], ['loss', percent(loss)],
         ...ofDatagrams ? [['duplicated', percent(duplicate)], ['reordered', percent(reorder)]] : []],
       actions: isLive ? [[isCut ? 'restore' : 'cut', () => impair({ cut: !isCut })]] : [],
@@ -176,7 +185,7 @@ class Panel {
 
   #nodes(names, time) {
     return names.filter((name) => this.mesh.nodes.has(name)).map((name) => ({
-      key: name, label: name, value: this.mesh.nodeAt(name, time).state, run: () => this.select({ node: name }),
+      key: name, label: this.mesh.labelOf(name, time), value: this.mesh.nodeAt(name, time).state, run: () => this.select({ node: name }),
     }));
   }
 
@@ -191,9 +200,10 @@ class Panel {
       const matters = (line) => (about ? about.includes(line.node) : line.level !== 'debug');
       lines = gathered(log.slice(0, lastAt(log, time) + 1).filter(matters)).slice(-SHOWN_LOG_LINES);
     }
-    list(this.log, newestFirst(lines), (line) => line.key ?? `${line.time} ${line.node} ${line.text}`, (line) =>
+    const subject = (line) => (node || !line.node ? '' : this.mesh.labelOf(line.node, line.time));
+    list(this.log, newestFirst(lines), (line) => line.key ?? `${line.time} ${subject(line)} ${line.text}`, (line) =>
       element('li', { 'data-level': line.level }, element('time', {}, line.time && !line.isRaw ? clockTime(line.time) : ''),
-        element('span', {}, element('b', {}, node ? '' : line.node ?? ''), ` ${line.text}`)));
+        element('span', {}, element('b', {}, subject(line)), ` ${line.text}`)));
   }
 
   async #askForLog(node) {

@@ -5,10 +5,11 @@
 //
 // Events have `event` and `time`, in milliseconds since the epoch with fractions:
 //
-//   node      node, state, reason
+//   node      node, state, reason; a job also has the states running and done
 //   facts     node, id, pid, host, port, listens, restarts, memoryBytes, transactions, sent, received, nat, gateway, uplink, downlink;
 //             null where unknown
-//   site      node, role, region, wall (nat, firewall or null)
+//   site      node, role, isJob, published, region, wall (nat, firewall or null)
+//   roles     roles, each with name, after and job; none unless the cluster has several
 //   traffic   flows; see flows.js
 //   link      link ("node-1 node-2"), state (open, closed, cut), delayMs, loss, rate, duplicate, reorder
 //   message   id, from, to, type, bytes, text, transaction, latencyMs, lost, and if true: datagram, duplicated,
@@ -16,7 +17,7 @@
 //             network has dropped without a fault has a `reason`
 //   value     transaction, text, start, node; a client has written a value, or with `node`, has first read it there
 //   faults    partition (groups of nodes), slowMotion (every link takes a second longer), any
-//   verdict   formed, converged, isLinkless (no links are required), hasNoPools, cannotSend; what the daemon says about
+//   verdict   formed, converged, isLinkless (some nodes need no links), hasNoPools, cannotSend; what the daemon says about
 //             the mesh as a whole
 //   log       node, level, text, kind, isWarning; lines of one kind can be gathered
 //   missed    count; messages that cannot be shown. With `since`, nobody watched from then on
@@ -42,6 +43,7 @@ class Reports {
     this.faults = { partition: [], down: [], links: [] };
     this.apart = () => false;     // whether faults cut the link of two nodes
     this.impaired = new Map();    // "node-1 node-2" → the faults of that direction
+    this.roles = [];
     this.hasNoPools = false;
     this.cannotSend = false;
     this.flows = null;            // the latest sample
@@ -49,10 +51,11 @@ class Reports {
 
   // Tells what happened up to now. Events before `start` only say how things were then.
   past({ status, events, messages, former_nodes: former = [] }, start) {
+    this.#tellRoles(status, start);
     this.#tellSites([...former, ...status.nodes], start);
     this.#learnProgram(status);
     const known = new Set(events.filter(({ wave }) => !wave).map(({ node }) => node));
-    for (const { name, state } of status.nodes) if (!known.has(name)) this.#setState(name, state, start);
+    for (const node of status.nodes) if (!known.has(node.name)) this.#setState(node.name, stateWord(node), start);
     // Events tell of partitions only, the status of all faults there are now.
     const lastFaults = events.findLast(({ event }) => event === 'faults');
     if (!lastFaults) this.#setFaults(status.mesh.faults, start);
@@ -70,10 +73,11 @@ class Reports {
     const { mesh, nodes } = status;
     this.#learnProgram(status);
     this.#tellTraffic(nodes, time);
+    this.#tellRoles(status, time);
     this.#tellSites(nodes, time);
     // Events come another way and may have overtaken the status.
     const isOld = (name) => this.changed.get(name) >= time;
-    for (const { name, state } of nodes) if (!isOld(name)) this.#setState(name, state, time);
+    for (const node of nodes) if (!isOld(node.name)) this.#setState(node.name, stateWord(node), time);
     for (const name of this.states.keys()) {
       if (!nodes.some((node) => node.name === name) && !isOld(name)) this.#setState(name, 'removed', time);
     }
@@ -100,10 +104,20 @@ class Reports {
     this.cannotSend = !canSend;
   }
 
+  // Only a running daemon lists the roles. Without that list, the nodes tell which there are.
+  #tellRoles({ roles: listed = [], nodes }, time) {
+    const all = [...listed];
+    for (const { role, job } of nodes) if (role && !all.some(({ name }) => name === role)) all.push({ name: role, after: [], job });
+    const roles = all.length > 1 ? all : [];
+    if (JSON.stringify(roles) === JSON.stringify(this.roles)) return;
+    this.roles = roles;
+    this.tell({ event: 'roles', time, roles });
+  }
+
   #tellSites(nodes, time) {
-    for (const { name, role, region = 'none', nat, public: isPublic = true } of nodes) {
-      const site = { role, region, wall: nat ? 'nat' : isPublic ? null : 'firewall' }, known = this.sites.get(name);
-      if (known?.region === region && known.wall === site.wall && known.role === role) continue;
+    for (const { name, role, job: isJob, published, region = 'none', nat, public: isPublic = true } of nodes) {
+      const site = { role, isJob, published, region, wall: nat ? 'nat' : isPublic ? null : 'firewall' }, known = this.sites.get(name);
+      if (JSON.stringify(known) === JSON.stringify(site)) continue;
       this.sites.set(name, site);
       this.tell({ event: 'site', time, node: name, ...site });
     }
@@ -118,20 +132,20 @@ class Reports {
 
   // The daemon calls programs without links formed and converged, since scripts have nothing to wait for. That does not
   // mean that a transaction has reached them all.
-  #tellVerdict({ formed, converged, links_expected: expected }, ready, time) {
-    const isLinkless = formed && expected === 0 && ready > 1;
+  #tellVerdict({ formed, converged, links_expected: expected, idle = 0 }, ready, time) {
+    const isLinkless = formed && (expected === 0 || idle > 0) && ready > 1;
     this.tell({
       event: 'verdict', time, isLinkless, formed: formed && !isLinkless, converged: isLinkless && converged ? null : converged,
       hasNoPools: this.hasNoPools, cannotSend: this.cannotSend,
     });
   }
 
-  event({ event, time: written, node, state, message, mesh, partition, wave }, earliest = 0) {
+  event({ event, time: written, node, state, done, message, mesh, partition, wave }, earliest = 0) {
     if (wave) return this.#tellWave(wave, earliest);
     const time = Math.max(earliest, timeOf(written));
     if (event === 'mesh') this.#tellVerdict(mesh, mesh.ready, time);
     else if (event === 'node_removed') this.#setState(node, 'removed', time);
-    else if (state) this.#setState(node, state, time);
+    else if (state) this.#setState(node, stateWord({ state, done, job: this.sites.get(node)?.isJob }), time);
     if (state || event === 'node_removed') this.changed.set(node, time);
     if (partition) this.#setFaults({ ...this.faults, partition }, time);
     if (event === 'mesh') return;
@@ -219,9 +233,15 @@ class Reports {
       if (!peers.has(a) || !peers.has(b) || apart(a, b)) continue;
       if (this.#works(link)) link.linked = peers.get(a).has(b) || peers.get(b).has(a);
     }
-    if (mesh.degree || !mesh.links_cut) return;
+    // Only in a full mesh is every pair that faults keep apart a cut link.
+    if (mesh.degree || !mesh.links_cut || (this.roles.length && !this.#expectsAllLinks(mesh, nodes))) return;
     const names = nodes.map(({ name }) => name);
     names.forEach((a, i) => names.slice(i + 1).forEach((b) => { if (apart(a, b)) this.#link(a, b).linked = true; }));
+  }
+
+  #expectsAllLinks(mesh, nodes) {
+    const ready = nodes.filter(({ state }) => state === 'ready').length;
+    return mesh.links_expected >= ready * (ready - 1) / 2;
   }
 
   #works({ ends }) { return ends.every((name) => WORKING.includes(this.states.get(name))); }
@@ -264,6 +284,9 @@ class Reports {
     return links.length > 0 && links.every(({ ends: [a, b] }) => isSlow(`${a} ${b}`) && isSlow(`${b} ${a}`));
   }
 }
+
+// The daemon calls a job `starting` while it runs, and `stopped` when it is done.
+const stateWord = ({ state, job, done, pid }) => (done ? 'done' : job && state === 'starting' && pid !== null ? 'running' : state);
 
 // Names a message without a type by the beginning of its text, or by its size and its first bytes.
 function nameOf({ text, readable, hex, bytes }) {

@@ -21,7 +21,7 @@ class Tables {
     list(this.nodes, names, (name) => name, () => element('tr', {}, ...Array.from({ length: 4 }, () => element('td'))),
       (row, name) => {
         const { state } = this.mesh.nodeAt(name, moment.time), { transactions, sent } = this.mesh.factsAt(name, moment.time);
-        const values = [name, state, neighbours.get(name), (hasNoPools ? sent : transactions) ?? 'unknown'];
+        const values = [this.mesh.labelOf(name), state, neighbours.get(name), (hasNoPools ? sent : transactions) ?? 'unknown'];
         values.forEach((value, i) => setText(row.children[i], String(value)));
       });
     const flying = [...this.graph.flying(moment)].slice(0, LISTED_MESSAGES).map(({ message }) => message);

@@ -1,0 +1,60 @@
+"""The live and the recorded page of a cluster with several roles, a job and a published port."""
+
+import pytest
+from browser import CHROMIUM
+from tab import tab
+
+pytestmark = pytest.mark.skipif(CHROMIUM is None, reason="no Chromium here: apt-get install chromium, or set CHROMIUM")
+
+
+@pytest.fixture
+def page(shop, cluster, tmp_path):
+    client = {"command": "python3 service.py db:6379", "after": "migrate"}
+    web = client | {"port": 8000, "publish": [f"{cluster.port(50)}:8000"]}
+    migrate = {"job": True, "command": "while [ -e hold.tmp ]; do sleep 0.1; done", "after": "db"}
+    shop.configure(roles={"web": web, "migrate": migrate, "db": {"port": 6379}, "cache": {}, "mailer": client | {"nodes": 0}})
+    cluster.do("up")
+    with tab(tmp_path / "profile") as opened:
+        opened.ask("Emulation.setEmulatedMedia", features=[{"name": "prefers-reduced-motion", "value": "reduce"}])
+        opened.open(cluster.do("ui").strip())
+        # Nobody calls the cache, so the page must not call the mesh formed.
+        opened.wait("byId('formed').textContent === '3 nodes ready'")
+        yield opened
+        assert opened.problems == []
+
+
+def test_roles_stand_in_their_order_also_in_a_recording(page, cluster, tmp_path):
+    def check():
+        page.wait("document.querySelector('.named [data-node=node-2][data-state=done] .role-name')?.textContent === 'migrate'")
+        web, migrate, db = (page.place(f"[data-node=node-{number}]")[0] for number in (1, 2, 3))
+        assert db < migrate < web
+        assert page.value("[...diagram.lanes.keys()].map(nodeNumber)") == [3, 4, 2, 1]
+        page.click("[data-node=node-1]")
+        page.wait("document.querySelector('#panel h2').textContent === 'node-1 (web)'")
+        assert page.text("[data-fact=published] dd") == f"localhost:{cluster.port(50)}"
+
+    check()
+    cluster.do("record", tmp_path / "run.html")
+    page.open((tmp_path / "run.html").as_uri())
+    page.wait("!source.isLive")
+    page.value("player.seek(film.end)")
+    check()
+
+
+def test_a_job_runs_again_but_joins_no_partition(page, shop, cluster):
+    shop.write("hold.tmp", "")
+    page.click("[data-node=node-2]")
+    page.click("[data-action=start]")
+    page.wait("byId('formed').textContent === 'node-2 (migrate) running'")
+    shop.path("hold.tmp").unlink()
+    page.value("cutOff(['node-2'])")
+    assert "job" in page.text("#notice")
+    page.value("cutOff(['node-1', 'node-2'])")
+    page.wait("byId('formed').textContent === 'Partitioned web | db, cache' && document.querySelector('.tear')")
+    assert cluster.status()["mesh"]["faults"]["partition"] == [["node-1"], ["node-3", "node-4"]]
+
+
+def test_add_offers_a_role_without_nodes(page):
+    page.click("#add")
+    page.click("#roles [data-role=mailer]")
+    page.wait("document.querySelector('[data-node=node-5][data-state=ready] .role-name')?.textContent === 'mailer'")

@@ -52,3 +52,18 @@ def test_node_js_keeps_its_last_line_after_a_long_one(project, wire, size):
     project.worker(command=["node", "../dump.js"])
     project.say("up", 1, code=1)
     assert project.path("node-1/node.log").read_text()[-13:] == "x\nthe reason\n"
+
+
+def test_a_last_line_without_its_end_is_not_joined_to_the_next_start(project):
+    project.configure(restart={"limit": {"count": 1}})
+    project.worker(command=["sh", "-c", "printf 'the reason'; exit 1"])
+    project.say("up", 1, code=1)
+    assert project.path("node-1/node.log").read_text() == "the reason\n" * 2
+
+
+def test_a_program_can_make_its_output_blocking_again(project):
+    script = "import fcntl, os; fcntl.fcntl(1, fcntl.F_SETFL, os.O_NONBLOCK); os.set_blocking(1, True); print(os.get_blocking(1)); exit(1)"
+    project.configure(restart={"policy": "never"})
+    project.worker(command=["python3", "-c", script])
+    project.say("up", 1, code=1)
+    assert project.path("node-1/node.log").read_text() == "True\n"

@@ -142,6 +142,7 @@ def test_a_log_marks_its_gap_although_the_disk_stays_full(tmp_path: Path) -> Non
         cat /dev/zero > filler; touch go
         while test -e go; do sleep 0.05; done
         supervisor down --keep
+        until tail -n 1 node-1/node.log | grep -q supervisor; do sleep 0.05; done
         echo "=== $(tail -n 1 node-1/node.log)"
         """,
         tmp_path,

@@ -28,7 +28,7 @@ package struct InterceptedCall {
         case ringSetup
         /// Writes to a descriptor that is not watched.
         case write
-        /// Makes standard output or standard error nonblocking, with `ioctl`.
+        /// Sets whether standard output or standard error blocks, with `ioctl`.
         case outputMode
         /// `uname`, on which `gethostname` rests.
         case hostName
@@ -93,8 +93,14 @@ package struct InterceptedCall {
 
     // MARK: Descriptors
 
-    /// Whether the descriptor is the pipe to a node's log.
-    package var isAboutLog: Bool { OutputChannel.isPipe(at: "/proc/\(thread)/fd/\(descriptor)") }
+    /// Whether an ``Kind/outputMode`` call would make the pipe to a node's log nonblocking.
+    package var unblocksLog: Bool {
+        var isOn: Int32 = 0
+        // The kernel judges an argument that cannot be read.
+        try? withUnsafeMutableBytes(of: &isOn) { bytes throws(SystemCallError) in try read(raw.arguments.2, into: bytes)
+        }
+        return isOn != 0 && OutputChannel.isPipe(at: "/proc/\(thread)/fd/\(descriptor)")
+    }
 
     /// The lowest number that a duplicate may have.
     package var lowestDuplicate: Int32 { withUnsafePointer(to: raw, linux_lowest_duplicate) }

@@ -73,6 +73,17 @@ package final class NodeOutput {
         DaemonLog.noting { try channel?.flush(to: openLog, copier: writer) }
     }
 
+    /// Ends the last line of a process that has exited. Otherwise followers would wait for its end, and the next process
+    /// would continue it.
+    func endLine() {
+        let newline = [UInt8(ascii: "\n")]
+        // A rotation may have left a hole in place of the last byte.
+        guard channel != nil, let size = try? FileInfo(at: logPath()).sizeInBytes, size > 0,
+            let last = try? File.open(logPath(), .reading).read(size - 1..<size), last != newline, last != [0]
+        else { return }
+        DaemonLog.noting { try openLog().writeAll(newline) }
+    }
+
     /// Lets the copier exit, because no process follows.
     func release() {
         flush()

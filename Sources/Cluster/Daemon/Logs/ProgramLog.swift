@@ -57,6 +57,7 @@ final class ProgramLog {
     /// Completes the log after an exit, before anybody looks there for its reason.
     func finish() {
         output.flush()
+        output.endLine()
         rotator.writerExited(of: node.logPath)
         check()
         backup = nil

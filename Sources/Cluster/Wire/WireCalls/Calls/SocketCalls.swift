@@ -88,7 +88,7 @@ package final class SocketCalls {
             finish(call, try name.map(call.store(hostName:)) == true ? .success : nil)
         case .ringSetup: calls.end(call.id, .unsupported)
         // The log blocks as a file does. Otherwise Node.js would queue output, and discard it at `process.exit`.
-        case .outputMode: finish(call, call.isAboutLog ? .success : nil)
+        case .outputMode: finish(call, call.unblocksLog ? .success : nil)
         case .sync, .file, .write, .other: calls.proceed(call.id)
         }
     }

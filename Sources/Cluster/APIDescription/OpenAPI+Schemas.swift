@@ -189,7 +189,9 @@ extension OpenAPI {
                 "old_lists": list(text), "variables": list(text), "changed_variables": list(text),
                 "guessed_since_ms": count, "variables_known": flag, "job": flag,
             ],
-            optional: ["role", "old_lists", "variables", "changed_variables", "guessed_since_ms", "variables_known", "job"]
+            optional: [
+                "role", "old_lists", "variables", "changed_variables", "guessed_since_ms", "variables_known", "job",
+            ]
         )
         return object(
             [

@@ -138,7 +138,11 @@ package struct FieldReader {
     /// Returns all members, which must be strings.
     package func variables() throws(DocumentError) -> [String: String] {
         var variables: [String: String] = [:]
-        for name in names { variables[name] = try string(name) }
+        // A look-up by name for each of thousands of files would take the square of their number.
+        for member in value.object?.members ?? [] {
+            guard let text = member.value.string else { throw bad(member.key, "a string") }
+            variables[member.key] = text
+        }
         return variables
     }
 

@@ -243,7 +243,7 @@ final class Cluster {
         case .answered: parts.waiters.hasChanged = true
         case .exited:
             parts.network.exited(node.number)
-            parts.mesh.change { $0.formation.processEnded(node.name) }
+            parts.mesh.change { $0.processEnded(of: node.name, hasCrashed: node.state == .ready) }
         case .removed: disposal.finishRemoval(of: node)
         }
     }

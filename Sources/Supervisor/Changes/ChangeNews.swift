@@ -37,8 +37,10 @@ struct ChangeNews {
 
     /// Why `up --update` has restarted these nodes.
     func restarts(of names: [String]) -> [String] {
-        groups(of: names, by: \.changed).map { nodes, items in
-            "restarted \(NodeName.text(of: nodes)): \(ReadableText.few(items)) \(items.count == 1 ? "has" : "have") changed"
+        // A node that comes after a job stays down if that fails.
+        let verb = comparison.nodes.contains(where: \.isJob) ? "restarting" : "restarted"
+        return groups(of: names, by: \.changed).map { nodes, items in
+            "\(verb) \(NodeName.text(of: nodes)): \(ReadableText.few(items)) \(items.count == 1 ? "has" : "have") changed"
         }
     }
 
@@ -71,7 +73,12 @@ struct ChangeNews {
 
     /// What these nodes have got with their start.
     func renewals(of names: [String]) -> [String] {
-        groups(of: names, by: \.changed).map { "\(NodeName.text(of: $0)) took over the new \(ReadableText.few($1))" }
+        groups(of: names, by: \.changed).map { nodes, items in
+            let areJobs = comparison.nodes.allSatisfy { $0.isJob || !nodes.contains($0.name) }
+            let (subject, news) = (NodeName.text(of: nodes), ReadableText.few(items))
+            return areJobs
+                ? "running the job of \(subject) again, with the new \(news)" : "\(subject) took over the new \(news)"
+        }
     }
 
     /// The same as the end of a sentence that names these nodes.

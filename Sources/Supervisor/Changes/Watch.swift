@@ -159,6 +159,10 @@ final class Watch {
         if let build = Build(before), !unbuilt.isEmpty || build != lastBuild {
             // After a failed build, only a save is a reason to try again.
             guard !saves.isEmpty, try succeeds(build) else { return false }
+            // With `sources`, a node that started now would count as having the saves that this build has missed.
+            while !before.sources.isEmpty, duringBuild?.certain.isEmpty == false, !takeSavesMadeDuringBuild().isEmpty {
+                guard try succeeds(build) else { return false }
+            }
         }
         guard let started = try update(client, before: before, for: exchange(&unbuilt, with: [])) else { return false }
         noteRound(causedBy: saves.union(change?.inputs ?? []), since: start, before, hadEffect: !started.isEmpty)

@@ -153,6 +153,7 @@ struct Foreground {
         let now = MonotonicClock.now()
         startedAt = now
         try release()
+        try reportCrashes()
         muted = []
         held = ([], now + Self.maxHold)
         try reportFormation()

@@ -266,7 +266,7 @@ struct LinkEnds: Equatable {
     /// Throws if the cluster lacks one of the nodes.
     func check(in status: ClusterStatus) throws(Failure) {
         let all = status.members.map(\.name)
-        let members = status.members
+        let members = status.linkEnds
         let missing = (from.names(outOf: all) + to.names(outOf: all)).filter { !members.contains($0) }
         if !missing.isEmpty { throw .noNodes(missing) }
     }

@@ -10,7 +10,13 @@ extension ComposeRole {
         let names = translateHostNames()
         let declared = translatePorts()
         let (port, isServed) = choosePort(declared: declared, dialled: names.flatMap { file.mentionedHosts[$0] ?? [] })
-        if let port { section.set("port", "\(port)") }
+        if let port {
+            section.set(
+                "port",
+                "\(port)",
+                comment: Set(declared).count > 1 ? "a guess: `up` waits for this one of its ports" : nil
+            )
+        }
         if let command = translateHealthCheck() {
             return section.set("health", block: ["ready: \(Draft.yaml(command))"])
         }
@@ -26,7 +32,8 @@ extension ComposeRole {
     /// Chooses the main port, and says whether the program evidently listens there. If it did not, `up` would time out.
     private mutating func choosePort(declared: [Int], dialled: [Int]) -> (port: Int?, isServed: Bool) {
         let usual = dockerfile.ports + [stockImage?.port].compactMap(\.self)
-        var known = declared.filter((dialled + usual).contains) + declared + dialled
+        let typed = (service["command"]?.value.quotation ?? "").split { !$0.isNumber }.compactMap { Int($0) }
+        var known = declared.filter((dialled + usual).contains) + declared.filter(typed.contains) + declared + dialled
         // A server's image also runs its workers and its clients, with another command.
         if service["command"] == nil, service["entrypoint"] == nil { known += usual }
         if let variable = service.environment.last(where: { $0.name == "PORT" }) {

@@ -149,6 +149,13 @@ extension ComposeRole {
     /// Translates the variables and the paths in an argument or a value.
     private mutating func translate(_ text: String, of entry: YAMLEntry) -> String {
         for reference in ComposeVariables.references(in: text) {
+            let own = service.environment.last { $0.name == reference.name }?.value ?? variablesOfFiles[reference.name]
+            if let own, !own.contains("$"), own != file.variables.values[reference.name], reference.name != "PORT" {
+                addGap(
+                    entry,
+                    "unlike in Compose, \(reference.name) may have the service's own value here, so check that"
+                )
+            }
             if file.variables.values[reference.name] != nil {
                 usesDotEnv = true
             } else if reference.operation.isEmpty || reference.operation.hasSuffix("?") {

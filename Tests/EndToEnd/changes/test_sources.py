@@ -1,5 +1,6 @@
 """Which files a node depends on: those under `sources`, or a guess that names what it has left out."""
 
+import os
 import subprocess
 
 import pytest
@@ -131,3 +132,41 @@ def test_a_file_that_the_first_node_creates_at_once_is_an_output_of_all(project)
     project.worker(command=["sh", "-c", 'echo $$ > "$0"; exec python3 ../server.py', "../state.bin"])
     project.say("up")
     assert "restarted" not in project.say("up", "--update")
+
+
+def test_an_edit_that_keeps_size_and_time_is_a_change(running):
+    before = running.path("server.py").stat()
+    running.write("server.py", program(2))
+    os.utime(running.path("server.py"), ns=(before.st_atime_ns, before.st_mtime_ns))
+    assert "server.py has changed" in running.say("up", "--update")
+
+
+def test_a_new_daemon_says_that_it_cannot_compare_variables(running):
+    running.kill_daemon()
+    running.say("up")
+    assert "cannot compare the variables of node-1 to node-3" in running.say("up", "--update")
+
+
+def test_sources_include_a_folder_that_is_only_named_like_a_node(project):
+    project.write("conf/node-1/app.json", "1")
+    project.configure(sources=["conf"])
+    project.say("up")
+    project.write("conf/node-1/app.json", "2")
+    assert "conf/node-1/app.json has changed" in project.say("up", "--update")
+
+
+def test_a_folder_that_the_start_script_makes_is_no_change(project):
+    project.worker(command="mkdir -p data; cd data; exec python3 ../../server.py")
+    project.say("up", 1)
+    assert project.out_of_date() == [[]]
+
+
+def test_a_node_that_starts_before_the_build_of_an_edit_stays_out_of_date(project):
+    project.write("page.in", "one")
+    project.configure(sources=["page.in"], hooks={"build": "cp page.in page.html"})
+    project.say("up", 1)
+    project.write("page.in", "two")
+    project.say("stop", 1)
+    project.say("start", 1)
+    assert "restarted node-1: page.in has changed" in project.say("up", 1, "--update")
+    assert project.out_of_date() == [[]]

@@ -23,6 +23,7 @@ ACCEPTED = {
         "mesh: {known_peers: [1, '${N-2}'], start: in turn, allowed_origins: ['http://[::1]:80']}",
         "stop: {signal: SIGINT}\nlogs: {max_size: 4096}\nrestart: {backoff: {factor: 1.5, jitter: 0.5%, max: 1.5m}}",
         "hosts: separate\nworker: {command: [a, 1, yes, 1.5], env: {PORTS: 1}, ports: {client: 2379}}",
+        "x-a: &a {command: a b, env: [A=1, B], directory: .}\nroles: {a: {<<: *a, job: true, x-b: 1}, b: {<<: *a, publish: 8004}}",
         "worker: {command: [a]}\nmaelstrom: {workload: kafka, latency: 0s}",
     ],
     "hunt": [
@@ -41,7 +42,7 @@ ACCEPTED = {
 REFUSED = {
     "config": [
         "[]", "node: 3", "nodes: 0", "nodes: '3'", "nodes:", "name: A", "hosts: true", "wire: maybe", "ui: 80",
-        "ui: {origins: [example.org]}", "power_cuts: 1", "worker: {command: a b}", "worker: {command: []}",
+        "ui: {origins: [example.org]}", "power_cuts: 1", "worker: {command: ''}", "stop: {x-a: 1}", "worker: {command: []}",
         "worker: {env: {PORT: 1}}", "worker: {env: {A: ~}}", "worker: {ports: [A]}", "worker: {ports: ~}",
         "lists: {a: {of: all}}", "lists: {a: ~}", "stop: {timeout: 5}", "stop: {signal: STOP}", "logs: {max_size: 1}",
         "restart: {backoff: {maximum: 1s}}", "overrides: {first: {}}", "overrides: {node-1: {tty: true}}",

@@ -13,7 +13,10 @@ struct NodeSetTests {
                 command: [],
                 readiness: nil,
                 variables: ["LOG_LEVEL": level],
-                ports: []
+                ports: [],
+                published: [:],
+                directory: nil,
+                variableFiles: []
             )
         }
         return NodeSet.all(of: nodes, main: NodeSet.startOfLargest(among: Array(nodes.prefix(NodeSet.decidingCount))))

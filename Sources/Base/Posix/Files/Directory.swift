@@ -291,7 +291,8 @@ extension String {
     /// Whether this path is the folder or lies below it. Compares the texts, so both have to be canonical.
     package func isWithin(_ folder: String) -> Bool {
         guard utf8.starts(with: folder.utf8) else { return false }
-        return folder == "/" || [nil, UInt8(ascii: "/")].contains(utf8.dropFirst(folder.utf8.count).first)
+        let next = utf8.dropFirst(folder.utf8.count).first
+        return next == nil || next == UInt8(ascii: "/") || folder == "/"
     }
 
     /// Whether this path lies below the folder, and is not the folder itself.

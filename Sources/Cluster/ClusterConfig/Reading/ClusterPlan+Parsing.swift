@@ -36,7 +36,7 @@ extension ClusterPlan {
             throw ConfigErrors(list: [error])
         }
         let problems = ConfigProblems(file: file)
-        let expanded = Shorthands(variables: variables, problems: problems).expand(root)
+        let expanded = Shorthands(variables: variables, lists: root["lists"], problems: problems).expand(root)
         let files = EnvironmentFiles(root: expanded, shell: variables, read: read, problems: problems)
         let filled = Variables.replace(in: expanded, problems) { role in
             variables.merging(files.variables(of: role)) { ofShell, _ in ofShell }
@@ -164,6 +164,7 @@ extension ClusterPlan {
             checkHosts(of: role, file)
             checkInitHook(of: role, file)
             checkSurroundings(of: role, file)
+            warnOfPipeline(in: role, file)
         }
         checkNetwork(file)
         checkOwnPorts(file)
@@ -205,7 +206,11 @@ extension ClusterPlan {
             {
                 let (path, position) = file.origin(of: key, in: "worker", for: role)
                 let message = "\(path) gives all nodes the same port, so each needs an address; add: hosts: separate"
-                file.problems.report(message, at: position)
+                let isAlone = key == "port" && role.name != nil && role.nodes == 1
+                let other =
+                    ". Or, if the others dial it at localhost, write instead: "
+                    + "overrides: {\(sample(of: role).name): {port: \(worker.port ?? 0)}}"
+                file.problems.report(message + (isAlone ? other : ""), at: position)
             }
             return
         }

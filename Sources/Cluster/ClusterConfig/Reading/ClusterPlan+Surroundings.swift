@@ -1,6 +1,6 @@
 import YAML
 
-/// Checks the keys that say where a program runs: `directory` and `hostname`.
+/// Checks the keys that say where a program runs: `directory`, `hostname`, and a shell around its command.
 extension ClusterPlan {
     /// The limit of Linux (gethostname(2)), less the room for a longer `{{number}}`.
     private static let maxHostNameBytes = 60
@@ -13,6 +13,20 @@ extension ClusterPlan {
             let (path, position) = file.origin(of: key, in: "worker", for: role)
             file.problems.report("\(path) \(problem)", at: position)
         }
+    }
+
+    /// The stop signal reaches all processes of a pipeline at once.
+    func warnOfPipeline(in role: RolePlan, _ file: ConfigSection) {
+        guard !role.isJob, let index = ShellScript.index(in: role.worker.command),
+            let last = role.worker.command[index].split(whereSeparator: ";\n".contains).last?.split(separator: "&&")
+                .last,
+            last.split(separator: "|").dropFirst().last?.split(separator: " ").first == "tee"
+        else { return }
+        file.problems.warn(
+            "`tee` ends at the stop signal, and a program that then prints dies before it has saved its data; "
+                + "delete the pipe, as node.log has the output",
+            at: file.origin(of: "command", in: "worker", for: role).position
+        )
     }
 
     private func problem(withDirectoryOf node: NodeSettings) -> String? {

@@ -33,6 +33,10 @@ struct EnvironmentFiles {
                 )
             }
         }
+        // `env` overrides the files, so a command's `${NAME}` must not get the overridden value.
+        for entry in [root["worker"], role].flatMap({ $0?["env"]?.entries ?? [] }) where values[entry.key] != nil {
+            if let text = entry.value.text, !text.contains("${") { values[entry.key] = text }
+        }
         return values
     }
 }

@@ -12,6 +12,8 @@ struct Shorthands {
     private static let hookKeys = ["build"] + HookPlan.Name.allCases.map(\.key)
 
     let variables: [String: String]
+    /// The section `lists`.
+    let lists: YAMLNode?
     let problems: ConfigProblems
 
     /// - Parameter section: the whole file, `worker`, a role or an override.
@@ -32,7 +34,19 @@ struct Shorthands {
 
     private func command(_ node: YAMLNode) -> YAMLNode {
         guard case .scalar(let scalar) = node.content, case .string(let text) = scalar.resolved else { return node }
-        return YAMLNode(.sequence(CommandText.command(text).map { YAMLNode($0, at: node.position) }), at: node.position)
+        let words = CommandText.command(text)
+        for list in lists?.entries ?? [] where words.starts(with: ["sh", "-c"]) {
+            let placeholder = "{{list.\(list.key)}}"
+            guard list.value["join"]?.text?.contains(where: ";&|\n".contains) != false,
+                text.contains(" " + placeholder) || text.contains("=" + placeholder)
+            else { continue }
+            let advice = "put it in single quotes, or write the command as a list of words"
+            problems.report(
+                "this command needs a shell, which would tear \(placeholder) apart; \(advice)",
+                at: node.position
+            )
+        }
+        return YAMLNode(.sequence(words.map { YAMLNode($0, at: node.position) }), at: node.position)
     }
 
     private func environment(_ node: YAMLNode) -> YAMLNode {

@@ -14,20 +14,38 @@ package struct EnvironmentFile {
 
     /// - Parameter variables: the values for `${NAME}` that no earlier line sets.
     package init(_ contents: [UInt8], variables: [String: String]) {
-        for statement in DotEnvParser(TextDecoder.decode(contents)) {
+        let text = TextDecoder.decode(contents)
+        for statement in DotEnvParser(text) {
             guard let key = statement.key, let written = statement.value else {
                 skipped.append((statement.line, (statement.oddity ?? .noSetting).rawValue))
                 continue
             }
+            let raw = String(
+                decoding: text[statement.range].drop { !"=:".utf8.contains($0) }.dropFirst(),
+                as: UTF8.self
+            )
+            let isLiteral = raw.first { !$0.isWhitespace } == "'" || !written.contains("$")
             if let reason = ConfigSection.reservedVariables[key] {
                 skipped.append((statement.line, "\(key) cannot be set: \(reason)"))
-            } else if statement.oddity != .variable {
+            } else if isLiteral || raw.contains("\\$") && statement.oddity != .variable {
                 values[key] = written
-            } else if let value = Variables.replace(in: written, by: variables.merging(values) { _, own in own }) {
+            } else if raw.contains("\\$") {
+                skipped.append((statement.line, "it has both ${…} and \\$; write $${ for a literal ${"))
+            } else if let value = Self.expand(written, by: variables.merging(values) { _, own in own }) {
                 values[key] = value
             } else {
                 skipped.append((statement.line, "it uses a variable that is not set; write ${NAME:-default}"))
             }
         }
+    }
+
+    /// `$NAME` counts only if that variable is set, because a password may contain a dollar sign.
+    private static func expand(_ text: String, by variables: [String: String]) -> String? {
+        let pieces = text.split(separator: "$", omittingEmptySubsequences: false)
+        let braced = pieces.dropFirst().map { piece -> String in
+            let name = piece.prefix { $0 == "_" || $0.isLetter || $0.isNumber }
+            return variables[String(name)] == nil ? "$\(piece)" : "${\(name)}\(piece[name.endIndex...])"
+        }
+        return Variables.replace(in: pieces[0] + braced.joined(), by: variables)
     }
 }

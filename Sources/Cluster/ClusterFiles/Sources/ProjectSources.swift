@@ -75,7 +75,7 @@ package struct ProjectSources {
     /// Adds the files behind a link that leads out of the project. Any other link is one file, as for git.
     private mutating func follow(_ link: String) {
         let name = File.split(link).name
-        guard (try? Directory.linkTarget(link)) != nil, !name.hasPrefix("."), SourceTree.mayHoldSources(name),
+        guard (try? Directory.linkTarget(link)) != nil, !name.hasPrefix("."), SourceTree.mayHoldSources(link),
             let target = try? Directory.canonicalPath(link),
             !([root] + linkedFolders).contains(where: { $0.isWithin(target) || target.isWithin($0) })
         else { return }
@@ -98,7 +98,7 @@ package struct ProjectSources {
             }
             if kind == .regular || kind == .symbolicLink { add(path, isTracked: false) }
             if kind == .symbolicLink { follow(path) }
-            if kind == .folder, !name.hasPrefix("."), SourceTree.mayHoldSources(name) { walk(path, ignore) }
+            if kind == .folder, !name.hasPrefix("."), SourceTree.mayHoldSources(path) { walk(path, ignore) }
         }
     }
 }

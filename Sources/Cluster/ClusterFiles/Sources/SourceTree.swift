@@ -33,9 +33,13 @@ package struct SourceTree {
     static func isCache(_ names: [String]) -> Bool { names.contains("CACHEDIR.TAG") || names.contains("pyvenv.cfg") }
 
     /// False for the folders of nodes, of the supervisor, and of tools.
-    static func mayHoldSources(_ folder: String) -> Bool {
-        ![".git", ".supervisor", "node_modules", "__pycache__", Layout.failedRunsName].contains(folder)
-            && NodeName.number(ofName: folder) == nil
+    static func mayHoldSources(_ path: String) -> Bool {
+        let (parent, name) = File.split(path)
+        guard NodeName.number(ofName: name) != nil else {
+            return ![".git", ".supervisor", "node_modules", "__pycache__", Layout.failedRunsName].contains(name)
+        }
+        // `conf/node-1` is the user's.
+        return ["\(path)/\(NodeTemplate.idFile)", "\(parent)/.supervisor"].allSatisfy { (try? FileInfo(at: $0)) == nil }
     }
 
     /// Returns the paths that are new, changed or gone since an earlier moment.
@@ -99,8 +103,9 @@ package struct SourceTree {
                 named.add(base, below: base)
             }
         }
-        files.merge(named.files) { _, new in new }
+        files = named.files.merging(files) { new, _ in new }
         folders.formUnion(named.folders)
+        certain.reserveCapacity(files.count)
         certain.formUnion(named.files.keys)
     }
 
@@ -114,7 +119,7 @@ package struct SourceTree {
         for name in names where !isFull && !NodeTemplate.isLitter(name) {
             let path = Directory.path(of: name, in: folder)
             guard let info = try? FileInfo(at: path, followingLinks: true), isWanted(path, info) else { continue }
-            if info.kind == .folder, Self.mayHoldSources(name) { walk(path, above: above + [real], isWanted: isWanted) }
+            if info.kind == .folder, Self.mayHoldSources(path) { walk(path, above: above + [real], isWanted: isWanted) }
             if info.kind == .regular { files[path] = info }
         }
     }

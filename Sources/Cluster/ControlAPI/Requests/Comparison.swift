@@ -26,6 +26,7 @@ package struct Comparison: Equatable, Sendable {
     package struct Node: Equatable, Sendable {
         package var name: String
         package var role: String?
+        package var isJob = false
         /// What has changed since the node was started.
         package var outOfDate: [String]
         /// What its latest requested start has brought up to date.
@@ -132,6 +133,7 @@ package struct Comparison: Equatable, Sendable {
             compared.variables = try node.optional("variables", node.strings) ?? []
             compared.changedVariables = try node.optional("changed_variables", node.strings) ?? []
             compared.areVariablesKnown = try node.optional("variables_known", node.bool) ?? true
+            compared.isJob = try node.optional("job", node.bool) ?? false
             compared.guessedSince = try node.optionalInteger("guessed_since_ms", in: 0...Int.max)
             return compared
         }
@@ -147,6 +149,7 @@ package struct Comparison: Equatable, Sendable {
             if !node.variables.isEmpty { members["variables"] = .strings(node.variables) }
             if !node.changedVariables.isEmpty { members["changed_variables"] = .strings(node.changedVariables) }
             if !node.areVariablesKnown { members["variables_known"] = false }
+            if node.isJob { members["job"] = true }
             members["guessed_since_ms"] = node.guessedSince.map(JSONValue.integer)
             members["role"] = node.role.map(JSONValue.string)
             return .object(members)

@@ -104,7 +104,7 @@ final class StatusReport {
         let formation = parts.mesh.current.formation
         if !formation.isPartial || !formation.isFormed { status.notes += network.notesOnLostLinks }
         status.notes += hooks.notes + [noteOnOldWorkers, noteOnHostNames].compactMap(\.self)
-        if parts.plan.hooks.build != nil, let failure = BuildFailure.read(in: parts.layout) {
+        if parts.plan.hooks.build != nil, let failure = BuildResult.failure(in: parts.layout) {
             status.notes.append(
                 "the latest build has failed (\(failure)), so the nodes may run older code. "
                     + "To build again: supervisor up --update"

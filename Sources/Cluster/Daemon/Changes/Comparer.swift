@@ -165,17 +165,16 @@ final class Comparer {
             for: drift.wanted
         )
         .filter { now["$\($0)"] == nil && before?["$\($0)"] == nil }
-        drift.missing = now.keys.sorted().filter { name in
-            now[name]?.fingerprint == .missing
+        drift.missing = now.filter { name, input in
+            input.fingerprint == .missing
                 && (name == drift.wanted.worker.command.first || before?[name] ?? .missing != .missing)
-        }
+        }.keys.sorted()
         // Another command, or other `sources`, have other inputs, which need no mention.
         guard let before, !drift.keys.contains("command"), !drift.keys.contains("sources") else { return }
-        let changed = Set(before.keys).union(now.keys).filter {
-            before[$0] != .output && before[$0] != now[$0]?.fingerprint
-        }
+        var changed = Array(before.filter { $1 != .output && $1 != now[$0]?.fingerprint }.keys)
         // An edit that imports a further file is named by the file that was edited.
-        let edited = changed.filter { before[$0] != nil && now[$0] != nil }
+        let edited = changed.filter { now[$0] != nil }
+        if edited.isEmpty { changed += now.keys.filter { before[$0] == nil } }
         drift.inputs = (edited.isEmpty ? changed : edited).map { name in
             name.hasPrefix("../") ? String(name.dropFirst(3)) : name.hasPrefix("/") ? layout.name(of: name) : name
         }
@@ -255,6 +254,7 @@ final class Comparer {
             oldLists: withLists && !node.planned.traits.discoversPeers
                 ? lacking.files.rendered.incidental.map(\.path) : []
         )
+        compared.isJob = node.planned.isJob
         compared.changedVariables = ledger[node.number].renewal.variables
         guard keepsProcess(node) || node.state == .failed || node.hasFinished, !node.planned.traits.comesWithSupervisor
         else { return compared }

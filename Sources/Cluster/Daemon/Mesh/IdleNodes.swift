@@ -19,11 +19,19 @@ struct IdleNodes {
     /// The most links since then. Links that come and go must not put the deadline off for ever.
     private var mostLinks = 0
     private var hasHadFaults = false
+    private var hasHadCrash = false
 
     /// Expects back the links that exist now.
     mutating func faultsBegin(in formation: inout ClusterFormation) {
         excused.formIntersection(formation.outsiders)
         formation.excuse(excused)
+    }
+
+    /// A worker without a health check counts as ready even in a crash loop. So it has to link, or else stay up for longer.
+    mutating func crashed(_ name: String) {
+        lasting.remove(name)
+        excused.remove(name)
+        (deadline, hasHadCrash) = (nil, true)
     }
 
     mutating func forget(_ name: String) { lasting.remove(name) }
@@ -37,17 +45,18 @@ struct IdleNodes {
         formation.excuse(excused)
         guard !hasFaults, formation.links < formation.linksExpected else {
             hasHadFaults = hasFaults
+            if isComplete { hasHadCrash = false }
             deadline = nil
             return
         }
         if deadline == nil || formation.links > mostLinks {
-            deadline = now + (hasHadFaults ? Self.timeoutAfterFaults : Self.timeout)
+            deadline = now + (hasHadFaults || hasHadCrash ? Self.timeoutAfterFaults : Self.timeout)
         }
         mostLinks = max(mostLinks, formation.links)
         guard let end = deadline, end <= now else { return }
         excused.formUnion(formation.outsiders)
         if isComplete, !hasHadFaults { lasting.formUnion(excused) }
         formation.excuse(excused)
-        (deadline, hasHadFaults) = (nil, false)
+        (deadline, hasHadFaults, hasHadCrash) = (nil, false, false)
     }
 }

@@ -34,6 +34,7 @@ struct Mesh {
     /// Whether the wait for the first link has timed out.
     var isQuiet = false
     private var reaches: [String: NodeReach] = [:]
+    private var hasHadJob = false
     private var meantToRun: Set<String> = []
     /// How many expected links the faults cut. The count visits every pair of nodes, so it is kept until a change.
     private var linksCut: Int?
@@ -72,6 +73,7 @@ struct Mesh {
     /// Adds a node, or replaces its settings.
     mutating func add(_ node: NodeSettings) {
         if node.isJob {
+            hasHadJob = true
             reaches[node.name] = nil
             return formation.nodeRemoved(node.name)
         }
@@ -91,6 +93,11 @@ struct Mesh {
         linksCut = nil
         if state.isMeantToRun { meantToRun.insert(name) } else { meantToRun.remove(name) }
         formation.readinessChanged(name, isReady: state == .ready)
+    }
+
+    mutating func processEnded(of name: String, hasCrashed: Bool) {
+        formation.processEnded(name)
+        if hasCrashed, reaches[name] != nil { idle?.crashed(name) }
     }
 
     mutating func observed(from: String, to: String, isOpen: Bool) {
@@ -150,7 +157,8 @@ struct Mesh {
             expected == .none || isQuiet && !hasHadLinks
             || idle != nil && formation.readyCount > 1 && formation.linksExpected == 0
         // Programs without links have nothing left to wait for, unless their pools are known to differ.
-        let isAtRest = formation.readyCount == 1 || isLinkless && formation.readyCount > 0
+        let isAtRest =
+            formation.readyCount == 1 || isLinkless && formation.readyCount > 0 || hasHadJob && reaches.isEmpty
         let mesh = MeshStatus(
             isFormed: isAtRest || formation.isFormed,
             isConverged: isAtRest ? !formation.hasDifferentPools : formation.isConverged,

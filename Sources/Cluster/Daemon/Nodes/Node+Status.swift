@@ -72,7 +72,8 @@ extension Node {
         }
         let job = "the job \(settings.role?.name ?? name)"
         return status == .unknown
-            ? "\(job) has outlived its daemon, so nobody knows whether it has succeeded" : "\(job) \(status)"
+            ? "\(job) has outlived its daemon, so nobody knows whether it has succeeded"
+            : "\(job) did not succeed (\(status))"
     }
 
     private var lastExit: LastExit? {

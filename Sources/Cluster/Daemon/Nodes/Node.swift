@@ -272,11 +272,25 @@ final class Node {
         let inputs = services.platform.inputs(of: settings, environment: environment)
         var fingerprints = inputs.mapValues(\.fingerprint)
         // A file that an earlier process created is still the node's output, although it now exists at the start.
-        for (name, input) in inputs where input.mayBeData && started?.inputs?[name] == .output {
+        for (name, input) in inputs
+        where (input.mayBeData || settings.isJob && settings.sources == nil) && started?.inputs?[name] == .output {
             fingerprints[name] = .output
+        }
+        // A process that starts between an edit and its build runs the old output, and so stays out of date.
+        if let earlier = started?.inputs, started?.settings.sources == settings.sources {
+            for name in inputs.unbuiltSources(of: settings, in: services.layout) { fingerprints[name] = earlier[name] }
         }
         started = Start(settings: settings, configuration: configuration, inputs: fingerprints, time: .now())
         started?.isOfEarlierDaemon = false
+    }
+
+    /// Records the files that a job's command names, and that the job has created. They do not make it out of date.
+    private func noteOutputs() {
+        guard settings.sources == nil, let before = started?.inputs else { return }
+        for (name, input) in services.platform.inputs(of: settings, environment: environment)
+        where input.modifiedMilliseconds > 0 && [nil, Fingerprint.none, .missing].contains(before[name]) {
+            started?.inputs?[name] = .output
+        }
     }
 
     /// Completes the record of an adopted process, for which an earlier release may have found fewer files, or none. Of the
@@ -358,6 +372,7 @@ final class Node {
         }
         // A job that exits with 0 at the stop signal has not finished its work.
         isDone = settings.isJob && status.isSuccess && state != .stopping
+        if isDone { noteOutputs() }
         history.exited(at: Timestamp.now())
         handle { $0.exited(id, status: status, at: loop.now, using: &random) }
     }

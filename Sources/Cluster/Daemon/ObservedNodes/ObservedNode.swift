@@ -330,7 +330,8 @@ final class ObservedNode: NodeDriver {
 
     /// Warns if a peer's dial was refused because the program listens on ::1 only: it is then ready, but out of reach.
     func refusedDial(at address: SocketAddress, from peer: String) {
-        guard let spawn = node.process?.spawn, !hasRefusedDial, address.ipFamily == .ipv4, address.port == port,
+        guard let spawn = node.process?.spawn, !hasRefusedDial, node.services.loopback.hosts == nil,
+            address.ipFamily == .ipv4, address.port == port,
             (try? AcceptQueue.count(at: .loopbackIPv6(port: port))) != nil, (try? AcceptQueue.count(at: address)) == nil
         else { return }
         hasRefusedDial = true

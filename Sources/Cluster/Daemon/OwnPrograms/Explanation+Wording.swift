@@ -44,6 +44,11 @@ extension LastExit.Explanation {
         advice: "A node has to keep running in the foreground. If it may end, set restart.policy to on-failure"
     )
 
+    /// Adds the way to say that a role is meant to end.
+    func suggestingJob(for role: String) -> Self {
+        Self(summary, advice: "If it runs only once, add `job: true` to the role \(role). Or else: \(advice ?? "")")
+    }
+
     /// The explanation for a program that starts a background process and then exits with code 0.
     static let wentIntoBackground = Self(
         "went into the background, where the supervisor cannot watch it",

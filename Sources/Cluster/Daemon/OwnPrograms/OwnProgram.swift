@@ -98,6 +98,7 @@ final class OwnProgram {
         } else {
             explanation =
                 state == .starting && hasOwnPort ? .finished(beforeServing: node.settings.port) : .finished
+            if let role = node.settings.role { explanation = explanation?.suggestingJob(for: role.name) }
         }
         if hasOwnPort, !node.settings.worker.takesInput {
             explanation = .allowingForEmptyInput(explanation, log: log, status: status)

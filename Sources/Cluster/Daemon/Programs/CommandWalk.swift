@@ -54,7 +54,7 @@ struct CommandWalk {
 
     mutating func readCommand() {
         read(ScriptWords(command: node.worker.command), in: [start])
-        for (name, value) in node.environment where name != "PATH" { read(operand: value, in: [start]) }
+        for (name, value) in node.environment where name != "PATH" { read(operand: value, in: [start], isValue: true) }
     }
 
     /// - Parameter bases: the possible working directories, against which relative paths are resolved. There are
@@ -64,13 +64,16 @@ struct CommandWalk {
         for name in script.variables where !Self.unrelated.contains(name) && node.environment[name] == nil {
             guard !NodeEnvironment.workerSettings.contains(name), let value = environment[name] else { continue }
             inputs["$\(name)"] = ProgramInput(fingerprint: Fingerprint(of: Array(value.utf8)))
-            read(operand: value, in: bases)
+            read(operand: value, in: bases, isValue: true)
         }
         for call in script.calls {
             let tool = File.split(call.program).name
             if tool == "cd" {
                 // The script is most likely in the last base.
-                guard let next = paths(of: call.operands.first ?? "", in: bases).last(where: facts.isFolder) else {
+                let word = call.operands.first ?? ""
+                let places = paths(of: word, in: bases)
+                // A folder that the script makes first has to count already, or the next scan would find other files.
+                guard let next = places.last(where: facts.isFolder) ?? (word.contains("$") ? nil : places.last) else {
                     continue
                 }
                 bases = bases.filter { $0 != next }.prefix(Self.maxBases - 1) + [next]
@@ -129,7 +132,9 @@ struct CommandWalk {
             let base = path.isWithin(top) ? top : File.split(path).folder
             return hasBuild && !sources.isEmpty && !input.mayBeData && patterns.includes(path, foundIn: base) != false
         }
-        for path in facts.files(matching: sources, in: directory) {
+        let named = facts.files(matching: sources, in: directory)
+        inputs = named.inputs.merging(inputs) { certain, _ in certain }
+        for path in named.pathsInNodes {
             if let name = name(of: path) { inputs[name] = facts.input(at: path, byContent: true) }
         }
     }
@@ -145,7 +150,10 @@ struct CommandWalk {
     }
 
     /// Reads a word that may be a path, or contain some, as `--config=../a.toml` and `../lib:../classes` do.
-    private mutating func read(operand: String, in bases: [String], isProgram: Bool = false) {
+    ///
+    /// - Parameter isValue: whether the word is a variable's value. It may then be a secret, which must not become a name in
+    ///   the state file.
+    private mutating func read(operand: String, in bases: [String], isProgram: Bool = false, isValue: Bool = false) {
         for part in operand.split(whereSeparator: { "=:,".contains($0) }).map(String.init) {
             let isCode = isProgram || NodeTemplate.isCode(part)
             // JSON that each node has for itself is its data.
@@ -166,7 +174,10 @@ struct CommandWalk {
                     addFiles(in: path, where: NodeTemplate.isCode)
                 }
             }
-            if found.isEmpty, !isSource, mayBeRead, part.contains("/") || bases != [folder], !optional.contains(part),
+            let mayBePath =
+                isValue
+                ? ["./", "../", directory].contains(where: part.hasPrefix) : part.contains("/") || bases != [folder]
+            if found.isEmpty, !isSource, mayBeRead, mayBePath, !optional.contains(part),
                 let name = paths(of: part, in: bases).last.flatMap(name)
             {
                 inputs[name] = ProgramInput(fingerprint: .output, mayBeData: true)
@@ -250,7 +261,7 @@ struct CommandWalk {
             return templatePaths.contains(name) && (isProgram || isOriginal) ? name : nil
         }
         if isInANode(path) { return nil }
-        return path.isWithin(directory) ? ".." + Substring(path.utf8.dropFirst(directory.utf8.count)) : path
+        return ProgramInput.name(of: path, in: directory)
     }
 
     private var isOriginal: Bool { File.normalised("\(directory)/\(node.template)") == folder }

@@ -21,18 +21,19 @@ final class FileFacts {
     private static let maxSourceBytes = 1 << 20
     private static let maxTreeEntries = 10_000
     private static let maxCachedFiles = 2 * ProjectSources.maxFiles
+    private static let maxCachedPatterns = 64
     private static let toolFolders = ["/usr", "/bin", "/sbin", "/opt", "/nix", "/snap"]
     /// The folders that hold other people's code, or a compiler's output.
     private static let skippedFolders: Set<String> = ["node_modules", "__pycache__", "vendor", "target", "venv"]
 
     private let loop: EventLoop
     private var nodeFolder = ""
-    /// The turn of the loop in which `infos`, `programs`, `trees` and `matches` were filled.
+    /// The turn of the loop in which `infos`, `programs` and `trees` were filled.
     private var turn: Instant?
     private var infos: [String: FileInfo?] = [:]
     private var programs: [[String]: String?] = [:]
     private var trees: [String: [String]] = [:]
-    private var matches: [[String]: [String]] = [:]
+    private var named: [[String]: NamedSources] = [:]
     private var fingerprints: [String: (FileInfo, Fingerprint)] = [:]
     private var sources: [String: (FileInfo, Source)] = [:]
 
@@ -46,7 +47,7 @@ final class FileFacts {
         infos = [:]
         programs = [:]
         trees = [:]
-        matches = [:]
+        if named.count > Self.maxCachedPatterns { named = [:] }
         if fingerprints.count > Self.maxCachedFiles { fingerprints = [:] }
         if sources.count > Self.maxCachedFiles { sources = [:] }
     }
@@ -131,13 +132,14 @@ final class FileFacts {
     }
 
     /// Returns the files that the key `sources` names.
-    func files(matching patterns: [String], in directory: String) -> [String] {
-        if let known = matches[patterns] { return known }
-        var tree = SourceTree()
-        tree.add(SourcePatterns(patterns, in: directory))
-        for (path, info) in tree.files { infos[path] = info }
-        matches[patterns] = Array(tree.files.keys)
-        return matches[patterns] ?? []
+    func files(matching patterns: [String], in directory: String) -> NamedSources {
+        var found = named.removeValue(forKey: patterns + [directory]) ?? NamedSources()
+        found.refresh(patterns, in: Layout(directory: directory), at: loop.now) { path in
+            infos[path] = nil
+            return input(at: path, byContent: true)
+        }
+        named[patterns + [directory]] = found
+        return found
     }
 
     /// Returns the paths of the files below a folder, without hidden ones and those of nodes.

@@ -73,15 +73,18 @@ struct Imports {
     ///   - home: the folder of the source file.
     ///   - roots: where Python looks for absolute names.
     func files(besides home: String, roots: [String], _ facts: FileFacts) -> [String] {
-        paths.compactMap {
-            Self.file(at: File.normalised("\(home)/\($0)"), facts) ?? Self.file(ofPackage: $0, from: home, facts)
+        let named: [String] = paths.flatMap { name in
+            Self.file(at: File.normalised("\(home)/\(name)"), facts).map { [$0] }
+                ?? Self.files(ofPackage: name, from: home, facts)
         }
-            + (embedded.isEmpty ? [] : facts.files(matching: embedded.map { "\(home)/\($0)" }, in: home))
-            + modules.flatMap { module in
-                let dots = module.prefix { $0 == "." }.count
-                let above = File.normalised(home + String(repeating: "/..", count: max(0, dots - 1)))
-                return Self.files(ofModule: module, in: dots == 0 ? roots : [above], facts)
-            }
+        let matched: [String] =
+            embedded.isEmpty ? [] : facts.files(matching: embedded.map { "\(home)/\($0)" }, in: home).paths
+        let imported = modules.flatMap { module -> [String] in
+            let dots = module.prefix { $0 == "." }.count
+            let above = File.normalised(home + String(repeating: "/..", count: max(0, dots - 1)))
+            return Self.files(ofModule: module, in: dots == 0 ? roots : [above], facts)
+        }
+        return named + matched + imported
     }
 
     /// Returns the source folder of a package in an npm workspace; nil for an installed dependency. npm represents a
@@ -95,12 +98,13 @@ struct Imports {
         return folder?.split(separator: "/").contains("node_modules") == false ? folder : nil
     }
 
-    /// Returns the file that an import such as `@shop/shared` or `shared/prices` leads to in a workspace.
-    private static func file(ofPackage name: String, from home: String, _ facts: FileFacts) -> String? {
+    /// Returns the file that an import such as `@shop/shared` or `shared/prices` leads to in a workspace, and the
+    /// package.json that decides this.
+    private static func files(ofPackage name: String, from home: String, _ facts: FileFacts) -> [String] {
         let parts = name.split(separator: "/")
         let length = name.hasPrefix("@") ? 2 : 1
         guard let root = folder(ofPackage: parts.prefix(length).joined(separator: "/"), from: home, facts) else {
-            return nil
+            return []
         }
         let inner = (["."] + parts.dropFirst(length)).joined(separator: "/")
         let exports = manifest(in: root, facts)?["exports"]
@@ -116,7 +120,7 @@ struct Imports {
         let path = target?.string?.split(separator: "*", omittingEmptySubsequences: false).joined(
             separator: String(star)
         )
-        return file(at: File.normalised("\(root)/\(path ?? inner)"), facts)
+        return file(at: File.normalised("\(root)/\(path ?? inner)"), facts).map { [$0, "\(root)/package.json"] } ?? []
     }
 
     /// Returns the file that a path without its ending stands for, or the main file of a folder.

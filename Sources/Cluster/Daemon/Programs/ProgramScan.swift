@@ -8,6 +8,7 @@ import Posix
 // from the node's command, the scripts that the command runs, and their imports.
 //
 //     ProgramScan    collects a node's ProgramInputs; a CommandWalk does that for one command
+//     NamedSources   has the files of `sources`
 //     MappedFiles    finds the libraries that a running node has loaded
 //     ScriptWords    splits a shell script into programs, operands and variables
 //     Imports        finds the modules that a source file names
@@ -25,6 +26,26 @@ struct ProgramInput {
     /// Whether the file is a command-line argument with an unknown ending. The program may read such a file as its
     /// configuration, or write its data there.
     var mayBeData = false
+
+    /// Returns the name of a file outside the nodes' folders.
+    static func name(of path: String, in directory: String) -> String {
+        path.isWithin(directory) ? ".." + Substring(path.utf8.dropFirst(directory.utf8.count)) : path
+    }
+}
+
+extension ProgramInputs {
+    /// Returns the files of `sources` that were written after the latest successful build, or all if none is recorded.
+    func unbuiltSources(of node: NodeSettings, in layout: Layout) -> [String] {
+        guard node.hooks.build != nil, let sources = node.sources else { return [] }
+        let patterns = SourcePatterns(sources, in: layout.directory)
+        let (built, now) = (BuildResult.lastSuccess(in: layout) ?? 0, Timestamp.now().milliseconds)
+        return compactMap { name, input in
+            guard input.modifiedMilliseconds > built, input.modifiedMilliseconds <= now, let path = input.path else {
+                return nil
+            }
+            return patterns.includes(path, foundIn: layout.directory) == true ? name : nil
+        }
+    }
 }
 
 extension Fingerprint {
@@ -76,8 +97,19 @@ final class ProgramScan {
             }
         }
         if let sources = node.sources { walk.replaceGuesses(by: sources) }
-        for file in node.worker.environmentFiles { walk.add(File.normalised(layout.path(of: file))) }
         var inputs = walk.inputs
+        if node.isJob, node.sources == nil {
+            // A job may seed a file that the other nodes then write to. Running it again would erase their data.
+            inputs = inputs.filter { !$0.hasSuffix(".json") && (!$1.mayBeData || $0.hasSuffix(".sql")) }
+        } else if !node.isJob, let directory = node.worker.directory.map({ _ in node.workingPath(in: layout) }),
+            !layout.directory.isWithin(directory), let inode = facts.info(of: directory)?.identity.inode
+        {
+            // A clean build may replace the folder, and the running process would stay in the deleted one.
+            inputs["the folder \(node.workingDirectory)"] = ProgramInput(fingerprint: Fingerprint(text: "\(inode)"))
+        }
+        for path in node.worker.environmentFiles.map(layout.path).map(File.normalised) {
+            inputs[ProgramInput.name(of: path, in: layout.directory)] = facts.input(at: path, byContent: true)
+        }
         inputs[NodeTemplate.settingsFile] = facts.input(
             at: "\(walk.folder)/\(NodeTemplate.settingsFile)",
             byContent: true

@@ -69,11 +69,17 @@ struct Preflight {
         try PortCheck(layout: layout, loopback: loopback).check(ended.map(plan.node))
     }
 
-    /// Checks each `directory`, unless the hook `setup` or a job may yet make it.
+    /// Checks that each `directory` is safe from `down`, and that it exists, unless the hook `setup` or a job may yet make it.
     private func requireDirectories(of nodes: [NodeSettings]) throws(APIError) {
-        for node in nodes where node.worker.directory != nil && plan.hooks.commands[.setup] == nil {
+        for node in nodes where node.worker.directory != nil {
             let path = node.workingPath(in: layout)
-            guard !path.isWithin(layout.nodePath(node.name)),
+            if node.worker.directory?.contains("{{") == false, layout.isInNodeFolder(Directory.resolved(path)) {
+                throw APIError(
+                    .configuration,
+                    "the `directory` \(path) lies in a node's folder, which `down` deletes; choose another"
+                )
+            }
+            guard plan.hooks.commands[.setup] == nil, !path.isWithin(layout.nodePath(node.name)),
                 (try? FileInfo(at: path, followingLinks: true))?.kind != .folder,
                 !nodes.contains(where: { $0.isJob && node.comesAfter($0) })
             else { continue }

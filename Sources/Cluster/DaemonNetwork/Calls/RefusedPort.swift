@@ -25,6 +25,12 @@ struct RefusedPort {
             return .init(summary, advice: "Listen on {{host}}, or on all addresses")
         }
         guard error.isAddressInUse else { return nil }
+        if isShared, transport == .tcp, book.aliases.published[number] != nil {
+            return .init(
+                "cannot listen on \(port), because `publish` takes it",
+                advice: "Delete that entry, or \(separate)"
+            )
+        }
         let destination = book.destination(asked, transport, from: node)
         if let other = book.socket(transport, at: destination.address)?.node ?? otherNode(than: node, book),
             other != node

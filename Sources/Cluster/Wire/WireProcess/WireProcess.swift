@@ -39,6 +39,7 @@ package final class WireProcess: EventSource {
     /// Nil until a node speaks Maelstrom's protocol.
     private var pipes: PipeCarrier?
     private var forwarders: [UInt16: [PortForwarder]] = [:]
+    var forwardedEndCount = 0
     private var faults = Faults()
     let book = SocketBook()
     private(set) lazy var network = WireNetwork(self)

@@ -56,7 +56,7 @@ package struct Build: Equatable {
         let process = try spawn(in: layout)
         let status = try wait(for: process, until: min(end, deadline ?? end), console, interruption)
         do {
-            try BuildFailure.record(status?.isSuccess == true ? nil : status.map { "\($0)" } ?? "timed out", in: layout)
+            try BuildResult.record(status?.isSuccess == true ? nil : status.map { "\($0)" } ?? "timed out", in: layout)
         } catch {
             console.note("`status` will not know the result of this build: \(error)")
         }

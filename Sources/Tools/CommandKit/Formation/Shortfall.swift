@@ -32,9 +32,17 @@ package struct Shortfall {
 
     private var readyNodes: [NodeStatus] { status.nodes.filter { $0.state == .ready } }
 
+    /// Without a health check, such nodes count as ready between their crashes.
+    private var crashedWithoutLinks: [NodeStatus] {
+        readyNodes.filter { $0.role != nil && $0.lastExit?.explanation != nil && ($0.peers ?? []).isEmpty }
+    }
+
     /// Returns a line for each thing that is missing, after those for the faults.
     package func lines(includingPools: Bool) -> [String] {
         var lines = status.nodes.filter { $0.state != .ready && !$0.isDone }.map(\.stateText)
+        for node in crashedWithoutLinks {
+            lines.append("\(node.nameWithRole) has crashed: \(node.lastExit?.explanation?.summary ?? "see its log")")
+        }
         lines += status.mesh.degree == nil && !status.mesh.isSparse ? missingLinks : separateParts
         if let hook = status.mesh.hook { lines.append("the hook `\(hook)` is still running") }
         if includingPools, lines.isEmpty { lines += poolDifferences }
@@ -72,6 +80,12 @@ package struct Shortfall {
         if !status.mesh.faults.isEmpty { return "Clear the faults with: supervisor heal" }
         if let failed = status.nodes.first(where: { $0.state == .failed }) {
             return "Find out why \(failed.name) failed with: supervisor logs \(failed.name)"
+        }
+        let restarting = status.nodes.filter {
+            $0.role != nil && $0.state != .ready && $0.state.isMeantToRun && $0.lastExit?.explanation != nil
+        }
+        if let crashed = (restarting + crashedWithoutLinks).first {
+            return "Find out why \(crashed.name) has crashed with: supervisor logs \(crashed.name)"
         }
         let explained = status.nodes.filter { $0.reason != nil && !$0.isSlowToStart && $0.waitsFor.isEmpty }
         if status.mesh.hook == nil, let waiting = explained.first(where: { $0.state != .ready }) {

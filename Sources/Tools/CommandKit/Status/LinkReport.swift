@@ -62,12 +62,12 @@ package struct LinkReport {
 
 extension ClusterStatus {
     /// The names that can be the ends of a link.
-    package var members: [String] { nodes.map(\.name) + (hasClient ? [NodeName.client] : []) }
+    package var linkEnds: [String] { nodes.map(\.name) + (hasClient ? [NodeName.client] : []) }
 
     /// A line for the partition, and one for like faults of a node's links.
     package var faultLines: [String] {
         let faults = mesh.faults
-        let links = LinkReport(faults, faults.faultyLinks.map { ($0.first, $0.second) }, among: nodes.count)
+        let links = LinkReport(faults, faults.faultyLinks.map { ($0.first, $0.second) }, among: members.count)
         return (faults.partitionLine.map { [$0] } ?? []) + links.lines
     }
 }

@@ -41,9 +41,11 @@ extension NodeStatus {
         return shown.isEmpty ? "-" : (shown + rest).joined(separator: " ")
     }
 
-    /// `localhost:8004 localhost:9100→9090`, where an arrow leads to another port than the node's main one.
+    /// `localhost:8004 localhost:9100→9090`, where an arrow leads to a port that has another number, and is not the main one.
     package var publishedText: String {
-        published.sorted(by: <).map { "localhost:\($0)" + ($1 == port ? "" : "→\($1)") }.joined(separator: " ")
+        published.sorted(by: <).map { "localhost:\($0)" + ($1 == port || $1 == $0 ? "" : "→\($1)") }.joined(
+            separator: " "
+        )
     }
 
     private func place(of socket: ListeningSocket) -> String {

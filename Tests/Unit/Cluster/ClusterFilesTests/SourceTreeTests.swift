@@ -37,6 +37,7 @@ import Testing
             let layout = Layout(directory: top.path(of: "dev"))
             for name in [
                 "../lib/c.py", "../lib/c.md", "src/a.py", "src/a.md", "src/deep/b.py", "top.md", "node-1/d.md",
+                "node-1/.supervisor-id",
             ] {
                 let path = File.normalised(layout.path(of: name))
                 try Directory.createParents(of: path)

@@ -39,8 +39,11 @@ import Testing
     @Test func documentsHaveTheMembersThatAreDescribed() throws {
         var mesh = MeshStatus(isFormed: true, isConverged: true, links: 1, linksExpected: 1, degree: 3, isSparse: true)
         (mesh.hook, mesh.blocked) = ("ready", 1)
+        mesh.idle = 1
         var node = NodeStatus(name: "node-1", number: 1, state: .ready, port: 4001, isPublic: true, directory: "/x")
         node.isSlowToStart = true
+        node.isJob = true
+        node.published = [8004: 8000]
         (node.role, node.index, node.waitsFor) = ("peer", 1, ["node-2"])
         node.nat = .symmetric
         node.gateway = "127.9.4.1"
@@ -53,6 +56,7 @@ import Testing
         status.lateness = Lateness()
         status.wirePID = 2
         status.hasClient = true
+        status.roles = [ClusterStatus.Role("peer")]
         let progress = MeshProgress(ready: 1, nodes: 1, mesh: mesh)
         let event = ClusterEvent(
             cursor: 1,
@@ -61,6 +65,7 @@ import Testing
             node: "node-1",
             message: "",
             state: .ready,
+            isDone: true,
             mesh: progress,
             partition: [],
             crash: "exit code 3",

@@ -72,6 +72,13 @@ extension SocketCalls {
         if port == 0 { return loopback.hosts != nil && asked.isLocalhost ? .loopbackIPv4(port: 0) : asked }
         // The kernel refuses an address of another machine.
         guard asked.isMulticast || asked.isOfThisMachine else { return asked }
+        // Tornado lets the kernel choose a port for IPv4, which is not translated, and then binds the same one for IPv6.
+        if loopback.hosts != nil, transport == .tcp, asked.isAny, port >= MachineServices.firstEphemeralPort,
+            let inode = try? TCPSocket.inode(serving: .loopbackIPv4(port: port), .tcp),
+            TCPSocket.inodes(heldBy: call.thread).contains(inode)
+        {
+            return asked
+        }
         let published = host.map { loopback.published(asked, by: $0) } ?? asked
         // The wire delivers datagrams for a group itself, so this socket leaves the named port to one for unicasts.
         if asked.isGroup { return published.isGroup ? asked.ipFamily.loopback : published.with(port: 0) }

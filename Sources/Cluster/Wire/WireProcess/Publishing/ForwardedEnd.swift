@@ -28,6 +28,7 @@ final class ForwardedEnd: EventSource {
         let (client, server) = (ForwardedEnd(accepted, wire), ForwardedEnd(unused, wire))
         client.peer = server
         server.peer = client
+        wire.forwardedEndCount += 2
         do throws(SystemCallError) {
             server.isConnecting = try server.socket.connect(to: target) != .connected
             for end in [client, server] {
@@ -103,6 +104,7 @@ final class ForwardedEnd: EventSource {
             try? end.socket.resetWhenClosed(resetting)
             wire.loop.deregister(end)
             end.peer = nil
+            wire.forwardedEndCount -= 1
         }
     }
 }

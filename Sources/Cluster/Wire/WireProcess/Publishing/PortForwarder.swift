@@ -10,6 +10,7 @@ final class PortForwarder: EventSource {
     private static let pause: Duration = .milliseconds(100)
     /// After how many failures in a row the user is told. A node that moves to another port gives its old one up soon.
     private static let failuresBeforeRemark = 50
+    private static let maxEnds = CurrentProcess.maxDescriptors / 2
 
     private let address: SocketAddress
     private unowned let wire: WireProcess
@@ -46,11 +47,16 @@ final class PortForwarder: EventSource {
         failures += 1
         guard failures == Self.failuresBeforeRemark, let node = wire.book.aliases.published[address.port ?? 0]?.node
         else { return }
-        let text = "\(NodeName.name(of: node)) could not be published at \(address), which is tried again: \(error)"
+        let text = "\(NodeName.name(of: node)) could not be reached at \(address) for a while: \(error)"
         wire.book.remark(text, on: [node], limitsFaults: false)
     }
 
     override func ready(_ readiness: Readiness) {
+        // Further clients wait in the kernel's queue, so that the connections between nodes still get descriptors.
+        guard wire.forwardedEndCount < Self.maxEnds else {
+            wire.loop.deregister(self)
+            return retry.set(after: Self.pause)
+        }
         do throws(SystemCallError) {
             guard let client = try listener?.accept() else { return }
             guard let target = wire.book.target(ofPublishedPort: address.port ?? 0) else { return }

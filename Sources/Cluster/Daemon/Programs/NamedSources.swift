@@ -1,0 +1,53 @@
+import Basics
+import ClusterFiles
+import Posix
+
+/// The files that one value of `sources` names, as inputs that all its nodes share.
+///
+/// A save makes the daemon look three times within milliseconds: to compare, to update, and to start the nodes. So it lists
+/// the folders once, and then only checks the files that it has found.
+struct NamedSources {
+    private static let maxAgeOfListing: Duration = .seconds(1)
+    /// A folder that has changed this recently may change again without getting a new time.
+    private static let clockGrainMilliseconds: Int64 = 20
+
+    /// The files outside the nodes' folders.
+    private(set) var inputs: ProgramInputs = [:]
+    /// The others, whose names as inputs depend on the node.
+    private(set) var pathsInNodes: Set<String> = []
+    private var files: [String: FileInfo] = [:]
+    private var folders: [(path: String, info: FileInfo?)] = []
+    private var listedAt: Instant?
+    private var checkedAt: Instant?
+
+    var paths: [String] { Array(files.keys) }
+
+    /// Brings the inputs up to date, once in a turn of the loop.
+    mutating func refresh(_ patterns: [String], in layout: Layout, at now: Instant, read: (String) -> ProgramInput?) {
+        guard exchange(&checkedAt, with: now) != now, !isUnchanged(at: now) else { return }
+        let settled = Timestamp.now().milliseconds - Self.clockGrainMilliseconds
+        var tree = SourceTree()
+        tree.add(SourcePatterns(patterns, in: layout.directory))
+        folders = tree.folders.map { ($0, Self.info(of: $0)) }
+        listedAt = folders.allSatisfy { $0.info?.modifiedMilliseconds ?? 0 < settled } ? now : nil
+        let gone = files.keys.filter { tree.files[$0] == nil }
+        for path in gone + tree.files.filter({ files[$0] != $1 }).keys {
+            let exists = tree.files[path] != nil
+            if !layout.isInNodeFolder(path) {
+                inputs[ProgramInput.name(of: path, in: layout.directory)] = exists ? read(path) : nil
+            } else if exists {
+                pathsInNodes.insert(path)
+            } else {
+                pathsInNodes.remove(path)
+            }
+        }
+        files = tree.files
+    }
+
+    private func isUnchanged(at now: Instant) -> Bool {
+        guard let listedAt, now - listedAt < Self.maxAgeOfListing else { return false }
+        return folders.allSatisfy { Self.info(of: $0) == $1 } && files.allSatisfy { Self.info(of: $0) == $1 }
+    }
+
+    private static func info(of path: String) -> FileInfo? { try? FileInfo(at: path, followingLinks: true) }
+}

@@ -3,8 +3,13 @@ import YAML
 
 /// The services of a compose file, and what they say about each other.
 struct ComposeFile {
-    /// The keys at the top level that matter only where a service uses them.
-    private static let declarations = ["services", "version", "name", "networks", "volumes", "secrets", "configs"]
+    /// The variables that make Compose read other files.
+    static let fileVariables = ["COMPOSE_FILE", "COMPOSE_ENV_FILES", "COMPOSE_DISABLE_ENV_FILE"]
+    static let profilesVariable = "COMPOSE_PROFILES"
+    static let dataWarning =
+        "`supervisor down` deletes the nodes' folders with their data, like `docker compose down -v`; "
+        + "`supervisor down --keep` keeps them"
+    private static let defaultStems = ["compose", "docker-compose"]
     private static let maxQuotationLength = 100
     private static let maxExtensions = 8
 
@@ -14,11 +19,12 @@ struct ComposeFile {
     private(set) var dependencies: [ComposeService.Setting] = []
     /// The words of all commands and variables that may be host names, each with the ports that follow it.
     private(set) var mentionedHosts: [String: [Int]] = [:]
-    private let unknownEntries: [YAMLEntry]
+    private let topLevelKeys: ComposeKeys
 
     init(_ source: DraftSource) throws(YAMLError) {
         self.source = source
-        variables = ComposeVariables(values: source.variables(in: source.dotEnvPath))
+        let expanded = EnvironmentFile(source.read(source.dotEnvPath) ?? [], variables: [:]).values
+        variables = ComposeVariables(values: source.variables(in: source.dotEnvPath).merging(expanded) { $1 })
         let contents = source.contents
         let root = try YAMLNode.parse(contents.span)
         let top = (root.entries ?? []).filter { !$0.key.hasPrefix("x-") }
@@ -27,7 +33,7 @@ struct ComposeFile {
             root["services"] == nil && top.contains { ($0.value["image"] ?? $0.value["build"]) != nil }
             && root["hooks"] == nil
         let written = isFlat ? top : root["services"]?.entries ?? []
-        unknownEntries = isFlat ? [] : top.filter { !Self.declarations.contains($0.key) }
+        topLevelKeys = ComposeKeys(topLevel: isFlat ? [] : top)
         guard (1...DraftSource.maxRoles).contains(written.count) else {
             throw YAMLError(
                 "expected `services` with a mapping of 1 to \(DraftSource.maxRoles) services, or a file named Procfile",
@@ -39,6 +45,7 @@ struct ComposeFile {
             services.append(ComposeService(name: entry.key, role: role, position: entry.keyPosition, entries: entries))
         }
         dependencies = services.flatMap(\.dependencies)
+        shareBuilds()
         placeNumberedServices()
         for service in services { findHosts(in: service) }
     }
@@ -46,13 +53,10 @@ struct ComposeFile {
     var draft: Draft {
         var draft = Draft(origin: source.name)
         draft.top.set("hosts", "separate")
-        for entry in unknownEntries {
-            draft.top.addGap("\(quote(entry)): this was not read, so add the roles or settings that it stands for")
-        }
-        let stem = source.name.split(separator: ".").dropLast().joined(separator: ".")
-        for name in ["yaml", "yml"].map({ "\(stem).override.\($0)" }) where source.exists("\(source.folder)/\(name)") {
-            draft.top.addGap("Compose also reads \(name), which this draft leaves out: add its settings")
-        }
+        draft.top.set("stop", "{timeout: 10s}", comment: "the default of Compose")
+        if services.contains(where: { !volumeNames(of: $0).isEmpty }) { draft.top.addComment("\(Self.dataWarning).") }
+        topLevelKeys.report(in: &draft.top, of: self)
+        reportOtherFiles(in: &draft.top)
         if !hasDefaultServices {
             draft.top.addGap("each service has `profiles`: delete the roles that you do not need")
         }
@@ -66,7 +70,19 @@ struct ComposeFile {
     }
 
     /// Whether Compose starts anything without `--profile`.
-    var hasDefaultServices: Bool { services.contains { $0.items("profiles").isEmpty } }
+    private var hasDefaultServices: Bool { services.contains(where: isEnabled) }
+
+    /// Whether a service gets no nodes because of its `profiles`.
+    func isOptional(_ service: ComposeService) -> Bool { !isEnabled(service) && hasDefaultServices }
+
+    func volumeNames(of service: ComposeService) -> [String] {
+        service.items("volumes").compactMap { ComposeVolume($0.value, in: self).name }
+    }
+
+    /// Returns the absolute paths in a service's `env_file`.
+    func environmentFiles(of service: ComposeService) -> [String] {
+        service.items("env_file").compactMap { path($0.value["path"] ?? $0.value) }
+    }
 
     func isAwaited(_ service: ComposeService, until condition: String) -> Bool {
         dependencies.contains { $0.name == service.name && $0.value == condition }
@@ -74,6 +90,15 @@ struct ComposeFile {
 
     /// Returns the value of a scalar, with its variables resolved.
     func text(_ node: YAMLNode?) -> String? { node?.scalarText.map(variables.resolved) }
+
+    /// Reads a boolean, also in the spellings of YAML 1.1; nil for any other value.
+    func flag(_ node: YAMLNode?) -> Bool? {
+        switch text(node)?.lowercased() {
+        case "true", "yes", "y", "on": true
+        case "false", "no", "n", "off": false
+        default: nil
+        }
+    }
 
     /// Returns the absolute path for one in the compose file.
     func path(_ node: YAMLNode?) -> String? { text(node).map { DraftSource.path(of: $0, in: source.folder) } }
@@ -83,6 +108,38 @@ struct ComposeFile {
         let text = "\(entry.key): \(entry.value.quotation)"
         let shown = text.count > Self.maxQuotationLength ? "\(text.prefix(Self.maxQuotationLength))…" : text
         return "\(source.name):\(entry.keyPosition.line) has `\(shown)`"
+    }
+
+    private func isEnabled(_ service: ComposeService) -> Bool {
+        let active = (variables.values[Self.profilesVariable] ?? "").split { $0 == "," || $0.isWhitespace }
+        let profiles = service.items("profiles").compactMap { text($0.value) }
+        return profiles.isEmpty || active.contains { $0 == "*" || profiles.contains(String($0)) }
+    }
+
+    /// Reports override files, and the settings of Compose in `.env`.
+    private func reportOtherFiles(in top: inout Draft.Section) {
+        let stem = source.name.split(separator: ".").dropLast().joined(separator: ".")
+        let stems = Self.defaultStems.contains(stem) ? Self.defaultStems : [stem]
+        for name in stems.flatMap({ ["\($0).override.yaml", "\($0).override.yml"] }) where source.hasNeighbour(name) {
+            top.addGap("\(name) was not read: add its settings")
+        }
+        let names = variables.values.keys.filter { $0.hasPrefix("COMPOSE_") && $0 != Self.profilesVariable }.sorted()
+        for name in names where Self.fileVariables.contains(name) {
+            top.addGap(".env sets \(name), which this draft ignores: add the settings of the files that Compose reads")
+        }
+        top.addLeftOut(names.filter { !Self.fileVariables.contains($0) }, of: ".env")
+    }
+
+    /// Gives a service the `build` of another one that builds its image.
+    private mutating func shareBuilds() {
+        let images = services.map { service in
+            text(service["image"]?.value).map { $0.contains(":") ? $0 : "\($0):latest" }
+        }
+        let builds = services.map { $0.entries.filter { $0.key == "build" } }
+        for index in services.indices where builds[index].isEmpty && images[index] != nil {
+            let builder = services.indices.first { images[$0] == images[index] && !builds[$0].isEmpty }
+            if let builder { services[index].entries += builds[builder] }
+        }
     }
 
     /// Returns a service's entries that have a value, after those of the service in this file that it extends.
@@ -115,7 +172,7 @@ struct ComposeFile {
     private mutating func findHosts(in service: ComposeService) {
         let commands = ["entrypoint", "command"].compactMap { service[$0]?.value.quotation }
         var texts = (commands + service.environment.compactMap(\.value)).map(variables.resolved)
-        for file in service.items("env_file").compactMap({ path($0.value["path"] ?? $0.value) }) {
+        for file in environmentFiles(of: service) {
             texts += source.variables(in: file).values.sorted()
         }
         let words = texts.joined(separator: " ").split { !$0.isLetter && !$0.isNumber && !"-_.:@".contains($0) }

@@ -46,7 +46,9 @@ extension ComposeRole {
         let shared = (variablesOfFiles["PORT"] ?? dockerfile.environment["PORT"]).flatMap {
             ComposePort.range($0[...])?.first
         }
-        return (known.first { $0 == shared } ?? known.first ?? shared, !known.isEmpty)
+        let port = known.first { $0 == shared } ?? known.first ?? shared
+        if let shared, shared != port { section.addComment("PORT has the number in `port`, but \(shared) in Compose.") }
+        return (port, !known.isEmpty)
     }
 
     /// Sets `publish`, and returns the ports of the container.
@@ -82,9 +84,6 @@ extension ComposeRole {
             claims.publishedPorts.formUnion(needed)
             if outer.lowerBound < 1024 { addGap(item, "unless you are root, `publish` it at a port above 1023") }
             if !Self.localAddresses.contains(port.address) { addComment(item, "it is published at localhost instead") }
-            if item.value.quotation.contains("$") {
-                addComment(item, "`publish` has the value of .env, or the default")
-            }
             return pairs.map { "\($0):\($1)" }
         }
         return []
@@ -115,10 +114,11 @@ extension ComposeRole {
         func named(_ key: String) -> [(name: String, origin: YAMLEntry)] {
             service.items(key).suffix(1).map { (file.text($0.value) ?? "", $0) }
         }
-        let (own, container) = (named("hostname"), named("container_name"))
         let name = YAMLNode(.scalar(YAMLScalar(service.name, style: .plain)), at: service.position)
-        var names = own + [(service.name, YAMLEntry(key: "services", keyPosition: service.position, value: name))]
-        for entry in service["networks"]?.value.entries?.flatMap({ $0.value.entries ?? [] }) ?? [] {
+        var names =
+            named("hostname") + [(service.name, YAMLEntry(key: "services", keyPosition: service.position, value: name))]
+        let networks = service.items("networks").flatMap { $0.value.entries ?? [] }
+        for entry in networks.flatMap({ $0.value.entries ?? [] }) {
             if entry.key == "aliases" {
                 names += (entry.value.items ?? []).compactMap(file.text).map { ($0, entry) }
             } else if entry.key.hasPrefix("ipv") {
@@ -128,7 +128,7 @@ extension ComposeRole {
         for link in file.dependencies where link.origin.key == "links" && link.name == service.name {
             if let alias = link.value { names.append((alias, link.origin)) }
         }
-        return names + container
+        return names + named("container_name")
     }
 
     private static func isHostName(_ name: String) -> Bool {

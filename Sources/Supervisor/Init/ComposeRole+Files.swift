@@ -5,7 +5,7 @@ import YAML
 extension ComposeRole {
     /// A path in the container that a volume or a COPY fills.
     struct Mount {
-        /// The absolute path on this machine; nil for a volume that Docker keeps.
+        /// The absolute path on this machine; nil for a volume that Docker keeps, or a path that begins with `~`.
         let source: String?
         let target: String
         /// The item of `volumes`, until the draft has accounted for it.
@@ -24,7 +24,7 @@ extension ComposeRole {
 
     mutating func translateFolders() {
         let context = readBuild()
-        mounts += service.items("volumes").map(mount)
+        for item in service.items("volumes") { addMount(item) }
         let mounted = containerDirectory.flatMap { claimPlace(of: $0) }
         // A stock server writes its data into the working directory, so it stays in the node's own folder.
         directory = mounted ?? (stockImage == nil ? context : nil)
@@ -33,6 +33,11 @@ extension ComposeRole {
         }
         guard let directory else { return }
         section.set("directory", YAMLText.scalar(Draft.literal(source.rebased(directory))))
+        if let other = claims.directories[directory] {
+            section.addComment("The role \(other) has the same `directory`, and sees the files that this one writes.")
+        } else {
+            claims.directories[directory] = service.role
+        }
     }
 
     /// Replaces a path that leads to a file of the project, also in `--option=PATH`. Any other absolute path is a gap.
@@ -67,13 +72,25 @@ extension ComposeRole {
                     continue
                 }
                 addGap(entry, "nothing is mounted, so make the program use \(pathForProgram(place)) instead")
-            } else if stockImage != nil && directory == nil || mount.target.hasSuffix("/node_modules") {
-                addComment(entry, "the working directory holds these files")
             } else {
-                let own = directory == nil ? "." : pathForProgram("\(source.clusterDirectory)/{{name}}")
-                addGap(entry, "nothing is mounted, so make the program use another folder; the node's own is `\(own)`")
+                reportVolume(entry)
             }
         }
+    }
+
+    private mutating func reportVolume(_ entry: YAMLEntry) {
+        let volume = ComposeVolume(entry.value, in: file)
+        if volume.isBound { return addGap(entry, "nothing is mounted, so make the program use that path instead") }
+        if directory != nil, volume.target.hasSuffix("/node_modules") {
+            return addComment(entry, "the program uses the node_modules of this machine")
+        }
+        let users = file.services.filter { file.volumeNames(of: $0).contains(volume.name ?? "") }
+        let own = directory == nil ? "." : pathForProgram("\(source.clusterDirectory)/{{name}}")
+        let advice =
+            users.count > 1 || volume.name != nil && nodeCount > 1
+            ? "give all nodes of \(users.map(\.role).joined(separator: ", ")) one folder for these files"
+            : "make sure that the program keeps these files in the node's own folder, `\(own)`"
+        addGap(entry, "nothing is mounted, so \(advice)" + (volume.name == nil ? "" : " (\(ComposeFile.dataWarning))"))
     }
 
     /// Reads the Dockerfile, and returns the build's context if that is a folder of this machine.
@@ -85,8 +102,40 @@ extension ComposeRole {
             return nil
         }
         let path = DraftSource.path(of: file.text(entry.value["dockerfile"]) ?? "Dockerfile", in: context)
-        let contents = file.text(entry.value["dockerfile_inline"]).map { Array($0.utf8) } ?? source.read(path)
-        dockerfile = Dockerfile(contents ?? [], target: file.text(entry.value["target"]))
+        let inline = file.text(entry.value["dockerfile_inline"])
+        let name = inline == nil ? source.rebased(path) : "`dockerfile_inline`"
+        let target = file.text(entry.value["target"]) ?? ""
+        // Variables stay unresolved, so that no secret of `.env` reaches the draft through ARG and ENV.
+        let arguments = Dictionary(service.buildArguments.map { ($0.name, $0.value ?? "$\($0.name)") }) { $1 }
+        guard let contents = inline.map({ Array($0.utf8) }) ?? source.read(path) else {
+            addGap(entry, "\(name) cannot be read, so build the program, and check `command`")
+            return context
+        }
+        guard let stage = Dockerfile(contents, target: target.isEmpty ? nil : target, arguments: arguments) else {
+            let missing = target.isEmpty ? "FROM" : "stage \(target)"
+            addGap(entry, "\(name) has no \(missing), so build the program, and check `command`")
+            return context
+        }
+        adopt(stage, context: context)
+        let others = (entry.value.entries ?? []).filter { !["context", "dockerfile"].contains($0.key) }
+        let build = [context, path] + others.map { "\($0.key): \($0.value.quotation)" }.sorted()
+        if let other = claims.builds[build] {
+            addComment(entry, "the role \(other) has the same build")
+        } else {
+            claims.builds[build] = service.role
+            addGap(entry, "do the build steps of \(name) on this machine, and check `command`")
+        }
+        return context
+    }
+
+    private mutating func adopt(_ stage: Dockerfile, context: String) {
+        dockerfile = stage
+        section.addLeftOut(stage.leftOut.map { "`\($0)`" }, of: "the Dockerfile")
+        for line in stage.unread {
+            section.addGap(
+                "the Dockerfile has `\(line.abridged)`: this is not translated, so check whether you need it"
+            )
+        }
         mounts = dockerfile.copies.map { copy in
             let place = DraftSource.path(of: "./\(copy.source)", in: context)
             // `COPY app.py .` puts a file into a folder.
@@ -94,26 +143,16 @@ extension ComposeRole {
             let name = entersFolder ? String(place.split(separator: "/").last ?? "") : "."
             return Mount(source: place, target: DraftSource.path(of: name, in: copy.target))
         }.filter { $0.source.map(source.exists) == true }
-        if claims.dockerfiles.contains(path) {
-            addComment(entry, "an earlier role has the same build, and sees the files that this one writes")
-        } else {
-            addGap(entry, "do the build steps of \(source.rebased(path)) on this machine, and check `command`")
-        }
-        claims.dockerfiles.insert(path)
-        return context
     }
 
-    private func mount(_ item: YAMLEntry) -> Mount {
-        let parts =
-            file.text(item.value)?.split(separator: ":").prefix(2).map(String.init)
-            ?? ["source", "target"].compactMap { file.text(item.value[$0]) }
-        let isBound =
-            parts.count == 2 && ("./".contains(parts[0].first ?? " ") || file.text(item.value["type"]) == "bind")
-        return Mount(
-            source: isBound ? DraftSource.path(of: parts[0], in: source.folder) : nil,
-            target: DraftSource.path(of: parts.last ?? "", in: "/"),
-            unreported: item
-        )
+    private mutating func addMount(_ item: YAMLEntry) {
+        let volume = ComposeVolume(item.value, in: file)
+        var place: String?
+        if volume.isBound, let path = volume.source, !path.hasPrefix("~") {
+            place = DraftSource.path(of: path, in: source.folder)
+        }
+        mounts.append(Mount(source: place, target: volume.target, unreported: item))
+        if let options = volume.options { addComment(item, "`\(options)` is left out") }
     }
 
     /// Returns the existing file or folder behind a path of the container. Its mount then needs no gap.

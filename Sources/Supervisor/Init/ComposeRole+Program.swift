@@ -1,7 +1,7 @@
 import ClusterConfig
 import YAML
 
-/// The command, the variables and the health check.
+/// The command, its environment and the health check.
 extension ComposeRole {
     /// Stands for an unknown program. A role without a command would run the built-in node.
     private static let unknownProgram = "TODO"
@@ -10,7 +10,7 @@ extension ComposeRole {
 
     /// The variables in the service's `env_file`.
     var variablesOfFiles: [String: String] {
-        service.items("env_file").compactMap { file.path($0.value["path"] ?? $0.value) }
+        file.environmentFiles(of: service)
             .reduce([:]) { $0.merging(source.variables(in: $1)) { _, later in later } }
     }
 
@@ -29,7 +29,7 @@ extension ComposeRole {
         section.set("command", list: (assignments.isEmpty ? [] : ["env"] + assignments) + command)
         section.set("env", block: block)
         for (key, ours) in [("tty", "tty"), ("stdin_open", "stdin")] {
-            if ["true", "yes"].contains(file.text(service[key]?.value)?.lowercased()) { section.set(ours, "true") }
+            if file.flag(service[key]?.value) == true { section.set(ours, "true") }
         }
     }
 
@@ -41,12 +41,14 @@ extension ComposeRole {
                 if item.value["format"] != nil {
                     addGap(item, "quotes and ${NAME} in the file count, so check its values")
                 }
-            } else if file.text(item.value["required"]) == "false" {
+            } else if file.flag(item.value["required"]) == false {
                 addComment(item, "add it to `env_file` once it exists")
             } else {
                 addGap(item, "create that file, and add it to `env_file`")
             }
         }
+        for path in paths { reportVariables(inFile: path) }
+        if usesDotEnv { reportVariables(inFile: source.dotEnvPath) }
         let addsDotEnv = usesDotEnv && !paths.contains(source.dotEnvPath)
         section.set(
             "env_file",
@@ -58,20 +60,39 @@ extension ComposeRole {
     /// Returns the command for `health.ready`, if Compose waits for the check. Other checks may never have succeeded, or
     /// may need the services that start later.
     mutating func translateHealthCheck() -> [String]? {
-        guard let entry = service["healthcheck"] else { return nil }
-        let test = entry.value["test"]
-        let words = test?.items?.compactMap(\.scalarText) ?? test?.scalarText.map { ["CMD-SHELL", $0] } ?? []
-        // A check such as `pg_isready` needs the image's Unix socket or its users, and would fail until `up` times out.
-        let needsImage = stockImage?.command.isEmpty == true
-        guard !isJob, !needsImage, file.isAwaited(service, until: "service_healthy"), words.count > 1,
-            words[0].hasPrefix("CMD"),
-            file.text(entry.value["disable"]) != "true"
-        else {
-            addComment(entry, "to make `up` wait for such a check, set `health.ready`")
+        let isAwaited = file.isAwaited(service, until: "service_healthy")
+        guard let (command, entry) = healthCheck else {
+            if isAwaited {
+                section.addGap(
+                    "\(source.name):\(service.position.line) has no health check for \(service.name), but another "
+                        + "service waits for one: if the image has a check, write it in `health.ready`"
+                )
+            }
             return nil
         }
-        let rest = Array(words.dropFirst())
-        return (words[0] == "CMD" ? rest : ["sh", "-c", rest.joined(separator: " ")]).map { translate($0, of: entry) }
+        // A check such as `pg_isready` needs the image's Unix socket or its users, and would fail until `up` times out.
+        let needsImage = stockImage?.command.isEmpty == true
+        if isAwaited, !isJob, !needsImage { return command.map { translate($0, of: entry) } }
+        let origin = entry.key == "build" ? "The Dockerfile has a HEALTHCHECK" : file.quote(entry)
+        let remark = isJob ? "a job has no health check" : "to make `up` wait for such a check, set `health.ready`"
+        section.addComment("\(origin): \(remark).")
+        return nil
+    }
+
+    /// The service's check, or else the Dockerfile's, in the syntax of Compose. Nil if it is disabled.
+    private var healthCheck: (command: [String], origin: YAMLEntry)? {
+        if let entry = service["healthcheck"] {
+            let test = entry.value["test"]
+            let words = test?.items?.compactMap(\.scalarText) ?? test?.scalarText.map { ["CMD-SHELL", $0] } ?? []
+            if file.flag(entry.value["disable"]) == true || words.first == "NONE" { return nil }
+            if words.first == "CMD-SHELL" {
+                return (dockerfile.shell + [words.dropFirst().joined(separator: " ")], entry)
+            }
+            let command = Array(words.dropFirst(words.first == "CMD" ? 1 : 0))
+            if !command.isEmpty { return (command, entry) }
+        }
+        guard let entry = service["build"], !dockerfile.healthCheck.isEmpty else { return nil }
+        return (dockerfile.healthCheck.map { $0.replacing("$", with: "$$") }, entry)
     }
 
     private mutating func translateCommand() -> [String] {
@@ -122,7 +143,7 @@ extension ComposeRole {
         let overridden = Set(service.environment.map(\.name) + ["PORT", ""]).union(variablesOfFiles.keys)
         for (name, value) in dockerfile.environment.sorted(by: { $0.key < $1.key }) where !overridden.contains(name) {
             if name == "PATH" || value.contains("$") {
-                section.addComment("Left out: `ENV \(name)=\(value)` of the Dockerfile.")
+                section.addLeftOut(["`ENV \(name)=\(value)`"], of: "the Dockerfile")
             } else {
                 result += translate(fromDockerfile: [value]).map { (name, $0) }
             }
@@ -144,24 +165,5 @@ extension ComposeRole {
     private mutating func translate(fromDockerfile words: [String]) -> [String] {
         guard let entry = service["build"] else { return [] }
         return words.map { translate($0.replacing("$", with: "$$"), of: entry) }
-    }
-
-    /// Translates the variables and the paths in an argument or a value.
-    private mutating func translate(_ text: String, of entry: YAMLEntry) -> String {
-        for reference in ComposeVariables.references(in: text) {
-            let own = service.environment.last { $0.name == reference.name }?.value ?? variablesOfFiles[reference.name]
-            if let own, !own.contains("$"), own != file.variables.values[reference.name], reference.name != "PORT" {
-                addGap(
-                    entry,
-                    "unlike in Compose, \(reference.name) may have the service's own value here, so check that"
-                )
-            }
-            if file.variables.values[reference.name] != nil {
-                usesDotEnv = true
-            } else if reference.operation.isEmpty || reference.operation.hasSuffix("?") {
-                addGap(entry, "no .env sets \(reference.name), so export it in your shell, or write its value")
-            }
-        }
-        return file.variables.translated(translatePaths(in: text, of: entry))
     }
 }

@@ -1,33 +1,21 @@
 import ClusterConfig
 import YAML
 
-/// Translates one service into a role. The extensions hold its program, its files and its addresses.
+/// Translates one service into a role. The extensions hold its program, variables, files and addresses.
 struct ComposeRole {
     /// What the roles so far have taken or reported.
     struct Claims {
         var nodeCount = 0
         var publishedPorts: Set<Int> = []
-        var dockerfiles: Set<String> = []
+        /// The first role with each build, by the settings of that build.
+        var builds: [[String]: String] = [:]
+        /// The first role in each working directory.
+        var directories: [String: String] = [:]
     }
 
-    private static let translatedKeys: Set<String> = [
-        "image", "build", "entrypoint", "command", "environment", "env_file", "working_dir", "volumes", "ports",
-        "expose", "hostname", "container_name", "networks", "links", "depends_on", "healthcheck", "restart", "scale",
-        "deploy", "profiles", "stop_signal", "stop_grace_period", "tty", "stdin_open",
-    ]
-    /// The beginnings of the keys that only describe or confine a container.
-    private static let harmlessKeys = [
-        "annotations", "attach", "blkio", "cap_drop", "cgroup", "cpu", "develop", "init", "ipc", "label", "log", "mem",
-        "oom", "pid", "platform", "pull_policy", "read_only", "security_opt", "shm_size", "storage_opt", "ulimits",
-    ]
-    private static let adviceByKey = [
-        "user": "the program runs as you, so check that it can",
-        "extends": "that service was not read, so add its settings",
-        "network_mode": "each node has its own localhost, so dial other nodes by their role's name",
-        "extra_hosts": "these names do not resolve, so give the program their addresses",
-        "secrets": "nothing is mounted in /run/secrets, so tell the program where the files are",
-        "configs": "nothing is mounted, so tell the program where the files are",
-    ]
+    private static let maxNodes = 1000
+    private static let conditions = ["service_started", "service_healthy", "service_completed_successfully"]
+    private static let stopSignals = ["TERM", "INT", "HUP", "QUIT", "USR1", "USR2", "KILL"]
 
     let service: ComposeService
     let file: ComposeFile
@@ -62,7 +50,8 @@ struct ComposeRole {
         translateRestart()
         translateStop()
         reportMounts()
-        reportOtherKeys()
+        reportFixedVariables()
+        ComposeKeys(service).report(in: &section, of: file)
         self.claims.nodeCount += nodeCount
     }
 
@@ -72,21 +61,23 @@ struct ComposeRole {
         section.addComment("\(file.quote(entry)): \(remark).")
     }
 
-    private func deployment(_ key: String) -> YAMLEntry? { service["deploy"]?.value.entries?.first { $0.key == key } }
-
     private mutating func translateCount() {
-        if let entry = deployment("replicas") ?? service["scale"] {
-            if let count = file.text(entry.value).flatMap({ Int($0) }), (0...1000 - claims.nodeCount).contains(count) {
+        if let entry = service.replicas {
+            let room = Self.maxNodes - claims.nodeCount
+            if let count = file.text(entry.value).flatMap({ Int($0) }), (0...room).contains(count) {
                 nodeCount = count
             } else {
-                addGap(entry, "set `nodes` to a number; a cluster may have 1000")
+                addGap(entry, "set `nodes` to a number; a cluster may have \(Self.maxNodes)")
             }
         }
-        if let entry = service.items("profiles").first, file.hasDefaultServices {
+        if let entry = service["profiles"], file.isOptional(service) {
+            addComment(entry, "start it with `supervisor add \(service.role)`, or set `nodes: \(max(nodeCount, 1))`")
             nodeCount = 0
-            addComment(entry, "start it with `supervisor add \(service.role)`")
         }
-        nodeCount = min(nodeCount, 1000 - claims.nodeCount)
+        if claims.nodeCount + nodeCount > Self.maxNodes {
+            nodeCount = 0
+            section.addGap("the earlier roles have all \(Self.maxNodes) nodes that a cluster may have: change `nodes`")
+        }
         if nodeCount != 1 { section.set("nodes", "\(nodeCount)") }
         if isJob { section.set("job", "true") }
     }
@@ -94,10 +85,18 @@ struct ComposeRole {
     private mutating func translateDependencies() {
         var roles: [String] = []
         for dependency in service.dependencies {
-            if let other = file.services.first(where: { $0.name == dependency.name }) {
-                if !roles.contains(other.role) { roles.append(other.role) }
-            } else {
-                addGap(dependency.origin, "the file has no such service, so add its role, and name that in `after`")
+            let entry = dependency.origin
+            guard let other = file.services.first(where: { $0.name == dependency.name }) else {
+                addGap(entry, "the file has no such service, so add its role, and name that in `after`")
+                continue
+            }
+            if !roles.contains(other.role) { roles.append(other.role) }
+            let isRequired = nodeCount > 0 && file.flag(entry.value[other.name]?["required"]) != false
+            if isRequired, file.isOptional(other) || file.text(other.replicas?.value) == "0" {
+                addGap(entry, "\(other.role) has no nodes, so set its `nodes`, or remove it from `after`")
+            }
+            if entry.key == "depends_on", let condition = dependency.value, !Self.conditions.contains(condition) {
+                addGap(entry, "this condition is unknown, so check that `after` waits for the right thing")
             }
         }
         section.set("after", list: roles)
@@ -105,7 +104,7 @@ struct ComposeRole {
 
     private mutating func translateRestart() {
         var policy = isJob ? "never" : nil
-        if let entry = deployment("restart_policy") ?? service["restart"] {
+        if let entry = service.restartPolicy {
             let text = file.text(entry.value["condition"] ?? entry.value) ?? "any"
             switch text.prefix(while: { $0 != ":" }) {
             case "no", "none", "false": policy = "never"
@@ -113,8 +112,8 @@ struct ComposeRole {
             case "on-failure": policy = nil
             default: addGap(entry, "set `restart.policy` to always, on-failure or never")
             }
-            if text.contains(":") || entry.value.entries?.contains(where: { $0.key != "condition" }) == true {
-                addComment(entry, "`restart.limit` and `restart.backoff` apply instead of these numbers")
+            if text.contains(":") {
+                addComment(entry, "`restart.limit` applies instead of this number")
             }
         }
         if let policy { section.set("restart", "{policy: \(policy)}") }
@@ -122,13 +121,13 @@ struct ComposeRole {
 
     private mutating func translateStop() {
         var settings: [String] = []
-        if let entry = service["stop_signal"] {
-            let signals = ["TERM", "INT", "HUP", "QUIT", "USR1", "USR2", "KILL"]
-            let text = file.text(entry.value)?.uppercased()
-            if let signal = signals.first(where: { text == $0 || text == "SIG\($0)" }) {
+        let own = service["stop_signal"]
+        if let text = own.map({ file.text($0.value) ?? "" }) ?? dockerfile.stopSignal {
+            if let signal = Self.stopSignals.first(where: { [$0, "SIG\($0)"].contains(text.uppercased()) }) {
                 settings.append("signal: \(signal)")
             } else {
-                addGap(entry, "set `stop.signal` to one of \(signals.joined(separator: ", "))")
+                let origin = own.map(file.quote) ?? "the Dockerfile has `STOPSIGNAL \(text)`"
+                section.addGap("\(origin): set `stop.signal` to one of \(Self.stopSignals.joined(separator: ", "))")
             }
         }
         if let entry = service["stop_grace_period"] {
@@ -143,23 +142,10 @@ struct ComposeRole {
 
     /// Reads a duration that may have several units, such as `1m30s`.
     private static func duration(_ text: String) -> Duration? {
-        let (numbers, units) = (text.split(whereSeparator: \.isLetter), text.split { !$0.isLetter })
+        let numbers = text.split(whereSeparator: \.isLetter)
+        let units = text.split { !$0.isLetter }
         let parts = zip(numbers, units).compactMap { DurationFormat.parse("\($0)\($1)") }
         let sum = parts.reduce(Duration.zero, +)
         return !parts.isEmpty && parts.count == numbers.count && sum <= ConfigLimits.period.upperBound ? sum : nil
-    }
-
-    private mutating func reportOtherKeys() {
-        var harmless = (service["deploy"]?.value.entries ?? []).map { "deploy.\($0.key)" }
-            .filter { $0 != "deploy.replicas" && $0 != "deploy.restart_policy" }
-        if service["networks"] != nil { harmless.append("networks (all nodes share one)") }
-        for entry in service.entries where !Self.translatedKeys.contains(entry.key) {
-            if Self.harmlessKeys.contains(where: { entry.key.hasPrefix($0) }) {
-                harmless.append(entry.key)
-            } else {
-                addGap(entry, Self.adviceByKey[entry.key] ?? "a role has no such key, so check that it runs without")
-            }
-        }
-        if !harmless.isEmpty { section.addComment("Left out: \(harmless.joined(separator: ", ")).") }
     }
 }

@@ -13,29 +13,29 @@ struct ComposeService {
     let name: String
     let role: String
     let position: YAMLPosition
-    let entries: [YAMLEntry]
+    var entries: [YAMLEntry]
 
-    subscript(key: String) -> YAMLEntry? { entries.last { $0.key == key } }
+    /// The entry for a key. A mapping also has the keys that it inherits from an extended service.
+    subscript(key: String) -> YAMLEntry? {
+        let all = entries.filter { $0.key == key }
+        guard let first = all.first else { return nil }
+        return all.dropFirst().reduce(first, Self.merged)
+    }
 
     /// Returns the items of a list or a mapping, each as an entry of its own. Those of an extended service come first.
     func items(_ key: String) -> [YAMLEntry] {
-        entries.filter { $0.key == key }.flatMap { entry in
-            let pairs = entry.value.entries?.map { YAMLNode(.mapping([$0]), at: $0.keyPosition) }
-            return (entry.value.items ?? pairs ?? [entry.value]).map {
-                YAMLEntry(key: key, keyPosition: $0.position, value: $0)
-            }
-        }
+        entries.filter { $0.key == key }.flatMap(Self.items(of:))
     }
 
-    var environment: [Setting] {
-        items("environment").map { item in
-            if let pair = item.value.entries?.first {
-                return Setting(name: pair.key, value: pair.value.scalarText, origin: item)
-            }
-            let text = item.value.scalarText ?? ""
-            let name = String(text.prefix { $0 != "=" })
-            return Setting(name: name, value: name == text ? nil : String(text.dropFirst(name.count + 1)), origin: item)
-        }
+    var environment: [Setting] { items("environment").map(Self.variable) }
+
+    var replicas: YAMLEntry? { deployment("replicas") ?? self["scale"] }
+
+    var restartPolicy: YAMLEntry? { deployment("restart_policy") ?? self["restart"] }
+
+    var buildArguments: [Setting] {
+        let lists = items("build").flatMap { $0.value.entries ?? [] }.filter { $0.key == "args" }
+        return lists.flatMap(Self.items(of:)).map(Self.variable)
     }
 
     /// The services that start before this one, each with its condition or the alias of its link.
@@ -47,6 +47,64 @@ struct ComposeService {
             let parts = (item.value.scalarText ?? "").split(separator: ":").map(String.init)
             return Setting(name: parts.first ?? "", value: parts.dropFirst().first, origin: item)
         }
+    }
+
+    private func deployment(_ key: String) -> YAMLEntry? { self["deploy"]?.value.entries?.first { $0.key == key } }
+
+    private static func items(of entry: YAMLEntry) -> [YAMLEntry] {
+        let pairs = entry.value.entries?.map { YAMLNode(.mapping([$0]), at: $0.keyPosition) }
+        return (entry.value.items ?? pairs ?? [entry.value]).map {
+            YAMLEntry(key: entry.key, keyPosition: $0.position, value: $0)
+        }
+    }
+
+    private static func variable(_ item: YAMLEntry) -> Setting {
+        if let pair = item.value.entries?.first {
+            return Setting(name: pair.key, value: pair.value.scalarText, origin: item)
+        }
+        let (name, value) = ComposeVariables.assignment(item.value.scalarText ?? "")
+        return Setting(name: name, value: value, origin: item)
+    }
+
+    private static func merged(_ base: YAMLEntry, _ own: YAMLEntry) -> YAMLEntry {
+        func pairs(of entry: YAMLEntry) -> [YAMLEntry]? {
+            guard entry.key == "build", entry.value.scalarText != nil else { return entry.value.entries }
+            return [YAMLEntry(key: "context", keyPosition: entry.keyPosition, value: entry.value)]
+        }
+        guard var result = pairs(of: base), let added = pairs(of: own) else { return own }
+        for pair in added {
+            if let index = result.firstIndex(where: { $0.key == pair.key }) {
+                result[index] = merged(result[index], pair)
+            } else {
+                result.append(pair)
+            }
+        }
+        return YAMLEntry(
+            key: own.key,
+            keyPosition: own.keyPosition,
+            value: YAMLNode(.mapping(result), at: own.value.position)
+        )
+    }
+}
+
+/// An item of `volumes`: `[SOURCE:]TARGET[:OPTIONS]`, or the same as a mapping.
+struct ComposeVolume {
+    /// A path or the name of a volume; nil for an anonymous volume or a tmpfs.
+    let source: String?
+    let target: String
+    let options: String?
+    let isBound: Bool
+
+    var name: String? { isBound ? nil : source }
+
+    init(_ node: YAMLNode, in file: ComposeFile) {
+        let parts =
+            file.text(node)?.split(separator: ":", maxSplits: 2).map(String.init)
+            ?? ["source", "target"].compactMap { file.text(node[$0]) }
+        source = parts.count > 1 ? parts[0] : nil
+        target = DraftSource.path(of: parts.prefix(2).last ?? "", in: "/")
+        options = parts.dropFirst(2).first
+        isBound = parts.count > 1 && ("./~".contains(parts[0].first ?? " ") || file.text(node["type"]) == "bind")
     }
 }
 

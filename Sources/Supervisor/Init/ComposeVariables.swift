@@ -17,7 +17,7 @@ struct ComposeVariables {
     /// Bounds the recursion into nested defaults. A longer reference counts as plain text.
     private static let maxReferenceLength = 1000
     /// In cluster.yaml, these stand for the node's own values.
-    private static let namesOfNode = ["PORT", "NODE_ID"]
+    static let namesOfNode = ["PORT", "NODE_ID"]
 
     /// The variables of `.env`. Those of the user's shell are left out, so that a draft depends only on files.
     let values: [String: String]
@@ -40,6 +40,25 @@ struct ComposeVariables {
             case .variable(let reference): translated(reference)
             }
         }.joined()
+    }
+
+    /// Whether a variable has neither a default nor a value that Compose accepts.
+    func lacksValue(for reference: Reference) -> Bool {
+        if let value = values[reference.name] { return value.isEmpty && reference.operation == ":?" }
+        // Compose sets the project's name itself, so its default never applies.
+        return reference.operation.isEmpty || reference.operation.hasSuffix("?")
+            || reference.name == "COMPOSE_PROJECT_NAME"
+    }
+
+    /// Whether the text has a form that the specification lacks, such as `${NAME/a/b}`.
+    static func hasUnknownForm(_ text: String) -> Bool {
+        ComposeVariables(values: [:]).resolved(text.replacing("$$", with: "")).contains("${")
+    }
+
+    /// Splits `NAME=value`. A bare name has no value.
+    static func assignment(_ text: String) -> (name: String, value: String?) {
+        let name = String(text.prefix { $0 != "=" })
+        return (name, name == text ? nil : String(text.dropFirst(name.count + 1)))
     }
 
     static func references(in text: String) -> [Reference] {
@@ -92,10 +111,10 @@ struct ComposeVariables {
     private func translated(_ reference: Reference) -> String {
         let name = reference.name
         if Self.namesOfNode.contains(name) { return Draft.literal(value(of: reference)) }
-        // The error of `${NAME:?}` would hide all gaps, so a missing value is a gap instead.
-        if reference.operation.hasSuffix("?") { return "${\(name)}" }
         if reference.operation.isEmpty { return values[name] == nil ? "${\(name):-}" : "${\(name)}" }
-        return "${\(name)\(reference.operation)\(translated(reference.argument))}"
+        // In a script, the node's shell reads the message of `${NAME:?message}`, and would interpret its quotes.
+        let argument = reference.argument.filter { !reference.operation.hasSuffix("?") || !"'\"`".contains($0) }
+        return "${\(name)\(reference.operation)\(translated(argument))}"
     }
 
     private static func pieces(of text: String) -> [Piece] {

@@ -8,6 +8,7 @@ import YAML
 //     Procfile           makes a role of each process
 //     ComposeFile        reads the services, and answers the questions that concern several of them
 //     ComposeService     one service as it is written; Dockerfile and StockImage know what its image adds
+//     ComposeKeys        names the keys that nothing translates
 //     ComposeRole        translates one service, with ComposeVariables for each `$NAME`
 //
 // Each setting becomes a key if its translation is certain, a comment if the program runs without it, and otherwise a gap.
@@ -33,14 +34,25 @@ struct Draft {
             if !block.isEmpty { settings += ["\(key):"] + block.map { "  \($0)" } }
         }
 
-        mutating func addComment(_ text: String) { comments.append("# \(Draft.printable(text))") }
+        mutating func addComment(_ text: String) {
+            let line = "# \(Draft.printable(text))"
+            if !comments.contains(line) { comments.append(line) }
+        }
+
+        mutating func addLeftOut(_ names: [String], of origin: String? = nil) {
+            let place = origin.map { " from \($0)" } ?? ""
+            if !names.isEmpty { addComment("Left out\(place): \(names.joined(separator: ", ")).") }
+        }
 
         mutating func addGap(_ text: String) {
             if !gaps.contains(Draft.printable(text)) { gaps.append(Draft.printable(text)) }
         }
 
         fileprivate var lines: [String] {
-            let items = gaps.map { "  - " + YAMLText.quoted($0.replacing("${", with: "$${")) }
+            let items = gaps.map { gap in
+                let escaped = gap.replacing("${", with: "$${")
+                return "  - \(YAMLText.quoted(escaped))" + (escaped == gap ? "" : "  # $${ stands for ${")
+            }
             return settings + comments + (items.isEmpty ? [] : ["todo:"] + items)
         }
     }
@@ -64,7 +76,8 @@ struct Draft {
 
     var text: String {
         var lines = ["# Translated from \(Self.printable(origin)); see the supervisor's \(Self.guide)."]
-        lines += top.lines + ["roles:"]
+        // An empty line ends each `todo`, which the `sed` command of the guide relies on.
+        lines += top.lines + ["", "roles:"]
         let blocks = roles.map { ["  \(YAMLText.scalar($0.name)):"] + $0.section.lines.map { "    \($0)" } }
         lines += blocks.joined(separator: [""])
         return lines.joined(separator: "\n") + "\n"

@@ -18,10 +18,14 @@ struct DraftSource {
     var name: String { File.split(path).name }
     var folder: String { File.split(path).folder }
     var dotEnvPath: String { Self.path(of: ".env", in: folder) }
+    var isProcfile: Bool {
+        name.lowercased().contains("procfile") && !name.hasSuffix(".yaml") && !name.hasSuffix(".yml")
+    }
+
+    func hasNeighbour(_ name: String) -> Bool { exists(Self.path(of: name, in: folder)) }
 
     func draft() throws(YAMLError) -> Draft {
-        let isProcfile = name.lowercased().contains("procfile") && !name.hasSuffix(".yaml") && !name.hasSuffix(".yml")
-        return isProcfile ? try Procfile(self).draft : try ComposeFile(self).draft
+        isProcfile ? try Procfile(self).draft : try ComposeFile(self).draft
     }
 
     /// Returns the variables in a file such as `.env`, or none if it is missing.

@@ -50,6 +50,10 @@ extension Init {
             or: advice + ReadableText.forShell(file)
         )
         let console = invocation.console
+        for name in ComposeFile.fileVariables + [ComposeFile.profilesVariable]
+        where !source.isProcfile && CurrentProcess.environment()[name] != nil {
+            console.note("your shell sets \(name), which the draft ignores")
+        }
         if invocation.wantsJSON {
             let gaps = draft.gaps.map { gap -> JSONValue in
                 ["role": gap.role.map(JSONValue.string) ?? .null, "text": .string(gap.text)]

@@ -8,6 +8,11 @@ struct Procfile {
     private static let portDistance = 100
     /// The process that Heroku runs once, before the others.
     private static let release = "release"
+    /// The files in which the programs that run a Procfile find ports, variables and the number of processes.
+    private static let optionFiles = [".foreman", ".forego", ".goreman", ".overmind.env", "Procfile.options"]
+    private static let optionPrefixes = ["OVERMIND_", "HIVEMIND_"]
+    /// The files that count only on Heroku.
+    private static let platformFiles = ["app.json", ".profile", ".profile.d"]
 
     private let source: DraftSource
     private var processes: [(name: String, command: String)] = []
@@ -44,10 +49,21 @@ struct Procfile {
         }
         draft.top.set("worker", block: worker)
         setPorts(in: &draft.top)
+        reportOptions(in: &draft.top)
         draft.roles = zip(Draft.roleNames(for: processes.map(\.name)), processes).map { name, process in
             (name, role(process.name, running: process.command))
         }
         return draft
+    }
+
+    private func reportOptions(in top: inout Draft.Section) {
+        let advice = "check the ports under `overrides`, `env_file`, and each role's `nodes`"
+        for name in Self.optionFiles where source.hasNeighbour(name) { top.addGap("\(name) was not read: \(advice)") }
+        for name in source.variables(in: source.dotEnvPath).keys.sorted()
+        where Self.optionPrefixes.contains(where: { name.hasPrefix($0) }) {
+            top.addGap(".env sets \(name), which this draft ignores: \(advice)")
+        }
+        top.addLeftOut(Self.platformFiles.filter(source.hasNeighbour))
     }
 
     private func setPorts(in top: inout Draft.Section) {

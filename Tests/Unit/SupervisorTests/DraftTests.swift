@@ -35,7 +35,7 @@ struct DraftTests {
         ("command: serve, environment: [a.b=1]", #"command: [env, "a.b=1", serve]"#),
         ("environment: {A: '$B $${C} {{port}} ${PORT:-1}'}", #"A: "${B:-} $${C} {{{{port}} 1""#),
         ("environment: {PORT: 7100}", "port: 7100"),
-        ("environment: ['A=${B:?}']", "no .env sets B"),
+        ("environment: ['A=${B}']", "no .env gives B a value"),
         ("ports: ['127.0.0.1:8000-8001:80-81']", #"publish: ["8000:80", "8001:81"]"#),
         ("ports: [{target: 80, published: '${P:-8080}'}]", #"publish: ["8080:80"]"#),
         ("ports: ['5353:53/udp']", "only TCP is published"),

@@ -1,0 +1,65 @@
+import ClusterConfig
+import YAML
+
+/// The places where `${NAME}` may get another value than in Compose.
+extension ComposeRole {
+    /// The keys whose variables are filled in when the draft is written.
+    private static let fixedKeys = [
+        "build", "container_name", "env_file", "expose", "hostname", "networks", "ports", "profiles", "stdin_open",
+        "stop_grace_period", "stop_signal", "tty", "volumes", "working_dir",
+    ]
+
+    /// Translates the variables and the paths in an argument or a value.
+    mutating func translate(_ text: String, of entry: YAMLEntry) -> String {
+        if ComposeVariables.hasUnknownForm(text) {
+            addGap(entry, "the program gets this form of variable as it is written, so check that")
+        }
+        for reference in ComposeVariables.references(in: text) {
+            let name = reference.name
+            if ComposeVariables.namesOfNode.contains(name) {
+                reportFixed(reference, of: entry)
+                continue
+            }
+            let own = service.environment.last { $0.name == name }?.value ?? variablesOfFiles[name]
+            if let own, !own.contains("$"), own != file.variables.values[name] {
+                addGap(entry, "unlike in Compose, \(name) may have the service's own value here, so check that")
+            }
+            if file.variables.values[name] != nil { usesDotEnv = true }
+            if file.variables.lacksValue(for: reference) {
+                addGap(entry, "no .env gives \(name) a value, so export it in your shell, or write its value")
+            }
+        }
+        return file.variables.translated(translatePaths(in: text, of: entry))
+    }
+
+    mutating func reportFixedVariables() {
+        var entries = Self.fixedKeys.flatMap { service.items($0) }.filter { $0.value["args"] == nil }
+        entries += [service.replicas, service.restartPolicy].compactMap(\.self)
+        entries += service.environment.filter { $0.name == "PORT" }.map(\.origin)
+        for entry in entries {
+            for reference in ComposeVariables.references(in: entry.value.quotation) {
+                reportFixed(reference, of: entry)
+            }
+        }
+    }
+
+    /// Reports the values of a file that use other variables. Compose looks for those in the shell and in `.env` first.
+    mutating func reportVariables(inFile path: String) {
+        let values = source.variables(in: path)
+        for name in Set(values.values.flatMap(ComposeVariables.references).map(\.name)).sorted() {
+            guard values[name] != nil || file.variables.values[name] != nil else { continue }
+            if values[name] == nil { usesDotEnv = true }
+            section.addComment(
+                "Unlike in Compose, your shell cannot override ${\(name)} inside \(source.rebased(path))."
+            )
+        }
+    }
+
+    private mutating func reportFixed(_ reference: ComposeVariables.Reference, of entry: YAMLEntry) {
+        if file.variables.lacksValue(for: reference) {
+            addGap(entry, "no .env gives \(reference.name) a value, so write this setting yourself")
+        } else {
+            addComment(entry, "the draft takes \(reference.name) from .env or the default, never from your shell")
+        }
+    }
+}

@@ -102,10 +102,19 @@ final class Watch {
     }
 
     private func succeeds(_ build: Build) throws(Failure) -> Bool {
+        // With `sources`, a node that started now would count as having the saves that a build has missed.
+        repeat {
+            guard try succeedsOnce(build) else { return false }
+        } while !sources.scope.patterns.isEmpty && duringBuild?.certain.isEmpty == false
+            && !takeSavesMadeDuringBuild().isEmpty
+        return true
+    }
+
+    private func succeedsOnce(_ build: Build) throws(Failure) -> Bool {
         var isRight = true
         lastBuild = build
         do {
-            try build.run(in: layout, console, until: nil, interruption)
+            try build.runCommand(in: layout, console, until: nil, interruption)
         } catch {
             if error.exitCode == .interrupted { throw error }
             tell(error)
@@ -123,6 +132,11 @@ final class Watch {
         let names = exchange(&outputs.givenUp, with: []).map(layout.name).sorted()
         if !names.isEmpty {
             console.note("not building again for \(ReadableText.few(names)), which each build changes")
+        }
+        if case let edits = saves.filter(SourceTree.isHandWritten).map(layout.name).sorted(), !edits.isEmpty {
+            console.note(
+                "\(ReadableText.few(edits)) changed during the build; if the next one finds nothing to do, save again"
+            )
         }
         return saves
     }
@@ -159,10 +173,6 @@ final class Watch {
         if let build = Build(before), !unbuilt.isEmpty || build != lastBuild {
             // After a failed build, only a save is a reason to try again.
             guard !saves.isEmpty, try succeeds(build) else { return false }
-            // With `sources`, a node that started now would count as having the saves that this build has missed.
-            while !before.sources.isEmpty, duringBuild?.certain.isEmpty == false, !takeSavesMadeDuringBuild().isEmpty {
-                guard try succeeds(build) else { return false }
-            }
         }
         guard let started = try update(client, before: before, for: exchange(&unbuilt, with: [])) else { return false }
         noteRound(causedBy: saves.union(change?.inputs ?? []), since: start, before, hadEffect: !started.isEmpty)
@@ -240,6 +250,7 @@ final class Watch {
         -> [String]?
     {
         let start = Timestamp.now()
+        for path in saves { PythonCache.removeStaleCode(of: path, console) }
         let added: NodeNames
         do {
             let shell = usesOwnShell ? CurrentProcess.environment() : nil

@@ -74,6 +74,8 @@ enum Up {
                 return before.flatMap(Build.init)
             }
         } else if let plan {
+            // A first build has had no state folder for its result.
+            if plan.hooks.build != nil { try reporting(BuildResult.record(nil, in: layout)) }
             invocation.noteUnused(by: plan, in: layout)
             if (try? FileInfo(at: layout.configFile)) == nil {
                 Init.suggestDraft(in: layout, after: "supervisor down", invocation.console)

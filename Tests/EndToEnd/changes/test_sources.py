@@ -170,3 +170,44 @@ def test_a_node_that_starts_before_the_build_of_an_edit_stays_out_of_date(projec
     project.say("start", 1)
     assert "restarted node-1: page.in has changed" in project.say("up", 1, "--update")
     assert project.out_of_date() == [[]]
+
+
+def test_a_node_that_is_added_before_the_build_of_an_edit_is_out_of_date(project):
+    project.write("page.in", "one")
+    project.configure(sources=["page.in"], hooks={"build": "cp page.in page.html"})
+    project.say("up", 1)
+    project.write("page.in", "two")
+    project.say("add")
+    assert project.out_of_date() == [["page.in"]] * 2
+    project.say("up", 2, "--update")
+    assert project.out_of_date() == [[]] * 2
+
+
+#: Reads its source, and the first time also stands in for a user who then saves.
+SAVING_BUILD = "cp page.in page.html; sleep 0.05; grep -q two page.in || echo two > page.in"
+
+
+def test_a_source_that_changes_during_a_build_is_named(project):
+    project.write("page.in", "one")
+    project.configure(sources=["page.in"], hooks={"build": SAVING_BUILD})
+    assert "page.in changed during the build" in project.say("up", 1)
+    assert "during the build" not in project.say("restart", "all", "--update")
+
+
+def test_the_watch_starts_no_node_before_it_has_built_a_save_made_during_its_first_build(project):
+    project.write("page.in", "one")
+    project.configure(sources=["page.in"], hooks={"build": SAVING_BUILD + "; ls -d node-* > seen || true"})
+    with project.watching() as output:
+        output.expect("watching")
+        assert (project.path("page.html").read_text(), project.path("seen").read_text()) == ("two\n", "")
+
+
+def test_the_watch_deletes_code_that_python_has_compiled_in_the_second_of_a_save(project):
+    project.write("__pycache__/words.any.pyc", "")
+    with project.watching() as output:
+        output.expect("watching")
+        project.write("../saved", "WORD = 'other'\n")
+        os.utime(project.path("__pycache__/words.any.pyc"), (0, project.path("../saved").stat().st_mtime))
+        project.path("../saved").rename(project.path("words.py"))
+        output.expect("words.py has changed")
+        assert not project.path("__pycache__/words.any.pyc").exists()

@@ -9,7 +9,7 @@ package enum BuildResult {
 
     private static func pathOfSuccess(in layout: Layout) -> String { "\(layout.stateFolder)/.built.tmp" }
 
-    /// Returns when a build has last succeeded, in milliseconds since 1970; nil if that was before the cluster existed.
+    /// Returns when a build has last succeeded, in milliseconds since 1970; nil if none is recorded.
     package static func lastSuccess(in layout: Layout) -> Int64? {
         try? FileInfo(at: pathOfSuccess(in: layout)).modifiedMilliseconds
     }

@@ -277,8 +277,9 @@ final class Node {
             fingerprints[name] = .output
         }
         // A process that starts between an edit and its build runs the old output, and so stays out of date.
-        if let earlier = started?.inputs, started?.settings.sources == settings.sources {
-            for name in inputs.unbuiltSources(of: settings, in: services.layout) { fingerprints[name] = earlier[name] }
+        let earlier = started?.settings.sources == settings.sources ? started?.inputs : nil
+        for name in inputs.unbuiltSources(of: settings, in: services.layout) {
+            fingerprints[name] = earlier?[name] ?? .replaced
         }
         started = Start(settings: settings, configuration: configuration, inputs: fingerprints, time: .now())
         started?.isOfEarlierDaemon = false

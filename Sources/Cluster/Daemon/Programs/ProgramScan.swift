@@ -34,11 +34,12 @@ struct ProgramInput {
 }
 
 extension ProgramInputs {
-    /// Returns the files of `sources` that were written after the latest successful build, or all if none is recorded.
+    /// Returns the files of `sources` that were written after the latest successful build.
     func unbuiltSources(of node: NodeSettings, in layout: Layout) -> [String] {
-        guard node.hooks.build != nil, let sources = node.sources else { return [] }
+        guard node.hooks.build != nil, let sources = node.sources, let built = BuildResult.lastSuccess(in: layout)
+        else { return [] }
         let patterns = SourcePatterns(sources, in: layout.directory)
-        let (built, now) = (BuildResult.lastSuccess(in: layout) ?? 0, Timestamp.now().milliseconds)
+        let now = Timestamp.now().milliseconds
         return compactMap { name, input in
             guard input.modifiedMilliseconds > built, input.modifiedMilliseconds <= now, let path = input.path else {
                 return nil

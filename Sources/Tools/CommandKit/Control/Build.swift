@@ -17,12 +17,15 @@ package struct Build: Equatable {
 
     private let command: [String]
     private let timeout: Duration
+    /// The lists of `sources`.
+    private let sources: [[String]]
 
     /// Returns nil if there is no such hook.
     package init?(_ plan: ClusterPlan) {
         guard let command = plan.hooks.build else { return nil }
         self.command = command
         timeout = plan.hooks.buildTimeout
+        sources = plan.allRoles.compactMap(\.sources).distinct
     }
 
     /// Takes the hook from a running daemon, which knows the cluster's file and variables.
@@ -30,14 +33,34 @@ package struct Build: Equatable {
         guard let command = comparison.build else { return nil }
         self.command = command
         timeout = .seconds(comparison.buildSeconds)
+        sources = comparison.sources
     }
 
     private var text: String { command.map(ReadableText.forShell).joined(separator: " ") }
 
-    /// Runs the command, and throws unless it succeeds.
+    /// Runs the command, and throws unless it succeeds. Names the sources that have changed meanwhile, because a node
+    /// that starts now counts as having them.
     ///
     /// - Parameter watch: nil if the command does not watch for Ctrl-C yet.
     package func run(in layout: Layout, _ console: Console, until deadline: Instant?, _ watch: SignalWatch? = nil)
+        throws(Failure)
+    {
+        let start = Timestamp.now().milliseconds
+        try runCommand(in: layout, console, until: deadline, watch)
+        let time = start...max(start, Timestamp.now().milliseconds)
+        var tree = SourceTree()
+        for patterns in sources { tree.add(SourcePatterns(patterns, in: layout.directory)) }
+        let late = tree.files.filter { time.contains($0.value.modifiedMilliseconds) }.keys.map(layout.name).sorted()
+        if late.isEmpty { return }
+        console.note(
+            "\(ReadableText.harmless(ReadableText.few(late))) changed during the build, which may have missed that\n"
+                + "If that was your edit, save it again, and type: supervisor restart all --update\n"
+                + "If the build writes there, exclude its output from `sources` with a leading !"
+        )
+    }
+
+    /// Only runs the command, for a caller that watches the sources itself.
+    package func runCommand(in layout: Layout, _ console: Console, until deadline: Instant?, _ watch: SignalWatch?)
         throws(Failure)
     {
         guard CurrentProcess.environment()[Self.variable] != layout.directory else {

@@ -70,6 +70,7 @@ struct NodeExporter {
             hasShell: FirstProcess.isShell(command, of: settings, in: files.directory),
             readiness: readiness,
             variables: defaults.merging(variables) { _, own in own }
+                .merging(settings.meshVariables(besides: withFiles)) { _, ofMesh in ofMesh }
                 .merging(settingsOfMesh(settings, variables)) { _, stronger in stronger }
                 .filter { !settings.program.isBuiltIn || Self.defaults[$0.key] != $0.value },
             ports: settings.isJob ? [] : ports(of: settings),
@@ -181,9 +182,6 @@ struct NodeExporter {
             "NODE_ID": place.shared?.name ?? plan.exportedName(of: node.number),
             "PORT": String(place.port(0, of: node.number, plan)),
             "PUBLIC": String(node.isPublic), "WEBSOCKET": String(node.usesWebSocket),
-            "TOPOLOGY": plan.mesh.topology.rawValue, "DEGREE": String(plan.mesh.degree),
-            "DURABILITY": plan.mesh.durability.rawValue,
-            "ALLOWED_ORIGINS": plan.mesh.allowedOrigins.joined(separator: ","),
         ]
         for (index, port) in node.namedPorts.enumerated() {
             variables[port.variable] = String(place.port(index + 1, of: node.number, plan))

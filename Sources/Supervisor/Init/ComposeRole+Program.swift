@@ -6,7 +6,7 @@ extension ComposeRole {
     /// Stands for an unknown program. A role without a command would run the built-in node.
     private static let unknownProgram = "TODO"
     /// The variables that the supervisor sets itself, whatever `env` says.
-    private static let overriddenNames = ["PUBLIC", "WEBSOCKET", "TOPOLOGY", "DEGREE", "DURABILITY", "ALLOWED_ORIGINS"]
+    private static let overriddenNames = ["PUBLIC", "WEBSOCKET"]
 
     /// The variables in the service's `env_file`.
     var variablesOfFiles: [String: String] {

@@ -350,3 +350,22 @@ extension NodeSettings {
     /// The `NODE_ID` that cluster.yaml gives to a program of the user's own, in place of the node's name.
     package var ownID: String? { isBuiltIn ? nil : environment["NODE_ID"] }
 }
+
+extension NodeSettings {
+    /// Returns the variables that stand for the keys of `mesh`.
+    ///
+    /// A program of the user's may mean something else by a name such as ALLOWED_ORIGINS. So a key that has its default
+    /// leaves such a program's own variable alone.
+    package func meshVariables(besides own: [String: String]) -> [String: String] {
+        let usual = MeshPolicy()
+        var variables: [String: String] = [:]
+        func add(_ name: String, _ value: String, isUsual: Bool) {
+            if isBuiltIn || !isUsual || own[name] == nil { variables[name] = value }
+        }
+        add("TOPOLOGY", mesh.topology.rawValue, isUsual: mesh.topology == usual.topology)
+        add("DEGREE", String(mesh.degree), isUsual: mesh.degree == usual.degree)
+        add("DURABILITY", mesh.durability.rawValue, isUsual: mesh.durability == usual.durability)
+        add("ALLOWED_ORIGINS", mesh.allowedOrigins.joined(separator: ","), isUsual: mesh.allowedOrigins.isEmpty)
+        return variables
+    }
+}

@@ -70,10 +70,7 @@ struct NodeEnvironment {
         variables["NODE_ID"] = settings.ownID ?? settings.name
         variables["PUBLIC"] = String(settings.isPublic)
         variables["WEBSOCKET"] = String(settings.usesWebSocket)
-        variables["TOPOLOGY"] = settings.mesh.topology.rawValue
-        variables["DEGREE"] = String(settings.mesh.degree)
-        variables["DURABILITY"] = settings.mesh.durability.rawValue
-        variables["ALLOWED_ORIGINS"] = settings.mesh.allowedOrigins.joined(separator: ",")
+        for (name, value) in settings.meshVariables(besides: variables) { variables[name] = value }
         variables.merge(additions.fixed) { _, fixed in fixed }
         variables[ProcessMarker.variable] = marker
         return variables

@@ -59,6 +59,16 @@ import Testing
         #expect(try variables(dotEnv: "SUPERVISOR_SOCKET=/other\n")["SUPERVISOR_SOCKET"] == "/run/s.sock")
     }
 
+    @Test func anOwnProgramKeepsItsVariableUnlessTheKeyOfTheMeshIsSet() throws {
+        let dotEnv = "ALLOWED_ORIGINS=http://localhost:3000\nDEGREE=celsius\n"
+        let own = try variables(dotEnv: dotEnv) {
+            $0.worker.command = ["python3", "app.py"]
+            $0.mesh.degree = 12
+        }
+        #expect(own["ALLOWED_ORIGINS"] == "http://localhost:3000" && own["DEGREE"] == "12")
+        #expect(try variables(dotEnv: dotEnv)["ALLOWED_ORIGINS"] == "")
+    }
+
     @Test func theNodeIsToldWhatItIs() throws {
         let variables = try variables {
             $0.overrides[2] = NodeOverride()

@@ -63,13 +63,14 @@ package final class DaemonWaiter {
     func checkDeadline(waitingFor daemon: Int32?, since start: Instant, lacking lack: String? = nil) throws(Failure) {
         // The caller may have waited without watching the signals.
         _ = try which(of: [], until: .origin)
-        let isStopped = try isStopped(daemon)
         let now = MonotonicClock.now()
+        guard now >= min(end(ofWaitSince: start), start + Self.silence) else { return }
+        let isStopped = try isStopped(daemon)
         if now >= end(ofWaitSince: start) {
             if let lack, !isStopped { throw .unfinished(lack) }
             throw .daemonSilent(layout, daemon, isStopped: isStopped)
         }
-        guard now - start >= Self.silence, isStopped || lack == nil else { return }
+        guard isStopped || lack == nil else { return }
         let process = daemon.map { "\($0)" } ?? "unknown"
         let state = isStopped ? "is suspended; resume it with: kill -CONT \(process)" : "has not answered yet"
         let note = "waiting for the daemon (process \(process)), which \(state)"

@@ -7,6 +7,7 @@
 #include <signal.h>
 #include <string.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 // A read of another process's memory fails as a whole if it ends in a page that is not mapped.
@@ -19,7 +20,7 @@ enum linux_file_effect linux_effect_on_files(const struct linux_call *call) {
     case __NR_sync:
     case __NR_syncfs:
     case __NR_msync: return LINUX_FILE_SYNC_ALL;
-    case __NR_pwritev2: return LINUX_FILE_SYNCHRONOUS_WRITE;
+    case __NR_pwritev2: return call->arguments[5] & (RWF_SYNC | RWF_DSYNC) ? LINUX_FILE_SYNCHRONOUS_WRITE : LINUX_FILE_WRITE;
 #ifdef __NR_open
     case __NR_open:
     case __NR_creat:
@@ -30,10 +31,10 @@ enum linux_file_effect linux_effect_on_files(const struct linux_call *call) {
     case __NR_ftruncate: return LINUX_FILE_TRUNCATE;
     case __NR_truncate: return LINUX_FILE_TRUNCATE_BY_NAME;
     case __NR_fallocate: return LINUX_FILE_ALLOCATE;
-    case __NR_write:
-    case __NR_writev:
-    case __NR_pwrite64:
-    case __NR_pwritev: return LINUX_FILE_WRITE;
+#ifdef __NR_open
+    case __NR_link:
+#endif
+    case __NR_linkat: return LINUX_FILE_LINK;
 #ifdef __NR_open
     case __NR_unlink: return LINUX_FILE_UNLINK;
     case __NR_rename:
@@ -41,7 +42,7 @@ enum linux_file_effect linux_effect_on_files(const struct linux_call *call) {
     case __NR_renameat:
     case __NR_renameat2: return LINUX_FILE_RENAME;
     case __NR_unlinkat: return LINUX_FILE_UNLINK;
-    default: return LINUX_FILE_LINK;
+    default: return LINUX_FILE_WRITE;
     }
 }
 

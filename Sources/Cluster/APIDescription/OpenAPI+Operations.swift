@@ -70,6 +70,7 @@ extension Route.Operation {
                 OpenAPI.parameter("nodes", in: "query", "Names or numbers with commas, or all.", ["type": "string"]),
                 OpenAPI.parameter("for", in: "query", "For how many seconds the nodes have no process.", seconds),
                 OpenAPI.parameter("torn", in: "query", "The share of unsynchronised appends that stays.", share),
+                OpenAPI.parameter("sectors", in: "query", "Whether files are torn only at sector boundaries.", flag),
             ]
         case .writeBack:
             return [OpenAPI.parameter("file", in: "query", "The only file to write back.", ["type": "string"])]
@@ -129,6 +130,7 @@ extension Route.Operation {
                 ),
                 OpenAPI.parameter("file", in: "query", "A pattern for the file of that call.", ["type": "string"]),
                 OpenAPI.parameter("after", in: "query", "Whether the call is carried out first.", flag),
+                OpenAPI.parameter("sectors", in: "query", "Whether the file needs an append across sectors.", flag),
                 OpenAPI.parameter(
                     "delay",
                     in: "query",

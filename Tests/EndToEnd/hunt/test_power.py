@@ -144,6 +144,45 @@ def test_an_append_is_torn_and_the_rest_survives_the_next_cut(cluster):
     assert content(cluster, "log") == "one\nsec"
 
 
+def test_a_tear_at_sectors_needs_an_append_across_a_boundary(cluster):
+    sizes = {(0, 100): 0, (500, 12): 500, (500, 13): 512, (512, 512): 512, (510, 400): 512, (10, 4000): 2048}
+    for old, added in sizes:
+        do(cluster, f"FILE = '{old}+{added}'; os.fsync(put(FILE, 'a' * {old})); put(FILE, 'b' * {added})")
+    assert post(cluster, "power/cut?nodes=1&for=3600&torn=0.5&sectors=true")[0] == 200
+    assert {(old, added): len(content(cluster, f"{old}+{added}")) for old, added in sizes} == sizes
+
+
+class TestTornJournal:
+    """store.py cannot read a journal with a torn line."""
+
+    def test_a_finding_says_that_its_tear_lies_inside_a_sector(self, store):
+        store.promises(settle="100ms")
+        for words, is_said in ("torn 80%", True), ("torn 80% at sectors", False):
+            store.story("0ms write v1 at node-1 and wait", f"1ms power {words} for 1ms", nodes=1)
+            assert ("inside a sector" in store.run(*AGAIN, code=BROKEN).stdout) == is_said
+
+    def test_a_cut_waits_for_the_record_that_crosses_a_sector(self, store):
+        store.runs("flushes")
+        store.promises(keep="[sh, -c, 'cp \"$HUNT_HISTORY\" \"$SEEN\"']", requests=LOG)
+        store.environment["SEEN"] = str(store.folder.parent / "seen.json")
+        source = (store.folder / "store.py").read_text()
+        store.write("store.py", source.replace("in journal]", 'in journal if line.endswith("\\n")]'))
+        power = "0ms power torn 30% at sectors for 1ms before 1 sync * across sectors"
+        store.passes(power, "10ms write 45 values at node-1 and wait", nodes=1)
+        [fault] = json.loads(Path(store.environment["SEEN"]).read_text())["faults"]
+        assert [(loss["offset"], loss["torn"]) for loss in fault["lost"]] == [(512, True)]
+
+    @pytest.mark.long
+    def test_a_search_tears_a_short_record(self, store):
+        store.runs("flushes")
+        store.promises(settle="1s")
+        with store.start("hunt", "--nodes", 1, "--faults", "power", "--seed", 1) as hunt:
+            assert any("journal is torn" in line for line in hunt.stdout)
+            # Shrinking would take a minute, because each life waits for a node that cannot start.
+            hunt.terminate()
+            assert "inside a sector" not in hunt.stdout.read()
+
+
 #: What a node does with the file `f`, whose 10 bytes are synchronised, and its size after a cut that tears in the middle.
 SIZINGS = {
     "os.ftruncate(f, 30); mmap.mmap(f, 0)[10:] = b'x' * 20": 10,

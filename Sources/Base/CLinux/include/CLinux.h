@@ -232,6 +232,38 @@ struct linux_opening {
 /// The caller passes a buffer for the path. Swift would import an array in the struct as a huge tuple, which slows the build.
 int linux_read_opening(const struct linux_call *call, struct linux_opening *opening, char *path, size_t room);
 
+enum linux_disk_operation {
+    LINUX_DISK_NOTHING,
+    LINUX_DISK_SYNC,
+    LINUX_DISK_SYNC_FILE_SYSTEM,
+    LINUX_DISK_SYNC_MEMORY,
+    LINUX_DISK_WRITE,
+    LINUX_DISK_COPY,
+    LINUX_DISK_SPLICE,
+    LINUX_DISK_CLONE,
+    LINUX_DISK_ALLOCATE,
+};
+
+/// The arguments of a call that writes or synchronises.
+struct linux_disk_request {
+    enum linux_disk_operation operation;
+    /// The caller's descriptors. The source is -1 unless the call copies.
+    int target, source;
+    int64_t offset, source_offset, bytes;
+    unsigned flags;
+};
+
+enum linux_disk_need { LINUX_NEEDS_NOTHING, LINUX_NEEDS_SPACE, LINUX_NEEDS_SYNC };
+
+/// 1 for all calls but io_submit(2).
+int linux_disk_request_count(const struct linux_call *call);
+
+/// Accepts any call. The operation is LINUX_DISK_NOTHING if the arguments are invalid or cannot be read.
+struct linux_disk_request linux_read_disk_request(const struct linux_call *call, int index);
+
+/// Takes duplicates of the request's descriptors, and leaves their offsets alone.
+enum linux_disk_need linux_need_of_disk_request(const struct linux_disk_request *request, int target, int source);
+
 /// Makes answers faster where the kernel can.
 void linux_hasten_answers(int intercepted);
 

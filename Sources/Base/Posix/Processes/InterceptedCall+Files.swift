@@ -11,7 +11,7 @@ extension InterceptedCall {
         /// Opens a file for writing, or writes to it with `RWF_SYNC`. Synchronous writes are on the disk when they return.
         case open(path: String, isSynchronous: Bool, mayCreate: Bool, truncates: Bool)
         /// Writes to a descriptor, which need not be that of a file.
-        case write(path: String)
+        case write
         /// `truncate`, `ftruncate` or `fallocate`, of which the last never shrinks a file.
         case resize(path: String, bytes: Int, mayShrink: Bool)
         /// The path is the old name.
@@ -35,7 +35,7 @@ extension InterceptedCall {
         case LINUX_FILE_SYNC_ONE: .sync(path: path)
         case LINUX_FILE_SYNC_ALL: .syncAll
         case LINUX_FILE_SYNCHRONOUS_WRITE: .open(path: path, isSynchronous: true, mayCreate: false, truncates: false)
-        case LINUX_FILE_WRITE: .write(path: path)
+        case LINUX_FILE_WRITE: .write
         case LINUX_FILE_RENAME: .rename(path: try self.path(in: readOpening()))
         case LINUX_FILE_UNLINK: .unlink(path: try self.path(in: readOpening()))
         case LINUX_FILE_OPEN: try opening()

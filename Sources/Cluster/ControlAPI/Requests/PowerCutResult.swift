@@ -58,6 +58,8 @@ package struct FileLoss: Equatable, Sendable {
         ]
     }
 
+    package var isTornInsideSector: Bool { isTorn && !offset.isMultiple(of: FileTear.sectorBytes) }
+
     /// The loss in words, as in `node-1/log loses 3 bytes that were not synchronised ("v1\n")`.
     package var sentence: String {
         let quote = text.map {

@@ -47,7 +47,7 @@ extension ControlServer {
         if isAfter, !InterceptedCalls.outlastSignals {
             throw APIError(.conflict, "a trap after a call needs Linux 5.19")
         }
-        return FileTrap(
+        var trap = FileTrap(
             id: network.traps.makeID(),
             FileCall(operation, of: request.head.query("file") ?? "*"),
             of: try request.head.query("from").map(findNode)?.name,
@@ -55,6 +55,8 @@ extension ControlServer {
             isAfter: isAfter,
             delay: try request.seconds("delay") ?? .zero
         )
+        if try request.flag("sectors") { trap.condition = try pageCache().hasAppendAcrossSectors }
+        return trap
     }
 
     func cutPower(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
@@ -85,7 +87,7 @@ extension ControlServer {
             cache: try pageCache(),
             nodes: nodes,
             downtime: downtime,
-            tornShare: share
+            tear: FileTear(keeping: share, isAtSectors: try request.flag("sectors"))
         )
         cut.begin { [self] outcome in
             for node in nodes {

@@ -28,8 +28,7 @@ struct PowerCut {
     let nodes: [Node]
     /// How long the nodes stay dead; nil to let the restart policy decide.
     let downtime: Duration?
-    /// How much of an unsynchronised append stays.
-    let tornShare: Double
+    let tear: FileTear
 
     func begin(done: @escaping (Result<PowerCutResult, APIError>) -> Void) {
         let (others, now) = (watchProcesses(), waiters.loop.now)
@@ -80,7 +79,7 @@ struct PowerCut {
         var result = PowerCutResult(nodes: nodes.map(\.name))
         for node in nodes {
             try withAPIError(.internalError, "the nodes are killed, but not all files of \(node.name) were put back") {
-                try cache.lose(changesOf: node.name, keeping: tornShare, into: &result)
+                try cache.lose(changesOf: node.name, tear: tear, into: &result)
             }
             let lost = result.losses.filter { $0.node == node.name }.map(\.sentence)
             let message = "\(node.name): power cut; " + (lost.isEmpty ? "nothing is lost" : ReadableText.few(lost))

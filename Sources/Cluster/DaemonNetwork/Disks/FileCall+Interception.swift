@@ -35,13 +35,10 @@ extension FileCall {
 extension InterceptedCall {
     /// Returns the error with which a failing disk ends this call; nil if the call does not need the disk.
     func diskError(in layout: Layout) -> Result? {
-        switch try? fileEffect() {
-        case .syncAll: return .diskBroken
-        case .sync(let path): return layout.holdsData(at: Directory.resolved(path)) ? .diskBroken : nil
-        case .write(let path):
-            let isFile = (try? FileInfo(at: path, followingLinks: true))?.kind == .regular
-            return isFile && layout.holdsData(at: Directory.resolved(path)) ? .diskFull : nil
-        default: return nil
+        switch need(ofDiskAt: layout.directory, holding: layout.holdsData) {
+        case .space: .diskFull
+        case .sync: .diskBroken
+        case nil: nil
         }
     }
 }

@@ -1,3 +1,4 @@
+import ControlAPI
 import Glibc
 import Posix
 
@@ -70,12 +71,12 @@ struct FileImage {
     /// Returns this image cut off within what was appended since an earlier one; nil if no byte of an append would stay.
     ///
     /// Changes in place are never torn: a disk writes whole sectors, and programs such as etcd rely on that.
-    func torn(since old: FileImage, keeping share: Double) -> FileImage? {
-        guard case let kept = Int(Double(size - old.size) * share), kept > 0, let change = difference(from: old),
+    func torn(since old: FileImage, by tear: FileTear) -> FileImage? {
+        guard let tornSize = tear.size(from: old.size, to: size), let change = difference(from: old),
             change.offset >= old.size - Self.maxRewrittenBytes
         else { return nil }
         var torn = FileImage()
-        torn.size = old.size + kept
+        torn.size = tornSize
         for (start, block) in blocks where start < torn.size {
             let count = min(Self.blockBytes, torn.size - start)
             torn.blocks[start] = Array(block[..<count] + Self.zeros[count...])

@@ -17,6 +17,8 @@ package struct FileTrap {
     let isAfter: Bool
     /// How long the call waits before the trap springs, as on a slow disk. Further matching calls wait with it.
     let delay: Duration
+    /// A further test that a call has to pass before it counts.
+    package var condition: (FileCall, _ node: String) -> Bool = { _, _ in true }
 
     package init(id: Int, _ call: FileCall, of node: String?, nth: Int, isAfter: Bool, delay: Duration) {
         self.id = id
@@ -30,6 +32,7 @@ package struct FileTrap {
     fileprivate func matches(_ other: FileCall, of caller: String) -> Bool {
         other.operation == call.operation && (node ?? caller) == caller
             && [other.file, File.split(other.file).name].contains { (name: String) in fnmatch(call.file, name, 0) == 0 }
+            && condition(other, caller)
     }
 }
 

@@ -231,10 +231,19 @@ package final class PageCache {
 
     // MARK: Losing
 
+    /// Returns whether the file of a node's call has an unsynchronised append that crosses a sector boundary.
+    package func hasAppendAcrossSectors(at call: FileCall, of node: String) -> Bool {
+        var crosses = false
+        follow(node) { () throws(SystemCallError) in
+            try findNewFiles()
+            let info = try FileInfo(at: Directory.path(of: call.file, in: layout.nodePath(node)))
+            crosses = try files[info.identity]?.hasAppendAcrossSectors() == true
+        }
+        return crosses
+    }
+
     /// Takes from a node's files what was not synchronised. The node may have no process.
-    ///
-    /// - Parameter share: how much of an append stays.
-    package func lose(changesOf node: String, keeping share: Double, into result: inout PowerCutResult)
+    package func lose(changesOf node: String, tear: FileTear, into result: inout PowerCutResult)
         throws(SystemCallError)
     {
         defer { forget(node) }
@@ -254,7 +263,7 @@ package final class PageCache {
                 if reason == nil, try file.mayHaveForeignChanges() {
                     reason = "a program other than \(node) has opened it for writing"
                 }
-                if reason == nil, let loss = try file.loseChanges(of: node, named: name, keeping: share) {
+                if reason == nil, let loss = try file.loseChanges(of: node, named: name, tear: tear) {
                     result.losses.append(loss)
                 }
             } catch  where error.isPermissionDenied {

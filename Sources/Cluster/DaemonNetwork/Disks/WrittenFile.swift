@@ -60,23 +60,32 @@ final class WrittenFile {
     }
 
     /// Restores the last synchronised content and returns the loss, or nil. All writers must have exited.
-    ///
-    /// - Parameter share: how much of an append stays.
-    func loseChanges(of node: String, named name: String, keeping share: Double) throws(SystemCallError) -> FileLoss? {
+    func loseChanges(of node: String, named name: String, tear: FileTear) throws(SystemCallError) -> FileLoss? {
         guard !isSynchronous, let durable else { return nil }
         guard let current = try image() else {
             self.durable = nil
             return nil
         }
-        // Do not tear a file that one call or one write beyond its end has extended: it never had a size in between.
-        let isSized = presetSize > durable.size || file.hasHole(in: durable.size..<max(durable.size, current.size))
-        let torn = isSized ? nil : current.torn(since: durable, keeping: share)
+        let torn = wasSized(from: durable.size, to: current.size) ? nil : current.torn(since: durable, by: tear)
         guard let lost = current.difference(from: torn ?? durable) else { return nil }
         try (torn ?? durable).write(to: try File.open(link, .reopening), over: current)
         let first = current.bytes(at: lost.offset, count: min(lost.bytes, Self.maxQuoteBytes))
         let isText = !first.isEmpty && first.allSatisfy { (0x20...0x7E).contains($0) || "\r\n\t".utf8.contains($0) }
         let text = isText ? String(decoding: first, as: UTF8.self) : nil
         return FileLoss(node: node, file: name, offset: lost.offset, bytes: lost.bytes, isTorn: torn != nil, text: text)
+    }
+
+    /// Returns whether the file has an unsynchronised append that crosses a sector boundary.
+    func hasAppendAcrossSectors() throws(SystemCallError) -> Bool {
+        guard !isSynchronous, let durable else { return false }
+        let size = Int(try info().sizeInBytes)
+        return FileTear.boundaries(from: durable.size, to: size) != nil && !wasSized(from: durable.size, to: size)
+    }
+
+    /// Returns whether one call, or one write beyond its end, has extended the file. Such a file cannot be torn, because it
+    /// never had a size in between.
+    private func wasSized(from oldSize: Int, to newSize: Int) -> Bool {
+        presetSize > oldSize || file.hasHole(in: oldSize..<max(oldSize, newSize))
     }
 
     private func image() throws(SystemCallError) -> FileImage? {

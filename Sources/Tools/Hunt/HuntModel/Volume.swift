@@ -62,6 +62,8 @@ package struct Volume: Sendable {
 
     package var allowsBursts: Bool { !sizes.isEmpty }
 
+    package func allows(burstOf count: Int) -> Bool { sizes.contains { $0 >= count } }
+
     /// The sizes that have been tried, and whose reads are complete.
     package var testedSizes: [Int] {
         let sizes = sizes.map { min($0, tested, readable) }.filter { $0 > 1 }.distinct

@@ -191,6 +191,7 @@ final class StoryPlayer {
                 "nth": trigger.nth, "half": fault.kind.tearsMessage, "type": trigger.type, "from": sender,
                 "call": trigger.fileCall?.operation.rawValue, "file": trigger.fileCall?.file,
                 "after": trigger.isAfterCall, "delay": trigger.delay.map { Double($0) / 1_000 },
+                "sectors": trigger.isAcrossSectors,
             ]
         )
         senders[index] = sender

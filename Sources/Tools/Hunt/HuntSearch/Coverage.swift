@@ -51,6 +51,7 @@ package struct Coverage: Sendable {
     private var faultsAtFileCalls: [FileCall: Int] = [:]
     private var reboots = 0
     private var cutsWithLosses = 0
+    private var hasTornFile = false
     private var typesAtFaults: Set<String> = []
     private var crashedLives = 0
     /// The first crash with each reason, and how many there were.
@@ -96,6 +97,7 @@ package struct Coverage: Sendable {
         countExcuses(in: history)
         hookFailure = history.hookFailure ?? hookFailure
         cutsWithLosses += effective.count { !$0.losses.isEmpty }
+        if effective.flatMap(\.losses).contains(where: \.isTorn) { hasTornFile = true }
         leaderChanges += history.leaderChanges.count
         if typesAtFaults.count < Self.maxTypes {
             typesAtFaults.formUnion(effective.compactMap { $0.active.message?.name ?? $0.active.fault.race?.type })
@@ -234,6 +236,7 @@ package struct Coverage: Sendable {
                 "files have lost unsynchronised data in \(cutsWithLosses) of \(ReadableText.count($0, "power cut"))"
             },
             faults[.power] == nil ? nil : "not checked: the fsync of folders; a power cut here keeps every file's name",
+            lineOnTears, lineOnMappedMemory,
             lineOnExcuses,
             idle == 0 ? nil : "not counted: \(ReadableText.count(idle, "fault")) that had no effect",
             missingKinds.isEmpty
@@ -247,6 +250,15 @@ package struct Coverage: Sendable {
                 : nil,
             suggestsRebind ? "not tried: NATs that forget their mappings; add them with --faults usual,rebind" : nil,
         ].compactMap(\.self)
+    }
+
+    private var lineOnTears: String? {
+        guard faults[.power] != nil, !hasTornFile else { return nil }
+        return "not checked: torn files; a power cut tears only an unsynchronised append that crosses a sector boundary"
+    }
+
+    private var lineOnMappedMemory: String? {
+        faults[.diskError] == nil ? nil : "not checked: writes through mapped memory; a failing disk here takes them"
     }
 
     /// Says how far the lives have reached into snapshots and recovery.

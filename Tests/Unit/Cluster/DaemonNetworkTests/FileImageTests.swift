@@ -1,4 +1,5 @@
 import Basics
+import ControlAPI
 import Posix
 import TestSupport
 import Testing
@@ -62,12 +63,23 @@ struct FileImageTests {
         #expect(both[1].difference(from: both[1]) == nil)
     }
 
+    @Test(arguments: [0, 1, 500, 511, 512, 513], [0.01, 0.3, 0.99])
+    func aTearAtSectorsTakesTheNearestBoundaryInsideTheAppend(old: Int, share: Double) {
+        for new in [0, 100, 512, 513, 1_024, 1_025, 9_000] {
+            let exact = old + Int(Double(new - old) * share)
+            let inside = stride(from: 0, to: new, by: 512).filter { $0 > old }
+            let nearest = inside.reversed().min { (one: Int, other: Int) in abs(one - exact) < abs(other - exact) }
+            #expect(FileTear(keeping: share, isAtSectors: true).size(from: old, to: new) == nearest)
+            #expect(FileTear(keeping: 0, isAtSectors: true).size(from: old, to: new) == nil)
+        }
+    }
+
     @Test func onlyAnAppendIsTorn() throws {
         let filler = String(repeating: ".", count: 600)
         let all = try images("[1]", "[1,234]", "a" + filler, "b" + filler + "1234")
-        #expect(all[1].torn(since: all[0], keeping: 0.5)?.bytes(at: 0, count: 9) == Array("[1,23".utf8))
-        #expect(all[1].torn(since: all[0], keeping: 0) == nil)
-        #expect(all[0].torn(since: all[1], keeping: 0.5) == nil)
-        #expect(all[3].torn(since: all[2], keeping: 0.5) == nil)
+        #expect(all[1].torn(since: all[0], by: FileTear(keeping: 0.5))?.bytes(at: 0, count: 9) == Array("[1,23".utf8))
+        #expect(all[1].torn(since: all[0], by: FileTear(keeping: 0)) == nil)
+        #expect(all[0].torn(since: all[1], by: FileTear(keeping: 0.5)) == nil)
+        #expect(all[3].torn(since: all[2], by: FileTear(keeping: 0.5)) == nil)
     }
 }

@@ -19,6 +19,8 @@ struct RecoverySchedule: Sendable {
     private static let maxShareOfRounds = 0.125
     /// A story with more faults is too hard to shrink after it has got another.
     private static let maxFaultsOfCause = 4
+    /// With power cuts, a story tears an append after so many usual ones.
+    private static let tearCycle = 10
 
     /// The small stories take turns. Without known calls on files, the turn of a call goes to a usual story.
     private enum SmallTurn: CaseIterable { case reboot, call, callOrElseReboot }
@@ -34,6 +36,7 @@ struct RecoverySchedule: Sendable {
     private var drawn = 0
     private var usualStories = 0
     private var isSmallOneDue = false
+    private var nextTear = Self.cycle
     private var turns = (small: 0, large: 0)
     private var storiesAtSnapshot = 0
     /// The time that the other stories have taken beyond that of the bursts.
@@ -66,6 +69,11 @@ struct RecoverySchedule: Sendable {
     mutating func next(for profile: Profile, within time: Duration, in rollout: Story? = nil) -> Attempt? {
         searchTime = max(searchTime, time)
         var draw = StoryDraw(profile, seed: "\(seed) recovery \(drawn)")
+        if rollout == nil, usualStories >= nextTear, let story = draw.tornAppend() {
+            nextTear = usualStories + Self.tearCycle
+            drawn += 1
+            return Attempt(story, for: .search, by: draw.used)
+        }
         var story: Story?
         if allowsBursts(within: time), credit >= .zero { story = large(&draw, within: time, in: rollout) }
         if story == nil, exchange(&isSmallOneDue, with: false) { story = small(&draw, in: rollout) }

@@ -114,7 +114,11 @@ extension Fault {
             { if $0.race == nil { $0.length = min($0.length, Self.moment) } },
             { $0.trigger?.nth = 1 },
             { $0.trigger?.delay = nil },
-            { if $0.kind.amount?.option != nil { $0.amount = 0 } },
+            {
+                if $0.kind.amount?.option != nil { $0.amount = 0 }
+                $0.tearsInsideSectors = false
+            },
+            { $0.tearsInsideSectors = false },
             { if $0.kind == .kill, $0.titles.count > 1 { $0.titles.removeLast() } },
             {
                 if $0.kind == .kill, $0.titles.isEmpty {

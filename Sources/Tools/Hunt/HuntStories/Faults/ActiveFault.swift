@@ -124,6 +124,7 @@ extension ActiveFault {
         let subject = nodes == [call.from] ? "it" : nodeName(call.from)
         let verb = operation == .unlink ? "deletes" : "\(operation.rawValue)s"
         let details = [
+            trigger.isAcrossSectors ? "an append has crossed a sector boundary" : nil,
             trigger.nth == 1 ? nil : "call \(trigger.nth) of its kind",
             trigger.delay.map { "the disk has held such calls for \(ReadableText.span(.milliseconds($0)))" },
         ].compactMap(\.self)

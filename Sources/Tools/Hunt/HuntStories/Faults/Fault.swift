@@ -10,6 +10,8 @@ package struct Fault: Hashable, Sendable {
         /// Nil for a message. The call has to come from the first node that the fault names, if it names any.
         package var fileCall: FileCall?
         package var isAfterCall = false
+        /// Whether a call counts only while its file has an unsynchronised append that crosses a sector boundary.
+        package var isAcrossSectors = false
         /// How long the daemon delays the call, as a slow disk would. Other nodes can reach the same call meanwhile, and
         /// then crash at it too.
         package var delay: Milliseconds?
@@ -48,6 +50,8 @@ package struct Fault: Hashable, Sendable {
     package var length: Milliseconds
     package var titles: [Title] = []
     package var amount = 0
+    /// Whether a power cut tears files at any byte, as `torn` without `at sectors` does. The search never sets this.
+    package var tearsInsideSectors = false
     package var trigger: Trigger?
     /// Nil unless the kind is `race`.
     package var race: Race?
@@ -76,6 +80,8 @@ package struct Fault: Hashable, Sendable {
 
     /// An amount in percent, as a number from 0 to 1.
     var share: Double { Double(amount) / 100 }
+
+    var tearsAtSectors: Bool { kind.losesWrites && amount > 0 && !tearsInsideSectors }
 
     /// No fault of a story has the length 0.
     var isRestartInRace: Bool { length == 0 }

@@ -9,7 +9,9 @@ extension [PastFault] {
     ///   - occasion: returns the words that open a fault's sentence.
     package func sentences(lastStart: Duration, occasion: (PastFault) -> String) -> [Sentence] {
         let beginnings: [Sentence] = flatMap { fault in
-            ([occasion(fault) + fault.beginning] + fault.sentencesOnLosses).map { (fault.time.lowerBound, $0) }
+            ([occasion(fault) + fault.beginning] + fault.sentencesOnLosses + fault.sentencesOnSectors).map {
+                (fault.time.lowerBound, $0)
+            }
                 + moves(of: fault)
         }
         // An end is worth a sentence only if something follows it, and no fault like it goes on.
@@ -66,6 +68,15 @@ extension PastFault {
     fileprivate var ending: String? {
         kind.changesMembers && (isStuck || !hadEffect)
             ? "\(active.node) does not finish its \(kind.name)" : active.ending
+    }
+
+    fileprivate var sentencesOnSectors: [String] {
+        let files = losses.filter(\.isTornInsideSector).map(\.file)
+        if files.isEmpty { return [] }
+        return [
+            "the tear in \(ReadableText.few(files)) lies inside a sector, but a disk writes each sector whole; "
+                + "to see whether the finding needs that, write `torn \(active.amount)% at sectors` in the story"
+        ]
     }
 
     fileprivate var sentencesOnLosses: [String] {

@@ -184,6 +184,7 @@ extension Fault {
         if let form = kind.amount, form.option == nil || amount != 0 {
             words += [form.option ?? "by", "\(amount)\(form.unit.rawValue)"]
         }
+        if tearsAtSectors { words += ["at", "sectors"] }
         if !kind.isInstant || length > 1 { words += [kind.changesMembers ? "over" : "for", "\(length)ms"] }
         guard let trigger else { return words + (race?.words ?? []) }
         return words + trigger.words
@@ -209,6 +210,7 @@ extension Fault {
         }
         while let title = try line.title(ofMessage: true) { titles.append(title) }
         amount = try kind.amount?.read(from: &line) ?? 0
+        if kind.losesWrites, amount > 0 { tearsInsideSectors = try !line.skipSectors(after: "at") }
         let word = kind.changesMembers ? "over" : "for"
         if line.skip(word) {
             length = try line.milliseconds(in: 1...Story.times.upperBound)
@@ -238,7 +240,7 @@ extension Fault {
                 let kinds = Kind.allCases.filter(\.beginsAtFileCalls).map(\.name)
                 throw line.mistake("only \(ReadableText.list(kinds)) can begin at a call on a file")
             }
-            trigger = try Trigger(atFileCall: &line)
+            trigger = try Trigger(atFileCall: &line, of: kind)
         } else if titles.contains(.caller) {
             throw line.expected("the call, such as \"before 1 rename snapshot.new\"")
         }
@@ -271,9 +273,10 @@ extension Fault.Trigger {
     }
 
     fileprivate var words: [String] {
-        let event =
+        var event =
             fileCall.map { [isAfterCall ? "after" : "before", "\(nth)", $0.text] }
             ?? ["on", "\(nth)", type ?? "*"] + (from.map { ["from", $0.word] } ?? [])
+        if isAcrossSectors { event += ["across", "sectors"] }
         return event + (delay.map { ["taking", "\($0)ms"] } ?? []) + (timeout.map { ["and", "wait", "\($0)ms"] } ?? [])
     }
 
@@ -287,7 +290,7 @@ extension Fault.Trigger {
         if try line.skipWait() { timeout = try line.milliseconds(in: 1...Story.times.upperBound) }
     }
 
-    fileprivate init(atFileCall line: inout StoryLine) throws(StoryError) {
+    fileprivate init(atFileCall line: inout StoryLine, of kind: Fault.Kind) throws(StoryError) {
         let isAfter = line.words.popFirst() == "after"
         let operations = FileCall.Operation.allCases
         if let word = line.words.first, operations.contains(where: { $0.rawValue == word }) {
@@ -299,6 +302,8 @@ extension Fault.Trigger {
         }
         guard let file = line.words.popFirst() else { throw line.expected("a file, or a pattern such as *.wal") }
         self.init(FileCall(operation, of: String(file)), nth: nth, isAfter: isAfter)
+        isAcrossSectors = try line.skipSectors(after: "across")
+        if isAcrossSectors, !kind.losesWrites { throw line.mistake("only power can wait for a call across sectors") }
         if line.skip("taking") { delay = try line.milliseconds(in: 1...Story.times.upperBound) }
         if try line.skipWait() { timeout = try line.milliseconds(in: 1...Story.times.upperBound) }
     }

@@ -62,6 +62,13 @@ struct StoryLine {
         return true
     }
 
+    /// Reads a preposition and `sectors`, and returns whether they were there.
+    mutating func skipSectors(after preposition: String) throws(StoryError) -> Bool {
+        guard skip(preposition) else { return false }
+        guard skip("sectors") else { throw expected("\"sectors\"") }
+        return true
+    }
+
     /// Reads a type of message; nil stands for any.
     mutating func type() throws(StoryError) -> String? {
         guard let type = words.popFirst() else { throw expected("a type of message, or *") }

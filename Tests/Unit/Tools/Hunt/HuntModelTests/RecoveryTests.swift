@@ -40,6 +40,7 @@ private func probe(of count: Int) -> Story {
         "kill caller for 20ms before 2 rename snap/*.tmp and wait 500ms",
         "kill for 20ms after 1 rename dump.tmp taking 400ms", "power node-2 torn 30% for 20ms after 1 sync *",
         "disk-error follower-1 for 20ms", "command compact node-1",
+        "power torn 30% at sectors for 20ms before 2 sync * across sectors taking 100ms",
     ])
     func aStepIsReadBackFromItsText(step: String) throws {
         let text = "nodes 3\n5ms \(step)\n"
@@ -53,6 +54,8 @@ private func probe(of count: Int) -> Story {
         ("kill for 5ms before 1 read a", "expected one of create, sync"),
         ("kill for 5ms after 1 sync", "expected a file"), ("kill for 5ms after sync a", "a count first"),
         ("kill all for 5ms", "leave out \"all\""), ("disk_error node-1 for 5ms", "did you mean disk-error?"),
+        ("power torn 30% at pages for 5ms", "expected \"sectors\""),
+        ("kill for 5ms before 1 sync a across sectors", "only power can"),
         ("command compact at node-1 and wait", "a story cannot wait for a command"),
     ])
     func aMistakeIsExplained(step: String, words: String) {
@@ -149,6 +152,21 @@ private func probe(of count: Int) -> Story {
         let faults = (0..<5).flatMap { _ in draw.series().faults }
         #expect(Set(faults.map(\.amount)) == [50])
         #expect(faults.contains { $0.trigger == nil } == reads)
+    }
+
+    @Test(arguments: [0, 1_000])
+    func theSearchTearsOnlyAtSectors(volume: Int) throws {
+        var profile = Profile(nodes: 3, settle: .seconds(1))
+        profile.wantedKinds = [.power]
+        profile.volume = Volume(wanted: volume)
+        var draw = StoryDraw(profile, seed: "1")
+        let drawn = draw.tornAppend()
+        let aimed = try #require(drawn)
+        #expect((aimed.volume > 0) == (volume > 0))
+        for story in [aimed] + (0..<20).map({ _ in draw.episode(maxFaults: 2) }) {
+            let saved = try Story(parsing: story.text(comments: []))
+            #expect(saved.faults.allSatisfy { !$0.tearsInsideSectors })
+        }
     }
 
     @Test func noEpisodePausesANodeThatItKeepsDead() {

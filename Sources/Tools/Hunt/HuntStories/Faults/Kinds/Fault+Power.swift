@@ -17,7 +17,11 @@ extension Fault.Kind {
                 evidence: .lostData,
                 begin: { cut, _ in
                     let nodes = cut.nodes.map(String.init).joined(separator: ",")
-                    return [APICall(.cutPower, ["nodes": nodes, "for": Fault.secondsDead, "torn": cut.fault.share])]
+                    let sectors: Bool? = cut.fault.tearsAtSectors ? true : nil
+                    let parameters: APICall.Parameters = [
+                        "nodes": nodes, "for": Fault.secondsDead, "torn": cut.fault.share, "sectors": sectors,
+                    ]
+                    return [APICall(.cutPower, parameters)]
                 },
                 end: { _, _ in [] }
             )

@@ -4,6 +4,7 @@
 
 Each host is a network namespace whose only way out is this process. Host N has the address 10.0.0.N, and NODE_ID=node-N.
 `delays` are the seconds from each host to each other, and `rate` is each host's uplink in bytes per second.
+A delay of null loses all packets. Each line of input replaces the first argument, and is answered with an empty line.
 This needs root and `ip`, and ends with its standard input.
 """
 
@@ -40,20 +41,25 @@ def enter_new_host(number: int) -> int:
     return device
 
 
-def carry(devices: list[int], delays: list[list[float]], rate: float, loss: float) -> None:
+def carry(devices: list[int], delays: list[list[float | None]], rate: float, loss: float) -> None:
     under_way: list[tuple[float, int, bytes]] = []
     free_at = [0.0] * len(devices)
     while True:
         ready = select.select([0, *devices], [], [], max(0, under_way[0][0] - time.monotonic()) if under_way else None)[0]
         if 0 in ready:
-            return
+            if not (line := sys.stdin.readline()):
+                return
+            delays, rate, loss = (json.loads(line)[key] for key in ("delays", "rate", "loss"))
+            print(flush=True)
+            continue
         now = time.monotonic()
         for device in ready:
             packet = os.read(device, 2048)
             sender, receiver = devices.index(device), packet[19] - 1
             if packet[0] >> 4 == 4 and free_at[sender] < now + QUEUE_SECONDS and random.random() >= loss:
                 free_at[sender] = max(now, free_at[sender]) + len(packet) / rate
-                heapq.heappush(under_way, (free_at[sender] + delays[sender][receiver], devices[receiver], packet))
+                if (delay := delays[sender][receiver]) is not None:
+                    heapq.heappush(under_way, (free_at[sender] + delay, devices[receiver], packet))
         while under_way and under_way[0][0] <= now:
             os.write(*heapq.heappop(under_way)[1:])
 

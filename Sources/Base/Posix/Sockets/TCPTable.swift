@@ -89,7 +89,7 @@ package struct TCPSocket: Equatable, Sendable {
     }
 
     /// Returns the numbers and inodes of a process's sockets.
-    private static func sockets(heldBy pid: Int32) -> [(number: Int32, inode: UInt64)] {
+    static func sockets(heldBy pid: Int32) -> [(number: Int32, inode: UInt64)] {
         let folder = "/proc/\(ProcessStat.livingThread(of: pid))/fd"
         return ((try? Directory.list(folder)) ?? []).compactMap { name in
             guard let number = Int32(name), let target = try? Directory.linkTarget("\(folder)/\(name)"),

@@ -163,11 +163,22 @@ final class RelayedLinks {
         }
         if let before = pids[name], before != pid {
             history.exited(name, now: loop.now)
+            closeImpairedConnections(of: name)
             uplinkDrops[name] = nil
             downlinkDrops[name] = nil
             expire { $0.from == name || $0.to == name }
         }
         pids[name] = pid
+    }
+
+    /// Forgets the connections of a process that has exited, if a fault keeps their end from the peer. They must not count
+    /// as links of the node's next process.
+    private func closeImpairedConnections(of node: String) {
+        if endpoints.faults.isEmpty { return }
+        for (id, connection) in connections where connection.ends.from == node || connection.ends.to == node {
+            let peer = connection.ends.from == node ? connection.ends.to : connection.ends.from
+            if endpoints.faults.impairment(from: node, to: peer) != .none { closed(id) }
+        }
     }
 
     func faultsChanged() {

@@ -137,6 +137,15 @@ package final class LinkDirection {
         conditions.map { max(now, $0.freeAt) + .milliseconds($0.impairment.delayMilliseconds) } ?? now
     }
 
+    /// Returns whether no packet of a connection passes. Under message loss, WebSocket loses whole messages instead.
+    package func isDead(for form: StreamProtocol?) -> Bool { losesEverything && (retransmits || form != .webSocket) }
+
+    /// Returns when a packet without payload, such as a FIN or a reset, arrives if it is sent now.
+    package func arrivalOfEmptyPacket(for form: StreamProtocol?, now: Instant) -> Instant {
+        if noting(.loss, if: isDead(for: form)) { return .distantFuture }
+        return arrival(ofBytes: 0, now: now)
+    }
+
     var losesEverything: Bool { conditions?.impairment.loss == 1 }
     var retransmits: Bool { conditions?.impairment.retransmits == true }
 

@@ -15,6 +15,7 @@ import WebSocket
 //       ArmedTraps        the traps that wait for a message
 //       MessageRecorder   gathers the reports for the daemon
 //     TCPSender         paces a MessageStream on a slow link with a CongestionWindow, and repairs its losses
+//     Outage            tells from a program's SocketTimeouts when TCP would give up on a dead link
 //     TypeMember        finds the type of a JSON message, and EmbeddedText the words in a binary one
 //     Repetitions       finds and slows an endless loop of transactions
 //     NameQuery         reads a question to a name server, and writes the answer

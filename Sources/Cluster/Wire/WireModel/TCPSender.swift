@@ -104,7 +104,7 @@ package struct TCPSender {
         let (link, now) = (context.link, context.now)
         guard link.isSlow else { return pass(context) }
         let losesPackets = link.retransmits || form != .webSocket
-        let isBlocked = losesPackets && link.losesEverything
+        let isBlocked = link.isDead(for: form)
         let repair = losesPackets && !isBlocked ? drawRepair(ofBytes: bytes, on: link) : nil
         var context = context
         context.stall = isBlocked ? nil : repair?.stall ?? .zero

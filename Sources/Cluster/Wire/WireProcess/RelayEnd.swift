@@ -10,14 +10,20 @@ import WireModel
 /// What the program says passes its ``stream`` and goes to the other end. Programs must not notice the relay, so each
 /// end also passes on what TCP would have shown: a slow reader, a half-closed connection, a reset.
 final class RelayEnd: EventSource {
-    /// Bytes on their way to the program.
+    private enum Ending {
+        case fin
+        case reset
+    }
+
+    /// Bytes on their way to the program, or the end of the connection.
     private struct Piece {
         let bytes: [UInt8]
         /// The end of the faults' delay. The network's time follows.
         var arrival: Instant
         let transit: Transit?
         /// The ids of the traps that hold the piece.
-        var traps: [Int]
+        var traps: [Int] = []
+        var ending: Ending?
 
         var due: Instant { traps.isEmpty ? transit.map { arrival + $0.latency } ?? arrival : .distantFuture }
     }
@@ -29,7 +35,7 @@ final class RelayEnd: EventSource {
     private let incoming: LinkDirection
     /// False for a connection that passes the wire only because of a NAT. Its bytes are neither read nor delayed.
     private let isBetweenNodes: Bool
-    private let socket: FileDescriptor
+    let socket: FileDescriptor
     private let loop: EventLoop
     private unowned let wire: WireProcess
     private weak var connection: RelayedConnection?
@@ -63,8 +69,10 @@ final class RelayEnd: EventSource {
     private var isFreeingPort = false
     /// Whether the program gets a reset instead of an orderly end.
     private var endsByReset = false
-    /// Whether the other program's orderly end is crossing the network, so that it arrives before any reset.
-    private var expectsOrderlyEnd = false
+    /// Whether a reset is on its way to the other program.
+    private var hasPassedReset = false
+    /// Nil until the link is slow or dead.
+    private var watch: TimeoutWatch?
 
     init(_ side: MessageStream.Side, _ socket: consuming FileDescriptor, _ link: LinkDirection, _ wire: WireProcess) {
         stream = MessageStream(side)
@@ -116,6 +124,7 @@ final class RelayEnd: EventSource {
         senderTimer = nil
         guard isRegistered else { return }
         awaitsTurn = true
+        startWatch().checkSoon()
         if let next = sender.advance(on: link, now: loop.now) {
             senderTimer = loop.schedule(at: next) { [weak self] in self?.readInTurn() }
         } else if let uplink = link.path?.uplink {
@@ -140,11 +149,13 @@ final class RelayEnd: EventSource {
         switch try? socket.receive(into: .init(rebasing: wire.input[..<maxBytes])) {
         case .bytes(let count):
             link.bytes.sent += count
+            watch?.programSent()
             forward(.init(rebasing: wire.input[..<count]), to: peer, over: connection)
             return count == maxBytes
         case .wouldBlock: break
         case .endOfFile where !hasReset:
             hasEnded = true
+            watch?.programSent()
             updateInterest()
             if stream.side == .accepter, !hasFinished { freePortSoon() }
             let context = depart(0)
@@ -167,18 +178,29 @@ final class RelayEnd: EventSource {
         passEnd(byReset: true)
     }
 
-    /// Ends the connection for the other program. The news crosses the network as an empty piece behind the data.
+    /// Ends the connection for the other program. The news crosses the link as an empty piece behind the data.
     private func passEnd(byReset: Bool) {
-        if link.path != nil {
-            peer?.send(UnsafeRawBufferPointer(start: nil, count: 0), at: loop.now, depart(0).transit)
-            if !byReset { peer?.expectsOrderlyEnd = true }
-        }
-        peer?.finish(byReset: byReset)
+        guard let peer, !hasPassedReset else { return }
+        hasPassedReset = byReset
+        guard peer.isRegistered else { return peer.finish(byReset: byReset) }
+        let arrival = link.arrivalOfEmptyPacket(for: stream.form, now: loop.now)
+        if arrival <= loop.now, link.path == nil { return peer.finish(byReset: byReset) }
+        peer.enqueue(Piece(bytes: [], arrival: arrival, transit: depart(0).transit, ending: byReset ? .reset : .fin))
+    }
+
+    /// Sends bytes to a program that is gone. Its kernel answers with a reset when the first of them arrive.
+    private func bounce(_ count: Int, off peer: RelayEnd) {
+        guard link.isSlow else { return peer.passEnd(byReset: true) }
+        let context = depart(count)
+        sender.send(bytes: count, of: stream.form, context) { _ in }
+        if peer.hasOutput || peer.hasPassedReset { return }
+        let arrival = link.arrivalOfEmptyPacket(for: stream.form, now: loop.now)
+        peer.enqueue(Piece(bytes: [], arrival: arrival, transit: context.transit))
     }
 
     private func forward(_ bytes: UnsafeMutableRawBufferPointer, to peer: RelayEnd, over connection: RelayedConnection)
     {
-        if peer.isGone { return finish(byReset: true) }
+        if !peer.isRegistered { return bounce(bytes.count, off: peer) }
         let stage = stream.repetitions.stage
         if isBetweenNodes {
             sender.send(bytes: bytes.count, of: stream.form, depart(bytes.count)) { context in
@@ -220,7 +242,12 @@ final class RelayEnd: EventSource {
     private func programIsGone() {
         loop.deregister(self)
         hasEnded = true
+        let next = output.first
         discard()
+        // Bytes that are still under way will be answered with a reset.
+        if let next, !next.bytes.isEmpty, next.traps.isEmpty, next.due > loop.now {
+            enqueue(Piece(bytes: [], arrival: next.arrival, transit: next.transit))
+        }
         finish()
         // The other program may have waited for room. It learns from its next bytes that nobody reads them.
         peer?.resume()
@@ -241,8 +268,12 @@ final class RelayEnd: EventSource {
             rest = UnsafeRawBufferPointer(rebasing: bytes[(write(bytes) ?? 0)...])
             if rest.isEmpty { return }
         }
-        output.append(Piece(bytes: Array(rest), arrival: due, transit: transit, traps: traps))
-        outputBytes += rest.count
+        enqueue(Piece(bytes: Array(rest), arrival: due, transit: transit, traps: traps))
+    }
+
+    private func enqueue(_ piece: Piece) {
+        output.append(piece)
+        outputBytes += piece.bytes.count
         awaitOutput()
     }
 
@@ -270,6 +301,7 @@ final class RelayEnd: EventSource {
             awaitsTurn = false
         }
         if exchange(&hasSmallBuffer, with: link.isSlow) != link.isSlow { socket.limitReceiveBuffer(link.isSlow) }
+        if watch != nil || deadDirections > 0 { startWatch().faultsChanged() }
         awaitOutput()
     }
 
@@ -280,12 +312,15 @@ final class RelayEnd: EventSource {
     }
 
     private func write() {
+        guard isRegistered else {
+            discard()
+            return passEnd(byReset: true)
+        }
         if isFull { heldUntil = loop.now }
         while let piece = output.first, piece.due <= loop.now {
             isFull = true
-            guard let count = piece.bytes.withUnsafeBytes({ write(.init(rebasing: $0[writtenBytes...])) }) else {
-                break
-            }
+            let count = piece.bytes.withUnsafeBytes { $0.isEmpty ? 0 : write(.init(rebasing: $0[writtenBytes...])) }
+            guard let count else { break }
             outputBytes -= count
             writtenBytes += count
             if writtenBytes < piece.bytes.count { break }
@@ -294,11 +329,21 @@ final class RelayEnd: EventSource {
             _ = output.popFirst()
             heldUntil = max(heldUntil, piece.due)
             if let transit = piece.transit { wire.network.delivered(transit, due: heldUntil) }
+            if let ending = piece.ending { arrived(ending) }
         }
         // Half of the limit, so that the peer does not pause and resume with each piece.
         if outputBytes <= RelayLimits.waitingBytes / 2 { peer?.resume() }
         awaitOutput()
         finishIfWritten()
+    }
+
+    private func arrived(_ ending: Ending) {
+        isFinishing = true
+        switch ending {
+        case .reset: endsByReset = true
+        // A FIN does not wait for the reset behind it. The call fails if the program has closed the connection itself.
+        case .fin: if hasOutput || endsByReset { try? socket.shutdownWriting() }
+        }
     }
 
     /// Returns how many bytes the socket has taken; nil if it is full or broken. Reading deals with a broken socket.
@@ -317,16 +362,14 @@ final class RelayEnd: EventSource {
     private func awaitOutput() {
         if let timer { loop.cancel(timer) }
         timer = nil
-        if let due = output.first?.due, due > loop.now, due != .distantFuture {
+        if let due = output.first?.due, due > loop.now || !isRegistered, due != .distantFuture {
             timer = loop.schedule(at: due) { [weak self] in self?.write() }
         }
         updateInterest()
     }
 
     private func finishIfWritten() {
-        guard isFinishing, output.isEmpty else { return }
-        // Fails if the program has closed the connection itself.
-        if endsByReset, expectsOrderlyEnd { try? socket.shutdownWriting() }
+        guard isFinishing, output.isEmpty || !isRegistered else { return }
         if endsByReset { connection?.reset() }
         if hasFinished || endsByReset || isFreeingPort { return }
         hasFinished = true
@@ -335,7 +378,44 @@ final class RelayEnd: EventSource {
         connection?.closeIfDone()
     }
 
+    // MARK: Timeouts
+
+    private func startWatch() -> TimeoutWatch {
+        let started = watch ?? TimeoutWatch(self, wire)
+        watch = started
+        return started
+    }
+
+    /// In how many of its two directions the link passes no packet of this connection.
+    var deadDirections: Int {
+        (link.isDead(for: stream.form) ? 1 : 0) + (incoming.isDead(for: stream.form) ? 1 : 0)
+    }
+
+    /// How long the other program has kept its window shut.
+    var peerStallTime: Duration {
+        guard let peer, peer.isRegistered, (try? peer.socket.unacknowledgedBytes()) ?? 0 > 0 else { return .zero }
+        return peer.socket.idleTimes.sent
+    }
+
+    /// Gives up a program whose kernel is about to report ETIMEDOUT. The socket has to stay open and silent until then.
+    func timedOut() {
+        // Opening the window makes that kernel send now, instead of at its next probe.
+        while case .bytes = try? socket.receive(into: wire.input) {}
+        loop.schedule(after: RelayLimits.timeToTimeOut) { withExtendedLifetime(self) {} }
+        hasFinished = true
+        // Nobody retransmits the bytes that the link has lost.
+        if peer?.output.first?.arrival == .distantFuture { peer?.discard() }
+        programIsGone()
+        passEnd(byReset: true)
+    }
+
     // MARK: The end
+
+    /// Notices that the program has closed its socket. A connection that both programs have left then ends, instead of
+    /// keeping its descriptors until the link heals.
+    func releaseIfAbandoned() {
+        if isRegistered, hasEnded, !isFreeingPort, (try? socket.resetIfAbandoned()) == true { programIsGone() }
+    }
 
     /// Resets the connection if the program has closed its socket, and not only its sending side.
     ///

@@ -16,6 +16,13 @@ enum RelayLimits {
     static let loopCheckInterval: Duration = .seconds(1)
     /// How long to wait after the end of a stream before checking whether the program has closed its socket.
     static let timeToClose: Duration = .milliseconds(5)
+    /// How often the options of a program's socket are read while its link is dead, or slower than the program. Linux
+    /// probes a shut window for 200 ms before TCP_USER_TIMEOUT begins to count.
+    static let timeoutCheckInterval: Duration = .milliseconds(200)
+    /// So many unread bytes cannot shut the window of a socket.
+    static let backlogBytes = 4 << 10
+    /// How long a program's kernel may take to report a provoked timeout. An earlier reset would change the error.
+    static let timeToTimeOut: Duration = .seconds(5)
     /// How long the process stays awake during a quick exchange, because another answer often follows.
     static let busyPollTime: Duration = .microseconds(50)
     /// How long messages are gathered before they are reported.

@@ -11,6 +11,7 @@ import WireModel
 //     WireProcess         follows the orders, and hands everything that it holds to the next daemon
 //     RelayedConnection   one connection between two programs; cuts it when a fault demands
 //     RelayEnd            one socket of a connection: reads into a MessageStream, and writes each piece when it is due
+//     TimeoutWatch        applies keep-alive and TCP_USER_TIMEOUT to a program's socket, which ProgramSockets finds
 //     DatagramLink        the datagrams from one node to another: passes them to a DatagramQueue, and sends them later
 //     WireNetwork         gives links their distance, lets them take turns on the uplinks, and measures lateness
 //     Pipes/              the messages of nodes that speak Maelstrom's protocol; PipeCarrier has their map
@@ -43,6 +44,7 @@ package final class WireProcess: EventSource {
     private var faults = Faults()
     let book = SocketBook()
     private(set) lazy var network = WireNetwork(self)
+    private(set) lazy var programSockets = ProgramSockets(self)
     /// The connections on which transactions are repeated, and the nodes among their ends that form a loop.
     private var repeating: [Int: RelayedConnection] = [:]
     private var looping: Set<String> = []
@@ -205,6 +207,8 @@ package final class WireProcess: EventSource {
         exitIfUseless()
     }
 
+    func firstProcesses(of node: String) -> [Int32] { kept.values.filter { $0.node == node }.map { Int32($0.pid) } }
+
     func isCutFromAny(_ node: String) -> Bool {
         !faults.isEmpty && kept.values.contains { faults.isCut(node, $0.node) }
     }
@@ -244,6 +248,7 @@ package final class WireProcess: EventSource {
             for end in ends(of: node) { end.dropUnsent() }
             for (ends, link) in datagramLinks where ends.x == node { link.dropUnsent() }
         case .removed(let node):
+            programSockets.forget()
             for end in ends(of: node) {
                 loop.schedule(after: RelayLimits.farewell) { [weak end] in end?.dropUnsent() }
             }

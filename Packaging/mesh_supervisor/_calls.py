@@ -10,8 +10,9 @@ import errno
 import os
 import sys
 from pathlib import Path
+from signal import SIG_IGN, valid_signals
 from socket import AF_UNIX, SCM_RIGHTS, SOCK_SEQPACKET, SOL_SOCKET, socket
-from struct import pack
+from struct import pack, unpack_from
 from threading import Lock
 
 from ._run import Run, SupervisorError
@@ -28,6 +29,8 @@ _PR_SET_PTRACER = 0x59616D61
 _FIRST_WATCHED_DESCRIPTOR = 896
 #: The supervisor fills the abstract names of its sockets up with zeros.
 _NAME_BYTES = 108
+#: Room for a `struct sigaction`, which begins with the handler.
+_SIGACTION_BYTES = 256
 
 #: The name of the process that answers this one's calls. Under `supervisor run`, that command does.
 _interceptor = os.environ.get(_VARIABLE)
@@ -104,3 +107,8 @@ def _install_filter(instructions: bytes, name: str) -> None:
             connection.sendmsg([b"\0"], [(SOL_SOCKET, SCM_RIGHTS, pack("i", listener))])
         finally:
             os.close(listener)
+    # The supervisor has to see the signal handlers that exist already, so each is installed again.
+    action = ctypes.create_string_buffer(_SIGACTION_BYTES)
+    for signal in valid_signals():
+        if call("sigaction", signal, 0, ctypes.addressof(action)) == 0 and unpack_from("P", action)[0] > SIG_IGN:
+            call("sigaction", signal, ctypes.addressof(action), 0)

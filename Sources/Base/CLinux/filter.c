@@ -6,10 +6,13 @@
 #include <fcntl.h>
 #include <linux/audit.h>
 #include <linux/filter.h>
+#include <linux/fs.h>
 #include <linux/seccomp.h>
+#include <signal.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/ptrace.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -49,9 +52,14 @@ enum condition {
     IF_WRITING_AT = 18,
     IF_AWAITING_PAGES = 20,
     IF_SYNCHRONOUS = 22,
-    IF_UNBLOCKING_OUTPUT = 24,
-    ALWAYS = 29,
-    NEVER = 30,
+    IF_CLONING = 24,
+    IF_UNBLOCKING_OUTPUT = 27,
+    IF_ATTACHING = 32,
+    IF_ANY_HANDLER = 36,
+    IF_OWN_HANDLER = 43,
+    IF_NEW_HANDLER = 49,
+    ALWAYS = 51,
+    NEVER = 52,
 };
 
 static const struct rule {
@@ -103,10 +111,28 @@ static const struct rule {
     {__NR_io_setup, LINUX_CALL_FILE, ALWAYS},
     {__NR_pwrite64, LINUX_CALL_WRITE, ALWAYS},
     {__NR_pwritev, LINUX_CALL_WRITE, ALWAYS},
+    {__NR_splice, LINUX_CALL_WRITE, ALWAYS},
+    {__NR_copy_file_range, LINUX_CALL_WRITE, ALWAYS},
+    {__NR_io_submit, LINUX_CALL_WRITE, ALWAYS},
     {__NR_ioctl, LINUX_CALL_OUTPUT_MODE, IF_UNBLOCKING_OUTPUT},
     {__NR_uname, LINUX_CALL_HOST_NAME, ALWAYS},
     // io_uring could connect and send without any of the calls above, so this call is suspended to be refused.
     {__NR_io_uring_setup, LINUX_CALL_RING_SETUP, ALWAYS},
+    {__NR_rt_sigaction, LINUX_CALL_SIGNALS, IF_OWN_HANDLER},
+    {__NR_setitimer, LINUX_CALL_SIGNALS, ALWAYS},
+    {__NR_timer_create, LINUX_CALL_SIGNALS, ALWAYS},
+    {__NR_ptrace, LINUX_CALL_SIGNALS, IF_ATTACHING},
+
+    // These calls have a rule above. In a filter with both kinds, the later rule counts.
+    {__NR_write, LINUX_CALL_WRITE, ALWAYS},
+    {__NR_writev, LINUX_CALL_WRITE, ALWAYS},
+    {__NR_pwritev2, LINUX_CALL_WRITE, ALWAYS},
+    {__NR_sendfile, LINUX_CALL_WRITE, ALWAYS},
+    {__NR_fallocate, LINUX_CALL_WRITE, ALWAYS},
+    {__NR_ioctl, LINUX_CALL_WRITE, IF_CLONING},
+    {__NR_rt_sigaction, LINUX_CALL_ALL_SIGNALS, IF_ANY_HANDLER},
+    {__NR_setitimer, LINUX_CALL_ALL_SIGNALS, NEVER},
+    {__NR_timer_create, LINUX_CALL_ALL_SIGNALS, NEVER},
 };
 
 enum { RULE_COUNT = sizeof rules / sizeof *rules };
@@ -150,29 +176,79 @@ static const struct sock_filter conditions[] = {
     [IF_SYNCHRONOUS] = LOAD(args[5]),
     BRANCH(23, BPF_JSET, RWF_SYNC | RWF_DSYNC, ALWAYS, NEVER),
 
+    [IF_CLONING] = LOAD(args[1]),
+    BRANCH(25, BPF_JEQ, FICLONE, ALWAYS, 26),
+    BRANCH(26, BPF_JEQ, FICLONERANGE, ALWAYS, IF_UNBLOCKING_OUTPUT),
+
     [IF_UNBLOCKING_OUTPUT] = LOAD(args[1]),
-    BRANCH(25, BPF_JEQ, FIONBIO, 26, NEVER),
+    BRANCH(28, BPF_JEQ, FIONBIO, 29, NEVER),
     LOAD(args[0]),
-    BRANCH(27, BPF_JEQ, STDOUT_FILENO, ALWAYS, 28),
-    BRANCH(28, BPF_JEQ, STDERR_FILENO, ALWAYS, NEVER),
+    BRANCH(30, BPF_JEQ, STDOUT_FILENO, ALWAYS, 31),
+    BRANCH(31, BPF_JEQ, STDERR_FILENO, ALWAYS, NEVER),
+
+    [IF_ATTACHING] = LOAD(args[0]),
+    BRANCH(33, BPF_JEQ, PTRACE_TRACEME, ALWAYS, 34),
+    BRANCH(34, BPF_JEQ, PTRACE_ATTACH, ALWAYS, 35),
+    BRANCH(35, BPF_JEQ, PTRACE_SEIZE, ALWAYS, NEVER),
+
+    // The signals that others send to a program which is to go on working. Those above SIGSYS are real-time signals.
+    [IF_ANY_HANDLER] = LOAD(args[0]),
+    BRANCH(37, BPF_JGT, SIGSYS, IF_NEW_HANDLER, 38),
+    BRANCH(38, BPF_JEQ, SIGHUP, IF_NEW_HANDLER, 39),
+    BRANCH(39, BPF_JEQ, SIGUSR1, IF_NEW_HANDLER, 40),
+    BRANCH(40, BPF_JEQ, SIGUSR2, IF_NEW_HANDLER, 41),
+    BRANCH(41, BPF_JEQ, SIGURG, IF_NEW_HANDLER, 42),
+    BRANCH(42, BPF_JEQ, SIGWINCH, IF_NEW_HANDLER, IF_OWN_HANDLER),
+
+    // The signals of a program's own children, descriptors and timers.
+    [IF_OWN_HANDLER] = LOAD(args[0]),
+    BRANCH(44, BPF_JEQ, SIGCHLD, IF_NEW_HANDLER, 45),
+    BRANCH(45, BPF_JEQ, SIGIO, IF_NEW_HANDLER, 46),
+    BRANCH(46, BPF_JEQ, SIGALRM, IF_NEW_HANDLER, 47),
+    BRANCH(47, BPF_JEQ, SIGVTALRM, IF_NEW_HANDLER, 48),
+    BRANCH(48, BPF_JEQ, SIGPROF, IF_NEW_HANDLER, NEVER),
+
+    [IF_NEW_HANDLER] = LOAD(args[1]),
+    BRANCH(50, BPF_JEQ, 0, NEVER, ALWAYS),
 
     [ALWAYS] = BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_USER_NOTIF),
     [NEVER] = BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
 };
 
-// These calls send if their descriptor is watched. On any other, they are of the kind LINUX_CALL_WRITE.
-static int is_plain_write(int number) { return number == __NR_write || number == __NR_writev; }
+// Runs the instructions of a condition, as the kernel does.
+static int holds(enum condition condition, const struct linux_call *call) {
+    uint32_t value = 0;
+    int place = condition;
+    for (; place < ALWAYS; place++) {
+        const struct sock_filter *step = &conditions[place];
+        switch (step->code) {
+        case BPF_ALU | BPF_AND | BPF_K: value &= step->k; break;
+        case BPF_JMP | BPF_JEQ | BPF_K: place += value == step->k ? step->jt : step->jf; break;
+        case BPF_JMP | BPF_JGE | BPF_K: place += value >= step->k ? step->jt : step->jf; break;
+        case BPF_JMP | BPF_JGT | BPF_K: place += value > step->k ? step->jt : step->jf; break;
+        case BPF_JMP | BPF_JSET | BPF_K: place += value & step->k ? step->jt : step->jf; break;
+        default: value = (uint32_t)call->arguments[(step->k - offsetof(struct seccomp_data, args)) / sizeof(uint64_t)];
+        }
+    }
+    return place == ALWAYS;
+}
 
 enum linux_call_kind linux_kind_of_call(const struct linux_call *call) {
-    int descriptor = (int)call->arguments[0];
-    if (is_plain_write(call->number) &&
-        (descriptor < LINUX_FIRST_WATCHED_DESCRIPTOR || descriptor > LINUX_LAST_WATCHED_DESCRIPTOR))
-        return LINUX_CALL_WRITE;
-    for (int index = 0; index < RULE_COUNT; index++) {
-        if (rules[index].number == call->number) return rules[index].kind;
+    for (const struct rule *rule = rules; rule < rules + RULE_COUNT; rule++) {
+        if (rule->number == call->number && holds(rule->condition, call)) return rule->kind;
     }
     return LINUX_CALL_OTHER;
 }
+
+// Returns when a filter of these kinds suspends a call.
+static enum condition condition_of(int number, unsigned kinds) {
+    for (int index = RULE_COUNT - 1; index >= 0; index--) {
+        if (rules[index].number == number && kinds & 1U << rules[index].kind) return rules[index].condition;
+    }
+    return NEVER;
+}
+
+int linux_filter_suspends(unsigned kinds, const struct linux_call *call) { return holds(condition_of(call->number, kinds), call); }
 
 enum { FIRST_RULE = 3, FIRST_CONDITION = FIRST_RULE + RULE_COUNT, INSTRUCTION_COUNT = FIRST_CONDITION + NEVER + 1 };
 _Static_assert(INSTRUCTION_COUNT * sizeof(struct sock_filter) <= LINUX_FILTER_BYTES, "the filter has to fit");
@@ -185,8 +261,7 @@ size_t linux_write_filter(unsigned kinds, void *buffer) {
     code[2] = (struct sock_filter)LOAD(nr);
     for (int here = FIRST_RULE; here < FIRST_CONDITION; here++) {
         const struct rule *rule = &rules[here - FIRST_RULE];
-        int yes = FIRST_CONDITION + (kinds & 1U << rule->kind ? rule->condition : NEVER);
-        if (kinds & 1U << LINUX_CALL_WRITE && is_plain_write(rule->number)) yes = FIRST_CONDITION + ALWAYS;
+        int yes = FIRST_CONDITION + condition_of(rule->number, kinds);
         int no = here + 1 < FIRST_CONDITION ? here + 1 : FIRST_CONDITION + NEVER;
         code[here] = (struct sock_filter)BRANCH(here, BPF_JEQ, rule->number, yes, no);
     }
@@ -212,4 +287,10 @@ int linux_install_own_filter(unsigned kinds) {
     int listener = linux_install_filter(kinds);
     if (listener >= 0 || errno != EACCES) return listener;
     return prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 ? linux_install_filter(kinds) : -1;
+}
+
+int linux_restarts_suspended_calls(void) {
+    // The kernel checks the flags before it reads the missing program.
+    unsigned long flags = SECCOMP_FILTER_FLAG_NEW_LISTENER | signal_flags[0];
+    return syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, flags, NULL) < 0 && errno == EFAULT;
 }

@@ -74,6 +74,7 @@ extension OpenAPI {
                 "schema": ["const": .integer(ClusterStatus.schema)], "name": text, "directory": text,
                 "supervisor": ["anyOf": [reference("Supervisor"), ["type": "null"]]], "mesh": reference("Mesh"),
                 "nodes": list(reference("Node")), "notes": list(text), "unreached": list(text), "caveats": list(text),
+                "interruptions": list(text),
                 "unapplied_configuration": ["anyOf": [text, ["type": "null"]]], "sample": ["type": "object"],
                 "maelstrom": object(["messages": count, "stale_answers": count, "changes": count]),
                 "lateness": object(["messages": count, "late": count, "late_seconds": ["type": "number"]]),

@@ -56,6 +56,7 @@ final class Cluster {
         self.bootID = bootID
         gate.isOpen = parts.mode.current == .running
         parts.network.opensPublishedPorts = gate.isOpen && parts.copy == nil
+        if parts.copy != nil { parts.network.markAsCopy() }
         nodes.services = Node.Services(
             loop: parts.loop,
             layout: parts.layout,

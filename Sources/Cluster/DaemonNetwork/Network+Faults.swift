@@ -89,10 +89,11 @@ extension Network {
         intercepted.pageCache = root.map { PageCache(layout, within: $0, loop) }
     }
 
-    /// Chooses which further calls on files we intercept in the nodes' next processes, and forgets the counted calls.
+    /// Chooses which further calls on files we intercept in the nodes' next processes, and forgets the earlier calls.
     package func prepareDisks(forTraps: Bool, forErrors: Bool) {
         intercepted.addedCalls = (forTraps ? [.sync, .file] : []) + (forErrors ? [.sync, .write] : [])
         _ = traps.files.takeCounts()
+        intercepted.unguarded = UnguardedNodes()
     }
 
     package func requireFileTraps() throws(APIError) {

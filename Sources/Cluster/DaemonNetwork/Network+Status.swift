@@ -1,9 +1,12 @@
 import Basics
 import ClusterConfig
+import ClusterFiles
 import ControlAPI
 
 /// What `status` says about the network.
 extension Network {
+    private static let searchedLogLines = 200
+
     package var hasDatagrams: Bool { links.hasDatagrams }
     package var hasSeenWebSocket: Bool { links.hasSeenWebSocket }
     /// Whether nodes have spoken anything but WebSocket and HTTP, the two protocols that carry transactions.
@@ -17,7 +20,12 @@ extension Network {
         status.unreached = intercepted.notes + notesOnOldWire + remarks.filter(\.limitsFaults).map(\.text)
         if let noteOnOutsideServers { status.unreached.append(noteOnOutsideServers) }
         status.hasClient = hasClient
-        status.caveats = remarks.filter { !$0.limitsFaults }.map(\.text) + links.overflows
+        status.interruptions = intercepted.unguarded.interruptions(among: endpoints.all) { node in
+            LogFile(of: node, at: layout.logPath(of: node), timeout: .zero).tail(lines: Self.searchedLogLines).map(
+                \.text
+            )
+        }
+        status.caveats = remarks.filter { !$0.limitsFaults }.map(\.text) + links.overflows + status.interruptions
         if let obstacle = wire.obstacle {
             status.notes.append("messages and faults need the connections of the nodes to be observed: \(obstacle)")
         }

@@ -28,8 +28,8 @@ import WireModel
 package final class Network {
     package var report: (NetworkEvent) -> Void = { _ in }
     package let book: SocketBook
-    /// Whether the latest reset has allowed slow disks. A signal can interrupt an intercepted `fsync`, so a hunt
-    /// allows them only when it needs them.
+    /// Whether the latest reset has allowed slow disks. Intercepting `fsync` costs time, so a hunt allows them only when
+    /// it needs them.
     package var allowsSlowDisks = true
     /// False in a copy, whose published ports exist only for the programs whose calls are translated.
     package var opensPublishedPorts = true
@@ -44,7 +44,7 @@ package final class Network {
     let wire: WireSupervisor
     private(set) lazy var links = RelayedLinks(endpoints, loop) { [unowned self] in report($0) }
     private(set) lazy var connector = Connector(plan, layout, book, wire.process, links)
-    private(set) lazy var intercepted = InterceptedNodes(connector, wire, traps, layout)
+    private(set) lazy var intercepted = InterceptedNodes(connector, wire, traps, layout, plan.signalGuard)
     var lateness = LatenessHistory()
     /// The latest sync request, and the latest one that the wire process has answered.
     var syncs = (requested: 0, answered: 0)
@@ -186,6 +186,14 @@ package final class Network {
     /// Whether descendants of an exited process may be left. Only the filter, which they inherit, can rule that out.
     package func mayHaveProcesses(under pid: Int32) -> Bool {
         !intercepts || intercepted[pid: Int(pid)]?.hasProcesses == true
+    }
+
+    /// Guards the nodes against all signals, because a hunt or a test is going to judge them.
+    package func markAsCopy() { intercepted.isInCopy = true }
+
+    /// Returns the guard for the processes under a node's first one; nil if their calls are not intercepted.
+    package func signalGuard(under pid: Int32) -> SignalGuard? {
+        intercepts ? intercepted[pid: Int(pid)]?.signalGuard : nil
     }
 
     package func wasRefusedRing(_ name: String) -> Bool { endpoints[name]?.wasRefusedRing == true }

@@ -3,19 +3,16 @@ import Posix
 
 /// The compiled modules in `__pycache__`.
 enum PythonCache {
-    /// Deletes the code that was compiled in the same second as a save.
+    /// Deletes the compiled code of a saved module.
     ///
     /// Python compares only a module's size, and its time in whole seconds (PEP 552). The watch restarts a node within a
     /// second, so after two quick saves the node could run the first.
     static func removeStaleCode(of path: String, _ console: Console) {
-        guard path.hasSuffix(".py"), let saved = try? FileInfo(at: path).modifiedMilliseconds else { return }
+        guard path.hasSuffix(".py") else { return }
         let (folder, module) = File.split(path)
         let cache = "\(folder)/__pycache__"
         for name in (try? Directory.list(cache)) ?? []
         where name.hasPrefix(module.dropLast(2)) && name.hasSuffix(".pyc") {
-            guard let compiled = try? FileInfo(at: "\(cache)/\(name)").modifiedMilliseconds,
-                compiled / 1_000 == saved / 1_000
-            else { continue }
             do {
                 try File.remove("\(cache)/\(name)")
             } catch {

@@ -165,6 +165,7 @@ extension NodeExporter {
         let defaults = ClusterPlan()
         let changes = [
             ("wire", plan.wire != defaults.wire), ("power_cuts", plan.allowsPowerCuts),
+            ("signal_guard", plan.signalGuard != defaults.signalGuard),
             ("ui", plan.pagePort != nil && plan.pagePort != plan.basePort || plan.pageAccess != defaults.pageAccess),
             ("logs", plan.logs != defaults.logs),
         ]

@@ -19,7 +19,7 @@ extension Verb {
         examples: [
             ("partition 1,2 3-5", "two groups"), ("partition 1,2 / 3 / 4,5", "three groups"),
             ("partition node-3", "cut node-3 off from all others"),
-            ("partition 1,2 3 --silent", "as if a cable were cut: nobody is told"),
+            ("partition 1,2 3 --silent", "new connections hang, instead of being refused"),
         ],
         run: Partition.run
     )

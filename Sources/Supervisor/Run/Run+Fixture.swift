@@ -61,7 +61,7 @@ extension Run {
             let findings =
                 ask == "finish"
                 ? review.finish(hasFailed: hasFailed, name: name) : review.look(hasFailed: hasFailed, name: name)
-            let lines = findings.logs + network.takeRemarks() + findings.notes + findings.crashes
+            let lines = findings.logs + network.takeRemarks(hasFailed: hasFailed) + findings.notes + findings.crashes
             let text = (lines + [findings.evidence].compactMap(\.self)).joined(separator: "\n")
             return [
                 "text": .string(ReadableText.harmless(text)), "crashed": .bool(!findings.crashes.isEmpty),

@@ -162,8 +162,8 @@ struct Run {
             }
         )
         CurrentProcess.ignoreBrokenPipes()
-        for remark in network.takeRemarks() { invocation.console.note(remark) }
         let hasFailed = outcome.code != 0 && !outcome.wasInterrupted
+        for remark in network.takeRemarks(hasFailed: hasFailed) { invocation.console.note(remark) }
         let findings = review.finish(hasFailed: hasFailed)
         for note in findings.logs + findings.notes { invocation.console.note(note) }
         if hasFailed, let note = network.noteOnAddresses(status) { invocation.console.note(note) }

@@ -20,6 +20,8 @@ final class TestNetwork {
     private let arguments: ParsedArguments
     /// The copy counts as long as this connection is open.
     private var offer: LocalService?
+    /// What may explain any failed test from now on.
+    private var doubts: [String] = []
 
     /// - Parameter plan: that of the user's own cluster.
     init(of mesh: TemporaryMesh, beside original: Layout, _ plan: ClusterPlan, _ arguments: ParsedArguments) {
@@ -70,6 +72,7 @@ final class TestNetwork {
             translatesPorts: mesh.translatesPorts
         )
         copy.movedPorts = movedPorts
+        copy.signalGuard = plan.signalGuard
         if hasClient { copy.clientOf = mesh.layout.directory }
         return copy
     }
@@ -132,14 +135,18 @@ final class TestNetwork {
     private static func newName() -> String { "supervisor-test-" + String(UInt64.random(in: .min ... .max), radix: 36) }
 
     /// Returns what the user has to know about the test's calls since the last time.
-    func takeRemarks() -> [String] {
+    func takeRemarks(hasFailed: Bool) -> [String] {
         var remarks: [String] = []
         while let number = offer?.socket.rawValue, (try? Readable.wait(for: [number], until: .origin)) == true,
             let packet = try? offer?.receive()?.packet
         {
-            if packet != [0] { remarks.append(String(decoding: packet, as: UTF8.self)) }
+            if packet.first == TestCalls.doubtMark {
+                doubts.append(String(decoding: packet.dropFirst(), as: UTF8.self))
+            } else if packet != [0] {
+                remarks.append(String(decoding: packet, as: UTF8.self))
+            }
         }
-        return remarks
+        return remarks + (hasFailed ? doubts : [])
     }
 
     // MARK: Without interception

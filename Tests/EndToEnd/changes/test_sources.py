@@ -202,12 +202,10 @@ def test_the_watch_starts_no_node_before_it_has_built_a_save_made_during_its_fir
         assert (project.path("page.html").read_text(), project.path("seen").read_text()) == ("two\n", "")
 
 
-def test_the_watch_deletes_code_that_python_has_compiled_in_the_second_of_a_save(project):
+def test_the_watch_deletes_the_compiled_code_of_a_saved_python_module(project):
     project.write("__pycache__/words.any.pyc", "")
     with project.watching() as output:
         output.expect("watching")
-        project.write("../saved", "WORD = 'other'\n")
-        os.utime(project.path("__pycache__/words.any.pyc"), (0, project.path("../saved").stat().st_mtime))
-        project.path("../saved").rename(project.path("words.py"))
+        project.write("words.py", "WORD = 'other'\n")
         output.expect("words.py has changed")
         assert not project.path("__pycache__/words.any.pyc").exists()

@@ -177,3 +177,24 @@ def test_time_limit():
         Cluster.eventually(lambda: next(calls) or signal.raise_signal(signal.SIGALRM))
 """
     assert "10 passed" in run_tests(project, tests, code=0)
+
+
+def test_a_signal_handler_that_is_older_than_the_fixture_interrupts_no_connect(project):
+    project.write("cluster.yaml", "nodes: 1\ntemplate: none\nworker: {command: [python3, -m, http.server, '{{port}}']}\n")
+    project.write(
+        "test_timer.py",
+        """
+import signal, socket
+signal.signal(signal.SIGALRM, lambda *_: None)
+
+def test_connects(cluster):
+    signal.setitimer(signal.ITIMER_REAL, 0.001, 0.001)
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        for _ in range(2000):
+            with socket.create_connection(server.getsockname()) as client:
+                client.getpeername()
+                server.accept()[0].close()
+    signal.setitimer(signal.ITIMER_REAL, 0)
+""",
+    )
+    project.finish(project.start("pytest", "test_timer.py"))

@@ -244,6 +244,28 @@ def test_a_dead_link_keeps_no_connection_that_both_programs_have_closed(cluster,
     eventually(lambda: descriptors() <= before, "the wire closes its sockets")
 
 
+def test_a_power_cut_loses_what_a_dead_link_has_not_carried(cluster):
+    with (cluster.directory / "cluster.yaml").open("a") as file:
+        file.write("\npower_cuts: true\n")
+    pair = in_cluster(cluster)
+    pair.connect("lost")
+    pair.impair("dead")
+    on(pair.one, "lost", "link.send(b'x')")
+    cluster.do("kill", 1, "--power", "--for", "1h")
+    pair.impair("none")
+    on(pair.two, "lost", "assert error_of(lambda: link.recv(9)) == 'ECONNRESET'")
+
+
+def test_a_sender_that_gives_up_tells_nobody(pair):
+    pair.connect("silent")
+    pair.impair("one-way")
+    pair.one("watch(read, 'silent')")
+    on(pair.two, "silent", "limit(link); link.send(b'x')")
+    pair.two("watch(read, 'silent')")
+    assert_ends(pair.two, "silent", "ETIMEDOUT", 0)
+    assert pair.one("results") == {"silent": []}
+
+
 CLIENT = """
 import errno, os, socket, subprocess, sys
 host, port = os.environ["SUPERVISOR_NODES"].rsplit(":", 1)

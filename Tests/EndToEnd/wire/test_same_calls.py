@@ -1,4 +1,4 @@
-"""A program's socket calls return the same without the wire, observed, delayed, in a copy and on separate hosts."""
+"""A program's socket calls return the same without the wire, observed, delayed, under signals, in a copy and on separate hosts."""
 
 import functools
 import json
@@ -63,6 +63,7 @@ def transcript(tmp_path_factory):
         folder = tmp_path_factory.mktemp(f"{hosts}-{setting}")
         file = folder / "transcript.json"
         command = [sys.executable, "-S", str(SUPPORT / "programs/sockets.py"), "{{number}}", str(file), "{{list.hosts}}"]
+        command = ["env", "TIMER=1"] * (setting == "timer") + command
         config = f"{CONFIG}hosts: {hosts}\nworker: {{command: {json.dumps(command)}}}\n" + "wire: off\n" * (setting == "off")
         with only_loopback():
             subprocess.run(["ip", "-batch", "-"], input=NETWORK.lstrip(), text=True, check=True)
@@ -79,7 +80,7 @@ def transcript(tmp_path_factory):
 @pytest.mark.parametrize(
     ("hosts", "model", "setting"),
     [
-        *[("shared", "off", setting) for setting in ["observed", "delayed", "copy"]],
+        *[("shared", "off", setting) for setting in ["observed", "delayed", "timer", "copy"]],
         *[("separate", "observed", setting) for setting in ["delayed", "copy"]],
     ],
 )

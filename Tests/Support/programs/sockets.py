@@ -3,6 +3,7 @@
     sockets.py NUMBER TRANSCRIPT HOST_1 HOST_2
 
 node-1 runs the sequences when its first client sends `put`. It has node-2 make its calls through a pair of named pipes.
+With TIMER in the environment, both nodes get a signal each millisecond.
 """
 
 import ctypes
@@ -13,6 +14,7 @@ import os
 import pickle
 import random
 import select
+import signal
 import socket as S
 import struct
 import sys
@@ -501,6 +503,9 @@ def run_sequences():
         json.dump(transcript, file)
 
 
+if os.environ.get("TIMER"):
+    signal.signal(signal.SIGALRM, lambda *_: None)
+    signal.setitimer(signal.ITIMER_REAL, 0.001, 0.001)
 for pipe in "../orders", "../results":
     try:
         os.mkfifo(pipe)

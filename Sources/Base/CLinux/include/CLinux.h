@@ -165,6 +165,8 @@ enum linux_call_kind {
     LINUX_CALL_WRITE,
     LINUX_CALL_OUTPUT_MODE,
     LINUX_CALL_HOST_NAME,
+    LINUX_CALL_SIGNALS,
+    LINUX_CALL_ALL_SIGNALS,
     LINUX_CALL_OTHER,
 };
 
@@ -192,6 +194,44 @@ enum { LINUX_FILTER_BYTES = 1024 };
 size_t linux_write_filter(unsigned kinds, void *buffer);
 
 enum linux_call_kind linux_kind_of_call(const struct linux_call *call);
+
+/// Whether a filter of these kinds suspends a call.
+int linux_filter_suspends(unsigned kinds, const struct linux_call *call);
+
+/// Whether the kernel repeats a suspended call that a signal has interrupted, as it does since Linux 7.4.
+int linux_restarts_suspended_calls(void);
+
+/// Whether the kernel itself would make a call wait now, as it does for a write to a full pipe.
+int linux_call_blocks(const struct linux_call *call);
+
+/// What a call of the kinds LINUX_CALL_SIGNALS and LINUX_CALL_ALL_SIGNALS does.
+enum linux_signal_effect { LINUX_SIGNAL_HANDLER, LINUX_SIGNAL_TIMER, LINUX_SIGNAL_TRACE_CALLER, LINUX_SIGNAL_TRACE_OTHER };
+
+enum linux_signal_effect linux_effect_on_signals(const struct linux_call *call);
+
+/// Whether a call with the effect LINUX_SIGNAL_HANDLER installs a handler without SA_RESTART; or -1 and errno.
+int linux_handler_interrupts(const struct linux_call *call);
+
+/// The name of a thread that `linux_start_guard` has started.
+#define LINUX_GUARD_NAME "signal-guard"
+
+/// Starts a thread that traces a process, and makes it repeat the suspended calls that signals interrupt: 0, or an errno.
+/// `is_child` tells that the caller is going to reap the process.
+int linux_start_guard(pid_t process, int is_child, unsigned kinds);
+
+/// Ends such a thread, and waits until its processes have no tracer.
+void linux_end_guard(pid_t thread);
+
+/// How often a wait has failed with EINTR for an ignored signal, only because a guard traces its process.
+long linux_stray_interruptions(void);
+
+/// The number behind a label in a thread's status (proc_pid_status(5)); 0 if it cannot be read.
+uint64_t linux_status_number(pid_t thread, const char *label, int base);
+
+int linux_is_own_thread(pid_t thread);
+
+/// Whether a tracee that has stopped with this status would also stand still without a tracer, as after SIGSTOP.
+int linux_is_group_stop(int status);
 
 /// What a call of the kind LINUX_CALL_DUPLICATE asks of the new descriptor.
 int linux_duplicate_closes_on_exec(const struct linux_call *call);

@@ -12,7 +12,7 @@ import Glibc
 ///         command    has the process group, the descriptors and the ignored signals that it would get from a shell
 ///         starter    only if the command's calls are intercepted; see ``OutsideStarter``
 ///
-/// This process must have only one thread.
+/// This process must have only one thread when the command starts.
 package struct GuardedCommand {
     package struct Outcome {
         /// As a shell reports it: 128 plus the number of a signal that has ended the command.
@@ -68,9 +68,12 @@ package struct GuardedCommand {
     package func run(ifKilled cleanUp: () -> Void) throws(SystemCallError) -> Outcome {
         // With SIGCHLD ignored, the kernel would discard the exit status.
         _ = signal(SIGCHLD, SIG_DFL)
-        Self.block(Self.forwarded + [SIGCHLD])
+        // The command's handler for Ctrl-Z may need its calls answered, so this process stops only after the command.
+        let awaited = Self.forwarded + [SIGCHLD] + (interception == nil ? [] : [SIGTSTP])
+        Self.block(awaited)
+        defer { Self.block(Self.forwarded + [SIGCHLD]) }
         let owner = getpid()
-        let signals = try FileDescriptor.receiving((Self.forwarded + [SIGCHLD]).map(Signal.init))
+        let signals = try FileDescriptor.receiving(awaited.map(Signal.init))
         let guardID = try systemCall("fork", request.command) { linux_fork(SIGCHLD, 1) }
         if guardID == 0 {
             let code = guardCommand(for: owner)
@@ -79,19 +82,40 @@ package struct GuardedCommand {
             _exit(code)
         }
         var wasInterrupted = false
+        var isStopDue = false
         interception?.starter.close()
         while true {
             try interception?.serve(signals.rawValue)
-            let info = Self.nextSignal()
+            let info = Self.nextSignal(of: awaited)
             // The terminal sends the signals of its keys to the command too.
-            if Int(info.si_code) == Int(SI_KERNEL), info.si_signo != SIGHUP {
+            let isFromTerminal = Int(info.si_code) == Int(SI_KERNEL) && info.si_signo != SIGHUP
+            if info.si_signo == SIGTSTP {
+                isStopDue = isFromTerminal
+                if !isFromTerminal { Self.stop(blockingAfterwards: awaited) }
+            } else if isFromTerminal {
                 if info.si_signo == SIGINT { wasInterrupted = true }
             } else if info.si_signo != SIGCHLD {
                 kill(guardID, info.si_signo)
             } else if let code = Self.reap(guardID)?.code {
                 return Outcome(code: code, wasInterrupted: wasInterrupted)
             }
+            if isStopDue, Self.hasStoppedChild(guardID) {
+                isStopDue = false
+                Self.stop(blockingAfterwards: awaited)
+            }
         }
+    }
+
+    private static func hasStoppedChild(_ parent: Int32) -> Bool {
+        ProcessTree.members(under: parent).compactMap { try? ProcessStat.read(pid: $0) }
+            .contains { $0.parent == parent && $0.state == "T" && $0.group == getpgrp() }
+    }
+
+    /// Stops this process as Ctrl-Z does, and returns when it is resumed.
+    private static func stop(blockingAfterwards signals: [Int32]) {
+        raise(SIGTSTP)
+        block(signals.filter { $0 != SIGTSTP })
+        block(signals)
     }
 
     /// Starts the command, and returns its exit code. Returns early if the owner exits.
@@ -121,7 +145,8 @@ package struct GuardedCommand {
         setsid()
         while getppid() == owner {
             let number = Self.nextSignal().si_signo
-            if number != SIGCHLD { kill(command, number) }
+            // A SIGCHLD lets the owner see whether the command has stopped.
+            kill(number == SIGCHLD ? owner : command, number)
             while let child = Self.reap(-1) {
                 if child.pid == command { return child.code }
                 if child.pid == starter { starter = nil }
@@ -177,8 +202,8 @@ package struct GuardedCommand {
         return pid > 0 ? (pid, signal == 0 ? status >> 8 & 0xFF : 128 + signal) : nil
     }
 
-    private static func nextSignal() -> siginfo_t {
-        var wanted = set(of: forwarded + [SIGCHLD])
+    private static func nextSignal(of signals: [Int32] = forwarded + [SIGCHLD]) -> siginfo_t {
+        var wanted = set(of: signals)
         var info = siginfo_t()
         // The call fails with EINTR after Ctrl-Z.
         while sigwaitinfo(&wanted, &info) < 0 { continue }

@@ -32,6 +32,10 @@ package struct InterceptedCall {
         case outputMode
         /// `uname`, on which `gethostname` rests.
         case hostName
+        /// Handles the signals of the caller's own children, descriptors or timers; sets a timer; or attaches a debugger.
+        case signals
+        /// Handles another signal after which a program goes on, such as SIGUSR1.
+        case allSignals
         case other
     }
 

@@ -180,7 +180,7 @@ package enum SystemCallFilters {
 }
 
 /// Returns the number behind a label in the status of a thread (proc_pid_status(5)); nil if no line has the label.
-private func statusNumber(_ label: String, of thread: Int32) throws(SystemCallError) -> Int32? {
+func statusNumber(_ label: String, of thread: Int32) throws(SystemCallError) -> Int32? {
     let lines = try File.read("/proc/\(thread)/status", limitInBytes: 8_192).split(separator: UInt8(ascii: "\n"))
     guard let line = lines.first(where: { $0.starts(with: label.utf8) }) else { return nil }
     return Int32(String(decoding: line.dropFirst(label.utf8.count), as: UTF8.self).drop(while: \.isWhitespace))

@@ -1,3 +1,4 @@
+import Basics
 import CLinux
 import Glibc
 
@@ -8,8 +9,8 @@ package struct ProcessStat: Equatable, Sendable {
     /// The name of the executable, cut to 15 bytes, or the name that the process has set.
     package let command: String
 
-    /// `R`, `S`, `D`, `T`, `Z` … as in proc_pid_stat(5).
-    package let state: Character
+    /// `R`, `S`, `D`, `T`, `Z` … as in proc_pid_stat(5). The stops that a ``GuardThread`` causes do not show.
+    package private(set) var state: Character
 
     package let parent: Int32
 
@@ -29,6 +30,14 @@ package struct ProcessStat: Equatable, Sendable {
     /// The number of threads, which includes a first thread that has exited.
     private let threadCount: Int
 
+    /// A bit for each signal from 1 to 31 that has a handler.
+    private let caughtSignals: Int
+
+    /// Why a traced thread has stopped, as its tracer is told.
+    private let stopStatus: Int32
+
+    package func catches(_ signal: Signal) -> Bool { caughtSignals >> (signal.rawValue - 1) & 1 == 1 }
+
     /// Whether the thread with this id has exited. After `pthread_exit` in `main`, the other threads run on.
     package var hasThreadEnded: Bool { state == "Z" || state == "X" }
 
@@ -45,8 +54,17 @@ package struct ProcessStat: Equatable, Sendable {
 
     /// Reads the fields of a process; nil if there is none.
     package static func read(pid: Int32) throws(SystemCallError) -> ProcessStat? {
+        var stat = try read(at: "/proc/\(pid)/stat")
+        guard stat?.state == "t", GuardThread.traces(pid) else { return stat }
+        // Only the file of a thread has the reason for its stop.
+        guard let thread = try read(at: "/proc/\(pid)/task/\(pid)/stat") else { return nil }
+        stat?.state = linux_is_group_stop(thread.stopStatus) != 0 ? "T" : "R"
+        return stat
+    }
+
+    private static func read(at path: String) throws(SystemCallError) -> ProcessStat? {
         do {
-            return ProcessStat(line: try File.read("/proc/\(pid)/stat", limitInBytes: 4_096))
+            return ProcessStat(line: try File.read(path, limitInBytes: 4_096))
         } catch let error where error.code == ENOENT || error.code == ESRCH {
             return nil
         }
@@ -73,7 +91,9 @@ package struct ProcessStat: Equatable, Sendable {
             let opening = line.firstIndex(of: UInt8(ascii: "(")),
             let closing = line.lastIndex(of: UInt8(ascii: ")")), opening < closing
         else { return nil }
-        let fields = String(decoding: line[(closing + 1)...], as: UTF8.self).split { $0 == " " || $0 == "\n" }
+        let fields = line[(closing + 1)...].split { $0 <= UInt8(ascii: " ") }.map {
+            String(decoding: $0, as: UTF8.self)
+        }
         // The manual counts from 1 and calls the state field 3, so field n stands at n - 3 here.
         guard
             fields.count >= 20,
@@ -89,13 +109,15 @@ package struct ProcessStat: Equatable, Sendable {
         self.session = session
         self.startTicks = startTicks
         threadCount = Int(fields[17]) ?? 1
+        caughtSignals = fields.count > 31 ? Int(fields[31]) ?? 0 : 0
+        stopStatus = fields.count > 49 ? Int32(fields[49]) ?? 0 : 0
         childTicks = fields[13...14].compactMap { Int($0) }.reduce(0, +)
         environmentBytes = Self.environmentBytes(in: fields)
     }
 
     /// The kernel sets `startcode` last, after the new program's environment. An exiting process and a kernel thread
     /// have no memory, and so no environment.
-    private static func environmentBytes(in fields: [Substring]) -> Int? {
+    private static func environmentBytes(in fields: [String]) -> Int? {
         guard fields.count > 48 else { return nil }
         let (memoryBytes, startOfCode) = (fields[20], fields[23])
         if memoryBytes == "0" { return 0 }

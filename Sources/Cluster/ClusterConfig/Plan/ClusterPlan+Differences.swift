@@ -18,6 +18,7 @@ extension ClusterPlan {
         [
             ("hosts", .string(hosts.rawValue)), ("wire", .string(wire.rawValue)),
             ("power_cuts", .bool(allowsPowerCuts)), ("maelstrom", maelstrom?.json),
+            ("signal_guard", .string(signalGuard.rawValue)),
             ("worker.reports", .bool(reports)), ("whether there are `roles`", .bool(roles.isEmpty)),
             ("whether there is a hook `init`", .bool(givesIDs)),
             ("whether node-1 is the template", .bool(original != nil)),

@@ -30,6 +30,7 @@ package struct ClusterPlan: Equatable, Sendable {
     /// Lists of the cluster's nodes, by the name that a placeholder such as `{{list.members}}` contains.
     package var lists: [String: NodeList] = [:]
     package var wire = WirePolicy.on
+    package var signalGuard = SignalGuardPolicy.on
     /// Whether the daemon follows what the nodes have not synchronised, so that a power cut can lose it.
     package var allowsPowerCuts = false
     /// The port of the page that shows the mesh in a browser; nil for no page. No node has this port.
@@ -171,6 +172,15 @@ package enum WirePolicy: String, CaseIterable, Sendable {
     case on
     case off
     /// Even if all nodes are built in.
+    case all
+}
+
+/// Which programs are traced, so that a signal cannot make a call fail that the wire has suspended.
+package enum SignalGuardPolicy: String, CaseIterable, Sendable {
+    /// Those that handle the signals of their own children, descriptors or timers. In a copy, the same as ``all``.
+    case on
+    case off
+    /// Also those that handle signals from others.
     case all
 }
 

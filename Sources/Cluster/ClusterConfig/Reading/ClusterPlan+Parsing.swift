@@ -121,6 +121,7 @@ extension ClusterPlan {
         ("network", "The distances between the nodes, and their uplinks."),
         ("overrides", "Settings of single nodes, under names such as node-4."),
         ("power_cuts", "Allows `kill --power`, which loses what a node has not synchronised."),
+        ("signal_guard", "Which programs are traced, so that signals cannot make their intercepted calls fail."),
         ("maelstrom", "The nodes speak Maelstrom's protocol on standard input and output."),
         ConfigSection.gapKey,
     ]
@@ -136,6 +137,7 @@ extension ClusterPlan {
         sources = file.sources()
         worker = WorkerPlan(in: file.section("worker", keys: WorkerPlan.keys), defaults: worker)
         wire = file.value("wire", as: .oneOf, default: wire)
+        signalGuard = file.value("signal_guard", as: .oneOf, default: signalGuard)
         allowsPowerCuts = file.value("power_cuts", as: .boolean, default: allowsPowerCuts)
         if allowsPowerCuts, wire == .off {
             let message = "power_cuts needs the wire, which sees what the nodes synchronise; delete `wire: off`"

@@ -19,6 +19,7 @@ extension ClusterPlan {
             "hosts": .string(hosts.rawValue), "template": .string(template), "worker": .object(worker.members),
             "lists": .members(lists.sorted(on: \.key).map { ($0, $1.json) }),
             "wire": .string(wire.rawValue), "power_cuts": .bool(allowsPowerCuts),
+            "signal_guard": .string(signalGuard.rawValue),
             "ui": page,
             "restart": shared["restart"] ?? .null, "stop": shared["stop"] ?? .null, "health": shared["health"] ?? .null,
             "hooks": hooks.json,

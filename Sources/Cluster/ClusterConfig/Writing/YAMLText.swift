@@ -4,7 +4,7 @@ import YAML
 /// Writes a document as YAML that people like to read: mappings in blocks, lists on one line, few quotes.
 package enum YAMLText {
     /// The keys whose `on` and `off` need no quotes, because `true` and `false` mean the same there.
-    private static let switches = ["wire", "ui"]
+    private static let switches = ["wire", "ui", "signal_guard"]
     /// The words that YAML 1.1 reads as booleans or null, in lower case.
     private static let reservedWords = ["y", "n", "yes", "no", "on", "off", "true", "false", "null"]
 

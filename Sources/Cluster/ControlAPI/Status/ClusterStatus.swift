@@ -46,6 +46,8 @@ package struct ClusterStatus: Equatable, Sendable {
     package var unreached: [String] = []
     /// Those that name something else that the programs meet only under the supervisor.
     package var caveats: [String] = []
+    /// The caveats about nodes in which a signal may have made an intercepted call fail.
+    package var interruptions: [String] = []
     /// The name of the configuration file, if some of its settings are not in force.
     package var unappliedConfiguration: String?
     /// The request to submit in place of a sample transaction; nil if the nodes take transactions.
@@ -90,6 +92,7 @@ package struct ClusterStatus: Equatable, Sendable {
         notes = try fields.optional("notes", fields.strings) ?? []
         unreached = try fields.optional("unreached", fields.strings) ?? []
         caveats = try fields.optional("caveats", fields.strings) ?? []
+        interruptions = try fields.optional("interruptions", fields.strings) ?? []
         unappliedConfiguration = try fields.optional("unapplied_configuration", fields.string)
         sample = fields.json("sample")
         pipeTraffic = try fields.optional("maelstrom", fields.object).map(PipeTraffic.init)
@@ -105,7 +108,7 @@ package struct ClusterStatus: Equatable, Sendable {
             "schema": .integer(Self.schema), "name": .string(name), "directory": .string(directory),
             "supervisor": .optional(supervisor, \.json), "mesh": mesh.json, "nodes": .array(nodes.map(\.json)),
             "notes": .array(notes.map(JSONValue.string)), "unreached": .array(unreached.map(JSONValue.string)),
-            "caveats": .array(caveats.map(JSONValue.string)),
+            "caveats": .array(caveats.map(JSONValue.string)), "interruptions": .strings(interruptions),
             "unapplied_configuration": .optional(unappliedConfiguration, JSONValue.string),
             "has_pools": .bool(hasPools), "takes_submissions": .bool(takesSubmissions),
         ]

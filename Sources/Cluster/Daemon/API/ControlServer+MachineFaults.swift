@@ -18,7 +18,7 @@ extension ControlServer {
         let answer = { reply(.success(node.status().json)) }
         // The next process begins with the right time.
         if seconds == 0, node.lifecycle.process == nil { return answer() }
-        let change = try ClockChange(of: node, with: network.disk(of: node.name), to: Int32(seconds)) { error in
+        let change = try ClockChange(of: node, in: network, to: Int32(seconds)) { error in
             if let error { reply(.failure(error)) } else { answer() }
         }
         change.proceed()

@@ -4,6 +4,7 @@ import DaemonNetwork
 import Glibc
 import Posix
 import Supervision
+import WireCalls
 
 /// Moves the wall clock of a node's processes with a ``ClockPatch``.
 ///
@@ -17,6 +18,7 @@ final class ClockChange {
 
     private let node: Node
     private let disk: NodeDisk?
+    private let signalGuard: SignalGuard?
     private let seconds: Int32
     private let patch: ClockPatch
     private let deadline: Instant
@@ -25,7 +27,7 @@ final class ClockChange {
     /// Whether the kernel has refused to change code through `/proc/PID/mem`, as `proc_mem.force_override` may demand.
     private var needsTracer = false
 
-    init(of node: Node, with disk: NodeDisk?, to seconds: Int32, done: @escaping (APIError?) -> Void) throws(APIError) {
+    init(of node: Node, in network: Network, to seconds: Int32, done: @escaping (APIError?) -> Void) throws(APIError) {
         guard node.lifecycle.process != nil, let process = try? node.spawner.record?.identity() else {
             throw Self.refusal(node, "it is not running")
         }
@@ -38,7 +40,8 @@ final class ClockChange {
         }
         guard let patch else { throw Self.refusal(node, "that needs an x86-64 processor and Linux's usual vDSO") }
         self.node = node
-        self.disk = disk
+        disk = network.disk(of: node.name)
+        signalGuard = network.signalGuard(under: process.pid)
         self.seconds = seconds
         self.patch = patch
         self.done = done
@@ -122,6 +125,7 @@ final class ClockChange {
                 needsTracer = true
             }
         }
+        signalGuard?.release(process.pid, because: "changing its clock has needed another tracer")
         guard let thread = try process.stoppedThread() else { return false }
         try thread.writeAsTracer(bytes, at: address)
         return true

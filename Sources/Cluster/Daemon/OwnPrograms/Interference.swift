@@ -1,3 +1,5 @@
+import WireCalls
+
 /// Something that the supervisor has done to a program, and that would not have happened to it when started by hand.
 ///
 /// Nobody can know whether it is the cause of a failure, so the texts state the fact and make the advice conditional.
@@ -30,8 +32,7 @@ enum Interference: Equatable {
         let has = { (signs: [String]) in lines.contains { line in signs.contains { line.contains($0) } } }
         if has(Self.privilegeSigns) {
             self = .noNewPrivileges
-        } else if has(["interrupted system call"]) || log.contains(where: { $0.contains("EINTR") }) {
-            // In small letters, EINTR is a part of ordinary words.
+        } else if SignalGuard.isInterruption(in: log) {
             self = .interruptedCall
         } else if wasRefusedRing, isEarly || has(Self.ringSigns) {
             self = .refusedRing
@@ -45,7 +46,8 @@ enum Interference: Equatable {
         case .refusedRing: "it had asked for io_uring, which the wire refuses"
         case .noNewPrivileges: "under the wire, sudo and other setuid programs gain no rights"
         case .interruptedCall:
-            "under the wire, before Linux 7.4, a signal can interrupt calls such as bind, connect, sendto and fsync"
+            "under the wire, before Linux 7.4, a signal can interrupt calls such as bind, connect, sendto and fsync, "
+                + "unless the signal guard covers it"
         case .emptyConnection: "the supervisor's health probe had just made an empty connection"
         }
     }
@@ -55,8 +57,8 @@ enum Interference: Equatable {
         case .refusedRing: "If the program needs io_uring, \(Self.wireOff)"
         case .noNewPrivileges: "If the program needs a setuid program, \(Self.wireOff)"
         case .interruptedCall:
-            "If one of these has failed with EINTR, repeat the call or give the signal's handler SA_RESTART; "
-                + "or \(Self.wireOff)"
+            "If one of these has failed with EINTR, set `signal_guard: all` in cluster.yaml, "
+                + "or give the signal's handler SA_RESTART"
         case .emptyConnection:
             "Let the program survive a client that sends nothing, as the health probe does, or set `health: {check: none}` in cluster.yaml"
         }

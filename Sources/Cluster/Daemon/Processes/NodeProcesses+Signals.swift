@@ -3,6 +3,7 @@ import ClusterFiles
 import Glibc
 import Posix
 import Supervision
+import WireCalls
 
 /// Signals all processes of the node, and waits for them.
 ///
@@ -28,7 +29,10 @@ extension NodeProcesses {
             // Any signal wakes a held node, so its stop signal has to come first.
             let signals = first?.isHeld == true ? [signal, .resume] : signal.afterResuming
             // An earlier daemon may have sent the signal, and many programs give up saving when they get a second one.
-            for each in node.history.wasAskedToStop ? [.resume] : signals { first?.signalGroup(each) }
+            for each in node.history.wasAskedToStop ? [.resume] : signals {
+                if each == signal { launcher.network.signalGuard(under: group)?.prepare(for: signal, under: group) }
+                first?.signalGroup(each)
+            }
             first?.sparesGroup = true
             others.ask(with: signal, besides: first != nil || node.history.wasAskedToStop ? group : nil)
         }

@@ -1,4 +1,5 @@
 import Basics
+import ClusterConfig
 import ClusterFiles
 import ControlAPI
 import EventLoop
@@ -19,12 +20,23 @@ final class InterceptedNodes {
     var pageCache: PageCache?
     /// The further kinds of call that the filter of a new process intercepts, for file traps and failing disks.
     var addedCalls: [InterceptedCall.Kind] = []
+    var unguarded = UnguardedNodes()
+    /// Whether the cluster is the copy of a hunt or a test.
+    var isInCopy = false
+    private let guardPolicy: SignalGuardPolicy
     /// By the pid of the node's first process. A node may have two entries while its old processes are exiting.
     private var calls: [Int32: NodeCalls] = [:]
     /// The nodes whose sockets the daemon may not inspect, with the reason.
     private var unobserved: [String: String] = [:]
 
-    init(_ connector: Connector, _ wire: WireSupervisor, _ traps: TrapRequests, _ layout: Layout) {
+    init(
+        _ connector: Connector,
+        _ wire: WireSupervisor,
+        _ traps: TrapRequests,
+        _ layout: Layout,
+        _ guardPolicy: SignalGuardPolicy
+    ) {
+        self.guardPolicy = guardPolicy
         self.layout = layout
         self.connector = connector
         self.wire = wire
@@ -52,14 +64,21 @@ final class InterceptedNodes {
 
     /// Spawns a node's process with the filter on its system calls.
     func spawn(_ request: SpawnRequest, for node: String, interceptingSyncs: Bool) throws(SpawnError) -> ProcessHandle {
+        let signalGuard = newGuard(interceptingSyncs: interceptingSyncs)
+        pageCache?.willSpawn(node)
+        // In a copy, an interruption matters until the test or the life has ended.
+        if !isInCopy { unguarded.forget(node) }
+        return try request.spawn(intercepting: signalGuard.kinds) { pid, intercepted in
+            add(intercepted, signalGuard, of: node, pid: pid, isComplete: true)
+            calls[pid]?.shareWithWire()
+        }
+    }
+
+    private func newGuard(interceptingSyncs: Bool) -> SignalGuard {
         let kinds =
             book.loopback.interceptedCalls + (interceptingSyncs ? [.sync] : []) + (pageCache == nil ? [] : [.file])
             + addedCalls + [.outputMode]
-        pageCache?.willSpawn(node)
-        return try request.spawn(intercepting: kinds) { pid, intercepted in
-            add(intercepted, of: node, pid: pid, isComplete: true)
-            calls[pid]?.shareWithWire()
-        }
+        return SignalGuard(guardPolicy, isInCopy: isInCopy, beside: kinds)
     }
 
     /// Takes the calls of a process that the wire process has kept from an earlier daemon.
@@ -69,12 +88,26 @@ final class InterceptedNodes {
             return DaemonLog.write("cannot observe the connections of \(node): too many open files; raise `ulimit -n`")
         }
         pageCache?.loseTrack(of: node, because: "an earlier daemon has started its process")
-        add(InterceptedCalls(descriptor), of: node, pid: pid, isComplete: isComplete)
+        add(InterceptedCalls(descriptor), newGuard(interceptingSyncs: true), of: node, pid: pid, isComplete: isComplete)
+        calls[pid]?.signalGuard.adopt(processesUnder: pid)
     }
 
-    private func add(_ intercepted: consuming InterceptedCalls, of node: String, pid: Int32, isComplete: Bool) {
+    private func add(
+        _ intercepted: consuming InterceptedCalls,
+        _ signalGuard: SignalGuard,
+        of node: String,
+        pid: Int32,
+        isComplete: Bool
+    ) {
         do throws(SystemCallError) {
-            calls[pid] = try NodeCalls(of: node, pid: pid, isComplete: isComplete, intercepted, among: self)
+            calls[pid] = try NodeCalls(
+                of: node,
+                pid: pid,
+                isComplete: isComplete,
+                intercepted,
+                signalGuard,
+                among: self
+            )
             connector.rules.processStarted(of: node)
             unobserved[node] = nil
         } catch {

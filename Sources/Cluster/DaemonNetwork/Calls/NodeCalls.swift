@@ -18,6 +18,7 @@ final class NodeCalls: EventSource {
     let pid: Int32
     /// Whether the process has the filter of this release, and not that of one which knew only TCP.
     let isComplete: Bool
+    let signalGuard: SignalGuard
     private let sockets: SocketCalls
     private unowned let all: InterceptedNodes
     private var endpoint: Endpoint? { all.endpoints[node] }
@@ -34,14 +35,17 @@ final class NodeCalls: EventSource {
         pid: Int32,
         isComplete: Bool,
         _ calls: consuming InterceptedCalls,
+        _ signalGuard: SignalGuard,
         among all: InterceptedNodes
     ) throws(SystemCallError) {
         self.node = node
         self.pid = pid
         self.isComplete = isComplete
         sockets = SocketCalls(calls, on: NodeName.number(ofName: node), all.book)
+        self.signalGuard = signalGuard
         self.all = all
         super.init()
+        signalGuard.unguarded = { [unowned all] in all.unguarded.add($0, of: node, because: $1) }
         // A job's traffic is that of a command: it makes no links, and meets no faults.
         if endpoint?.settings.isJob != true { sockets.traffic = self }
         try all.loop.register(sockets.calls.descriptor.rawValue, source: self, interest: .readable)
@@ -70,6 +74,7 @@ final class NodeCalls: EventSource {
         if isWithWire { return }
         do throws(SystemCallError) {
             guard let call = try sockets.calls.next() else { return }
+            if let latest, call.id != latest &+ 1 { all.unguarded.missedCall(of: node, before: call.executable) }
             announceIfDue(call.id)
             answer(call)
         } catch {
@@ -79,9 +84,15 @@ final class NodeCalls: EventSource {
     }
 
     func answer(_ call: InterceptedCall) {
-        if call.kind == .write { return passToDisk(call) }
-        if call.kind == .sync || call.kind == .file { return isTrapped(call) ? () : passToDisk(call) }
-        if call.kind == .ringSetup, call.mayNeedRing { endpoint?.wasRefusedRing = true }
+        switch call.kind {
+        case .write: return passToDisk(call)
+        case .sync, .file: return isTrapped(call) ? () : passToDisk(call)
+        // A file may have got a watched descriptor.
+        case .send, .renumber: if failIfDiskDoes(call) { return }
+        case .ringSetup: if call.mayNeedRing { endpoint?.wasRefusedRing = true }
+        case .signals, .allSignals: signalGuard.notice(call)
+        default: break
+        }
         do {
             try sockets.answer(call)
         } catch {
@@ -118,12 +129,18 @@ final class NodeCalls: EventSource {
     }
 
     private func passToDisk(_ call: InterceptedCall) {
-        guard let disk = endpoint?.disk else { return proceed(call) }
-        if disk.isFailing, let error = call.diskError(in: all.layout), sockets.calls.isWaiting(call) {
-            disk.failedCount += 1
-            return sockets.calls.end(call.id, error)
-        }
-        if call.kind == .sync, disk.isSlow { hold(call, on: disk) } else { proceed(call) }
+        if failIfDiskDoes(call) { return }
+        if call.kind == .sync, let disk = endpoint?.disk, disk.isSlow { hold(call, on: disk) } else { proceed(call) }
+    }
+
+    /// Ends a call that needs the failing disk, and returns whether it has.
+    private func failIfDiskDoes(_ call: InterceptedCall) -> Bool {
+        guard let disk = endpoint?.disk, disk.isFailing, let error = call.diskError(in: all.layout),
+            sockets.calls.isWaiting(call)
+        else { return false }
+        disk.failedCount += 1
+        sockets.calls.end(call.id, error)
+        return true
     }
 
     /// Lets a call on files proceed. A sync counts from here on, and not while it waits for a slow disk.
@@ -170,6 +187,8 @@ final class NodeCalls: EventSource {
     }
 
     private func leaveToWire() {
+        // The wire process would pass every write on to the daemon, but miss those to files with a watched descriptor.
+        if all.addedCalls.contains(.write) { return }
         // An older wire process would not know the names of roles.
         guard !isWithWire, wire.revision >= .aliases || all.book.aliases.byNode.isEmpty else { return }
         isWithWire = true

@@ -36,6 +36,8 @@ package struct Outage {
         self.timeouts = timeouts
     }
 
+    package var isRetransmitting: Bool { unacknowledgedSince != nil }
+
     /// When the connection times out, unless the link heals first.
     package var deadline: Instant {
         guard let timeouts, let lastHeard else { return .distantFuture }

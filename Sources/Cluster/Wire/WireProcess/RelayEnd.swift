@@ -171,19 +171,32 @@ final class RelayEnd: EventSource {
         return false
     }
 
-    /// Drops the bytes that wait for their turn, because the program's machine is gone. Those under way still arrive.
+    /// Drops the bytes that wait for their turn or for a dead link, because the program's machine is gone. Those under way
+    /// still arrive.
     func dropUnsent() {
-        guard isRegistered, !hasEnded, awaitsTurn || link.path?.uplink != nil else { return }
-        programIsGone()
+        guard dropLost() || isRegistered && !hasEnded && (awaitsTurn || link.path?.uplink != nil) else { return }
+        if isRegistered { programIsGone() }
         passEnd(byReset: true)
     }
 
+    /// Drops what the program has sent into a dead link, because nobody will retransmit it. Returns whether there was any.
+    private func dropLost() -> Bool {
+        guard let peer, peer.output.last?.arrival == .distantFuture else { return false }
+        var pieces = exchange(&peer.output, with: FIFOQueue())
+        peer.outputBytes = -peer.writtenBytes
+        while let piece = pieces.popFirst(), piece.arrival != .distantFuture { peer.enqueue(piece) }
+        hasPassedReset = false
+        return true
+    }
+
     /// Ends the connection for the other program. The news crosses the link as an empty piece behind the data.
-    private func passEnd(byReset: Bool) {
+    ///
+    /// - Parameter afterHealing: whether it waits until the faults change, even if its own direction works.
+    private func passEnd(byReset: Bool, afterHealing: Bool = false) {
         guard let peer, !hasPassedReset else { return }
         hasPassedReset = byReset
         guard peer.isRegistered else { return peer.finish(byReset: byReset) }
-        let arrival = link.arrivalOfEmptyPacket(for: stream.form, now: loop.now)
+        let arrival = afterHealing ? .distantFuture : link.arrivalOfEmptyPacket(for: stream.form, now: loop.now)
         if arrival <= loop.now, link.path == nil { return peer.finish(byReset: byReset) }
         peer.enqueue(Piece(bytes: [], arrival: arrival, transit: depart(0).transit, ending: byReset ? .reset : .fin))
     }
@@ -398,15 +411,16 @@ final class RelayEnd: EventSource {
     }
 
     /// Gives up a program whose kernel is about to report ETIMEDOUT. The socket has to stay open and silent until then.
-    func timedOut() {
+    ///
+    /// - Parameter silently: whether Linux would send no reset, as when it gives up retransmitting.
+    func timedOut(silently: Bool) {
         // Opening the window makes that kernel send now, instead of at its next probe.
         while case .bytes = try? socket.receive(into: wire.input) {}
         loop.schedule(after: RelayLimits.timeToTimeOut) { withExtendedLifetime(self) {} }
         hasFinished = true
-        // Nobody retransmits the bytes that the link has lost.
-        if peer?.output.first?.arrival == .distantFuture { peer?.discard() }
+        _ = dropLost()
         programIsGone()
-        passEnd(byReset: true)
+        passEnd(byReset: true, afterHealing: silently)
     }
 
     // MARK: The end

@@ -109,7 +109,7 @@ final class TimeoutWatch {
             ignorePackets(true)
             program.provokeTimeout()
         }
-        end.timedOut()
+        end.timedOut(silently: outage?.isRetransmitting == true)
     }
 
     private func ignorePackets(_ ignores: Bool) {

@@ -90,6 +90,7 @@ extension Hunt {
                     }
                     report.stories = earlier + [entry]
                     report.coverage.count(life.verdicts, of: setup.plan.checkers)
+                    if let interruption = life.interruption { report.coverage.setAside(because: interruption) }
                     report.coverage.count(life.history.crashes)
                     report.coverage.countExcuses(in: life.history)
                     report.isUnconfirmed = hunter.hasSuspect

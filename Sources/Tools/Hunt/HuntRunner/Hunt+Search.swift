@@ -68,6 +68,7 @@ extension Hunt {
             found == nil
         } ended: { life throws(Failure) in
             report.coverage.count(life.verdicts, of: setup.plan.checkers)
+            if let interruption = life.interruption { report.coverage.setAside(because: interruption) }
             if let breach = life.breach {
                 found = (life, try Evidence(of: breach, in: life, setup))
                 return hunter.giveSecondChance(to: life, accusedOf: breach)

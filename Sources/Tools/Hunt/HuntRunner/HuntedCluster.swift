@@ -14,7 +14,7 @@ import Workload
 
 /// A temporary copy of the user's cluster, which lives one life after the other.
 final class HuntedCluster {
-    /// How the nodes of a life are started. A signal can interrupt intercepted calls on files, so these are intercepted
+    /// How the nodes of a life are started. Intercepting calls on files slows them down, so these are intercepted
     /// only for faults that need it.
     struct Preparation: Equatable {
         let interceptsSyncs: Bool
@@ -229,9 +229,10 @@ final class HuntedCluster {
         let call = flaw.call
         let place = plan.places[call.operation.name].map { "\($0): " } ?? ""
         let error = lastError(of: call.node)
-        let lines = [
+        let interruption = (try? status())?.interruptions.first
+        let lines: [String?] = [
             "\(place)even without faults, \(flaw.problem)", "request: \(client.text(of: call))",
-            "\(call.node): \(call.answer.text)", error,
+            "\(call.node): \(call.answer.text)", error, interruption,
         ]
         let usual = plan.dialect.advice(on: call, afterWaiting: flaw.wait)
         let roles = call.isRead ? plan.traits.rolesOfReads : plan.traits.rolesOfWrites

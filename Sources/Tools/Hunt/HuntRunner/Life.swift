@@ -44,6 +44,8 @@ final class Life {
     private(set) var result: Result<Breach?, Failure>?
     /// The verdict of each checker of the plan.
     private(set) var verdicts: [Verdict] = []
+    /// Why a breach of this life accuses nobody: the supervisor may have made a call fail.
+    private(set) var interruption: String?
     private(set) var observation = Observation()
     private(set) var settling: Settling
     /// The time from the reset to the story; nil if the cluster has not come so far.
@@ -261,6 +263,8 @@ final class Life {
         verdicts = all
         let sent = breach?.messages.last.flatMap { Timestamp.microseconds(in: $0.time) }
         guard var found = breach else { return nil }
+        interruption = try cluster.status().interruptions.first
+        if interruption != nil { return nil }
         let event = history.forbidden?.at ?? sent.map { .microseconds($0 - storyStart) }
         if let event { found.precedingFault = story.latestFault(before: event, in: history) }
         // The times of exits are rounded down to milliseconds.

@@ -60,6 +60,8 @@ package struct Coverage: Sendable {
     private var unchecked: [Int: (name: String, lives: Int, reason: String)] = [:]
     /// Also counts the lives that have broken a promise.
     private var checkedLives = 0
+    /// The lives whose breach the supervisor may have caused, and how.
+    private var setAside: (lives: Int, reason: String)?
 
     package init() {}
 
@@ -72,6 +74,9 @@ package struct Coverage: Sendable {
             unchecked[index] = (checkers[index].name, (unchecked[index]?.lives ?? 0) + 1, reason)
         }
     }
+
+    /// Notes a life whose breach accuses nobody. The program may still have that bug, so the hunt has no verdict.
+    package mutating func setAside(because reason: String) { setAside = ((setAside?.lives ?? 0) + 1, reason) }
 
     package mutating func count(_ history: History) {
         lives += 1
@@ -130,8 +135,9 @@ package struct Coverage: Sendable {
     ///
     /// - Parameter profile: nil unless the lives are those of a search.
     package func doubts(_ profile: Profile?) -> [Doubt] {
-        let never = unchecked.sorted(on: \.key).map(\.value).filter { $0.lives == checkedLives }
-            .map { Doubt("\($0.name) was not checked: \($0.reason)") }
+        let never =
+            unchecked.sorted(on: \.key).map(\.value).filter { $0.lives == checkedLives }
+            .map { Doubt("\($0.name) was not checked: \($0.reason)") } + [interrupted].compactMap(\.self)
         guard let profile else { return never }
         let all =
             never
@@ -142,6 +148,14 @@ package struct Coverage: Sendable {
         guard all.isEmpty, faultCount < needed else { return all }
         let reason = "only \(ReadableText.count(faultCount, "fault")) had an effect"
         return [Doubt(reason, advice: "Hunt for longer, with --seconds")]
+    }
+
+    private var interrupted: Doubt? {
+        guard let (lives, reason) = setAside else { return nil }
+        return Doubt(
+            "a promise was broken in \(ReadableText.lives(lives)), but \(reason)",
+            advice: "A program whose signal handlers have SA_RESTART needs no guard"
+        )
     }
 
     private func untouched(_ profile: Profile) -> Doubt? {

@@ -107,6 +107,7 @@ struct ClusterPlanWritingTests {
                 lists: {}
                 wire: on
                 power_cuts: false
+                signal_guard: on
                 ui:
                   port: 4000
                   listen: loopback

@@ -18,6 +18,7 @@ package struct TestedCopy {
     package var clientOf: String?
     /// The copy's port for each port that a node has under `up`, if the copy runs on free ports.
     package var movedPorts: [Int: Int] = [:]
+    package var signalGuard = SignalGuardPolicy.on
 
     package init(_ loopback: Loopback, in directory: String, of original: String, translatesPorts: Bool) {
         var copy = loopback.copy
@@ -41,6 +42,7 @@ package struct TestedCopy {
         )
         movedPorts = try fields.publishedPorts()
         clientOf = try fields.optional("client_of", fields.string)
+        signalGuard = try fields.optional("signal_guard", fields.string).flatMap(SignalGuardPolicy.init) ?? .on
     }
 
     var json: JSONValue {
@@ -48,6 +50,7 @@ package struct TestedCopy {
             "loopback": BookChange.loopback(loopback).json, "original": .string(original),
             "directory": .string(directory), "published": .publishedPorts(movedPorts),
             "translates": .bool(translatesPorts), "client_of": .optional(clientOf, JSONValue.string),
+            "signal_guard": .string(signalGuard.rawValue),
         ]
     }
 

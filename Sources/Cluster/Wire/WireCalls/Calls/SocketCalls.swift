@@ -11,7 +11,8 @@ import Posix
 //     NAT/         what private nodes and NATs let pass; NATTable has the map
 //     Calls/       SocketCalls carries out one call on a duplicate of the program's socket, and leaves traffic between
 //                  nodes to a NodeTraffic; NameService answers questions for the names of nodes; CommandCalls serves a
-//                  program that is no node; InterceptionTest finds out whether the machine allows all this
+//                  program that is no node; SignalGuard keeps signals from making suspended calls fail;
+//                  InterceptionTest finds out whether the machine allows all this
 
 /// Whoever applies the faults to what one node sends to others.
 package protocol NodeTraffic: AnyObject {
@@ -89,7 +90,7 @@ package final class SocketCalls {
         case .ringSetup: calls.end(call.id, .unsupported)
         // The log blocks as a file does. Otherwise Node.js would queue output, and discard it at `process.exit`.
         case .outputMode: finish(call, call.unblocksLog ? .success : nil)
-        case .sync, .file, .write, .other: calls.proceed(call.id)
+        case .sync, .file, .write, .signals, .allSignals, .other: calls.proceed(call.id)
         }
     }
 

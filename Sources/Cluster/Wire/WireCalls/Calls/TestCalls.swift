@@ -15,9 +15,9 @@ import Posix
 /// | with a descriptor | answer the calls that arrive there |
 /// | a ``TestedCopy`` | translate for this copy until the connection is closed; then only keep the test from its original |
 package final class TestCalls {
-    package static let kinds: [InterceptedCall.Kind] = [
-        .socket, .duplicate, .renumber, .connect, .send, .peerAddress, .ringSetup,
-    ]
+    package static var kinds: [InterceptedCall.Kind] { newGuard().kinds }
+    /// The first byte of a packet with a remark that matters only if the test fails.
+    package static let doubtMark: UInt8 = 1
 
     private final class Client {
         let service: LocalService
@@ -37,10 +37,24 @@ package final class TestCalls {
     /// The last client that has left beside a cluster of the user's. A test may leave a program running that still knows
     /// the addresses which the nodes have announced.
     private var former: Client?
+    private let signalGuard = newGuard()
+    /// The first reason to think that we have made a call of the test fail.
+    private var doubt: String?
 
     /// - Parameter name: that of the ``OutsideStarter`` for the same test.
     package init(at name: String) throws(SystemCallError) {
         listener = try LocalService(listeningAt: Self.service(at: name))
+        signalGuard.unguarded = { [unowned self] program, reason in
+            note(doubt: SignalGuard.doubt(about: program ?? "a program of the test", because: reason))
+        }
+    }
+
+    private static func newGuard() -> SignalGuard {
+        SignalGuard(
+            .on,
+            isInCopy: true,
+            beside: [.socket, .duplicate, .renumber, .connect, .send, .peerAddress, .ringSetup]
+        )
     }
 
     package var rawValue: Int32 { listener.socket.rawValue }
@@ -75,6 +89,7 @@ package final class TestCalls {
             let intercepted = calls?.descriptor.rawValue
             let watched = [end, rawValue, intercepted].compactMap(\.self) + clients.map(\.rawValue)
             let ready = try Readable.which(of: watched, until: .distantFuture)
+            if GuardThread.strayInterruptions > 0 { note(doubt: SignalGuard.doubtOnTracing("the test")) }
             // Packets come first, so that a call does not meet a copy that has gone.
             for client in clients where ready.contains(client.rawValue) { try read(from: client) }
             if let intercepted, ready.contains(intercepted) { try answerNextCall() }
@@ -99,12 +114,28 @@ package final class TestCalls {
         }
         // A copy that is not understood ends its connection, which tells its command.
         client.copy = try? TestedCopy(parsing: packet)
-        if client.copy == nil || (try? client.service.send([0])) == nil { clients.removeAll { $0 === client } }
+        guard let copy = client.copy, (try? client.service.send([0])) != nil else {
+            return clients.removeAll { $0 === client }
+        }
+        signalGuard.policy = copy.signalGuard
+        sendDoubt(to: client)
+    }
+
+    private func note(doubt new: @autoclosure () -> String) {
+        guard doubt == nil else { return }
+        doubt = new()
+        for client in clients where client.copy != nil { sendDoubt(to: client) }
+    }
+
+    private func sendDoubt(to client: Client) {
+        // The command of the copy may have exited.
+        if let doubt { try? client.service.send([Self.doubtMark] + doubt.utf8) }
     }
 
     private func answerNextCall() throws(SystemCallError) {
         if calls?.descriptor.isHungUp == true { return calls = nil }
         guard let call = try calls?.next() else { return }
+        if call.kind == .signals || call.kind == .allSignals { signalGuard.notice(call) }
         guard let client = client(for: call) ?? former, let copy = client.copy, let sockets = try sockets(of: client)
         else {
             calls?.proceed(call.id)

@@ -1,0 +1,142 @@
+// Finds out whether a call would also wait without the filter. Only then may a signal interrupt it (signal(7)).
+#define _GNU_SOURCE
+#include "CLinux.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <linux/netlink.h>
+#include <linux/rtnetlink.h>
+#include <linux/sock_diag.h>
+#include <linux/unix_diag.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+uint64_t linux_status_number(pid_t thread, const char *label, int base) {
+    char path[32], text[8192] = {0};
+    snprintf(path, sizeof path, "/proc/%d/status", thread);
+    int file = open(path, O_RDONLY | O_CLOEXEC);
+    if (file < 0) return 0;
+    const char *line = read(file, text, sizeof text - 1) > 0 ? strstr(text, label) : NULL;
+    close(file);
+    return line ? strtoull(line + strlen(label), NULL, base) : 0;
+}
+
+// Returns whether an argument is a blocking descriptor for which `waits` is true. One that cannot be inspected counts as
+// such, because repeating a real wait could hang the program.
+static int blocks_on(const struct linux_call *call, int argument, int (*waits)(int descriptor)) {
+    // O_EXCL is PIDFD_THREAD, which needs Linux 6.9.
+    int process = (int)syscall(SYS_pidfd_open, call->thread, O_EXCL);
+    if (process < 0) process = (int)syscall(SYS_pidfd_open, linux_status_number(call->thread, "\nTgid:", 10), 0);
+    if (process < 0) return 1;
+    int descriptor = linux_take_descriptor(process, (int)call->arguments[argument]), code = errno;
+    close(process);
+    if (descriptor < 0) return code != EBADF;
+    int blocks = !(fcntl(descriptor, F_GETFL) & O_NONBLOCK) && waits(descriptor);
+    close(descriptor);
+    return blocks;
+}
+
+static int is_empty(int descriptor) { return poll(&(struct pollfd){descriptor, POLLIN}, 1, 0) == 0; }
+
+static int is_full(int descriptor) { return poll(&(struct pollfd){descriptor, POLLOUT}, 1, 0) == 0; }
+
+static int is_unix(int socket) {
+    int family = 0;
+    return getsockopt(socket, SOL_SOCKET, SO_DOMAIN, &family, &(socklen_t){sizeof family}) == 0 && family == AF_UNIX;
+}
+
+// A Unix datagram waits for room at its receiver, which poll(2) shows only for a connected socket.
+static int may_lack_room(int socket) { return is_unix(socket) || is_full(socket); }
+
+// Returns whether the Unix socket that a `sendto` names is known to take another datagram.
+static int has_room_at_address(const struct linux_call *call) {
+    struct sockaddr_un address = {0};
+    socklen_t length = (socklen_t)call->arguments[5];
+    if (length >= sizeof address) length = sizeof address - 1;
+    if (linux_read_memory(call->thread, call->arguments[4], &address, length) < 0 || address.sun_family != AF_UNIX) return 0;
+    if (address.sun_path[0] != '/' && address.sun_path[0] != 0) {
+        struct sockaddr_un relative = address;
+        snprintf(address.sun_path, sizeof address.sun_path, "/proc/%d/cwd/%s", call->thread, relative.sun_path);
+        length = sizeof address;
+    }
+    int probe = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    if (probe < 0) return 0;
+    int has_room = connect(probe, (struct sockaddr *)&address, length) == 0 && !is_full(probe);
+    close(probe);
+    return has_room;
+}
+
+static int is_full_listener(const struct nlmsghdr *message) {
+    int length = (int)NLMSG_PAYLOAD(message, sizeof(struct unix_diag_msg));
+    struct rtattr *field = (void *)((struct unix_diag_msg *)NLMSG_DATA(message) + 1);
+    for (; RTA_OK(field, length); field = RTA_NEXT(field, length)) {
+        // For a listener, the two queues are the waiting connections and the backlog.
+        const struct unix_diag_rqlen *queues = RTA_DATA(field);
+        if (field->rta_type == UNIX_DIAG_RQLEN) return queues->udiag_rqueue > queues->udiag_wqueue;
+    }
+    return 0;
+}
+
+// Returns whether any Unix listener takes no more connections (sock_diag(7)). The dialling socket does not show its wait.
+static int has_full_unix_listener(void) {
+    struct {
+        struct nlmsghdr header;
+        struct unix_diag_req wanted;
+    } request = {
+        {.nlmsg_len = sizeof request, .nlmsg_type = SOCK_DIAG_BY_FAMILY, .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP},
+        {.sdiag_family = AF_UNIX, .udiag_states = 1 << TCP_LISTEN, .udiag_show = UDIAG_SHOW_RQLEN},
+    };
+    union {
+        struct nlmsghdr header;
+        char bytes[8192];
+    } buffer;
+    int netlink = socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG), found = 0;
+    if (netlink < 0) return 0;
+    send(netlink, &request, sizeof request, 0);
+    for (int length; (length = (int)recv(netlink, &buffer, sizeof buffer, MSG_DONTWAIT)) > 0;) {
+        for (struct nlmsghdr *one = &buffer.header; NLMSG_OK(one, length); one = NLMSG_NEXT(one, length)) {
+            if (one->nlmsg_type == SOCK_DIAG_BY_FAMILY && is_full_listener(one)) found = 1;
+        }
+    }
+    close(netlink);
+    return found;
+}
+
+// A TCP socket takes no data during its handshake.
+static int is_connecting(int socket) { return is_unix(socket) ? has_full_unix_listener() : is_full(socket); }
+
+static int opens_fifo(const struct linux_call *call) {
+    struct linux_opening opening;
+    char name[PATH_MAX], path[PATH_MAX + 48];
+    if (linux_read_opening(call, &opening, name, sizeof name) != 0) return 0;
+    if (name[0] == '/') snprintf(path, sizeof path, "/proc/%d/root%s", call->thread, name);
+    else if (opening.folder == AT_FDCWD) snprintf(path, sizeof path, "/proc/%d/cwd/%s", call->thread, name);
+    else snprintf(path, sizeof path, "/proc/%d/fd/%d/%s", call->thread, opening.folder, name);
+    struct stat status;
+    return stat(path, &status) == 0 && S_ISFIFO(status.st_mode);
+}
+
+int linux_call_blocks(const struct linux_call *call) {
+    const uint64_t *arguments = call->arguments;
+    switch (call->number) {
+    case __NR_connect: return blocks_on(call, 0, is_connecting);
+    case __NR_write:
+    case __NR_writev:
+    case __NR_pwritev2: return blocks_on(call, 0, is_full);
+    case __NR_sendto:
+        return !(arguments[3] & MSG_DONTWAIT) && blocks_on(call, 0, has_room_at_address(call) ? is_full : may_lack_room);
+    case __NR_sendmmsg: return !(arguments[3] & MSG_DONTWAIT) && blocks_on(call, 0, may_lack_room);
+    case __NR_sendmsg: return !(arguments[2] & MSG_DONTWAIT) && blocks_on(call, 0, may_lack_room);
+    case __NR_sendfile: return blocks_on(call, 0, is_full) || blocks_on(call, 1, is_empty);
+    case __NR_splice: return blocks_on(call, 2, is_full) || blocks_on(call, 0, is_empty);
+    default: return linux_effect_on_files(call) == LINUX_FILE_OPEN && opens_fifo(call);
+    }
+}

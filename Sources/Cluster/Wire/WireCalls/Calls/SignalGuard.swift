@@ -1,0 +1,112 @@
+import Basics
+import ClusterConfig
+import Glibc
+import Posix
+
+/// Chooses the processes of a node or a test that need a ``GuardThread``.
+///
+/// Before Linux 7.4, a call that the filter has suspended fails with EINTR if a signal arrives before we have received the
+/// call, and the handler lacks `SA_RESTART`. No program expects that of `rename`, and Python takes it for a `connect` that
+/// has begun. Only a tracer can make the kernel repeat the call instead.
+///
+/// A process can have only one tracer, so a guard keeps debuggers out. That is why ``SignalGuardPolicy/on`` guards only
+/// processes that cause signals themselves. Go and Java install their handlers with `SA_RESTART`, and need no guard.
+package final class SignalGuard {
+    /// The calls that the filter has to suspend.
+    package let kinds: [InterceptedCall.Kind]
+    /// Called for a program that needs a guard and has none, with the path of its executable.
+    package var unguarded: (_ program: String?, _ reason: String) -> Void = { _, _ in }
+    package var policy: SignalGuardPolicy
+
+    private let coversAllSignals: Bool
+    private var hasTimer = false
+    private var hasHandlerForTimer = false
+
+    /// - Parameter kinds: the calls that are suspended for other purposes.
+    package init(_ policy: SignalGuardPolicy, isInCopy: Bool, beside kinds: [InterceptedCall.Kind]) {
+        self.policy = policy
+        coversAllSignals = isInCopy || policy == .all
+        let own: [InterceptedCall.Kind] = coversAllSignals ? [.signals, .allSignals] : [.signals]
+        // In a copy, the handlers have to be known even without a guard, so that nobody is accused.
+        self.kinds = kinds + (GuardThread.isNeeded && (policy != .off || isInCopy) ? own : [])
+    }
+
+    /// Takes note of a call of the kind `signals` or `allSignals`, before the kernel carries it out.
+    package func notice(_ call: InterceptedCall) {
+        do {
+            switch try call.signalEffect() {
+            case nil: return
+            case .tracing(let thread): return release(thread, because: "a debugger traces it")
+            case .interruptingHandler(let isForTimer):
+                if isForTimer { hasHandlerForTimer = true }
+                // Servers such as Redis install a handler for a timer that they never set.
+                guard coversAllSignals || !isForTimer || hasTimer else { return }
+            case .timer:
+                hasTimer = true
+                guard hasHandlerForTimer else { return }
+            }
+            if GuardThread(of: call.thread) == nil, let caller = call.caller { start(for: caller.process) }
+        } catch let error where error.isPermissionDenied {
+            unguarded(call.executable, "it cannot be traced (\(error))")
+        } catch {
+            // The caller has exited, or has passed a bad address, for which its call is going to fail.
+        }
+    }
+
+    /// Guards the processes that are about to get their stop signal. Nearly every server has a handler for that signal, and
+    /// need not be traced until it comes.
+    package func prepare(for signal: Signal, under pid: Int32) {
+        guard coversAllSignals, GuardThread.isNeeded, policy != .off else { return }
+        for member in Self.processes(under: pid, catching: [signal]) where GuardThread(of: member) == nil {
+            start(for: member)
+        }
+    }
+
+    /// Reports processes whose guard may have ended with an earlier daemon. The flags of their handlers cannot be read.
+    package func adopt(processesUnder pid: Int32) {
+        let signals = [SIGCHLD, SIGIO, SIGALRM, SIGVTALRM, SIGPROF].map(Signal.init)
+        guard GuardThread.isNeeded, !Self.processes(under: pid, catching: signals).isEmpty else { return }
+        unguarded(nil, "an earlier daemon has started it")
+    }
+
+    /// Ends the guard of a thread, so that another tracer can attach.
+    package func release(_ thread: Int32, because reason: String) {
+        guard let tracer = GuardThread(of: thread) else { return }
+        unguarded(Self.program(of: thread), reason)
+        tracer.end(for: thread).forEach(start)
+    }
+
+    /// Returns whether lines of a log report EINTR. In small letters, that name is a part of ordinary words.
+    package static func isInterruption(in log: [String]) -> Bool {
+        log.contains { $0.contains("EINTR") || $0.lowercased().contains("interrupted system call") }
+    }
+
+    /// Returns the sentence about a program that has no guard.
+    package static func doubt(about name: String, because reason: String) -> String {
+        "a signal may have made a call of \(name) fail with EINTR, only because the supervisor had suspended that call; "
+            + "the program is not guarded against this, because \(reason)"
+    }
+
+    /// Returns the sentence about one of the ``GuardThread/strayInterruptions``.
+    package static func doubtOnTracing(_ name: String) -> String {
+        "an ignored signal may have made a wait of \(name) fail with EINTR, only because the signal guard traces the "
+            + "program; repeat such a wait, or set `signal_guard: off` in cluster.yaml"
+    }
+
+    private func start(for process: Int32) {
+        if policy == .off { return unguarded(Self.program(of: process), "cluster.yaml has `signal_guard: off`") }
+        do {
+            try GuardThread.start(for: process, kinds)
+        } catch {
+            unguarded(Self.program(of: process), "it cannot be traced (\(error))")
+        }
+    }
+
+    private static func processes(under pid: Int32, catching signals: [Signal]) -> [Int32] {
+        // A process that cannot be read has exited.
+        ProcessTree.members(under: pid).compactMap { try? ProcessStat.read(pid: $0) }
+            .filter { signals.contains(where: $0.catches) }.map(\.pid)
+    }
+
+    private static func program(of thread: Int32) -> String? { try? Directory.linkTarget("/proc/\(thread)/exe") }
+}

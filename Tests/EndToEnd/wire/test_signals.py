@@ -1,0 +1,191 @@
+"""A signal interrupts only those calls of a program that it would interrupt without the wire."""
+
+import json
+import os
+import platform
+import pty
+import re
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from cluster import SUPPORT
+from eventually import eventually
+
+KERNEL = tuple(map(int, re.findall(r"\d+", platform.release())[:2]))
+pytestmark = [
+    pytest.mark.guards_data,
+    pytest.mark.skipif(platform.machine() != "x86_64" or KERNEL >= (7, 4), reason="no signal guard here"),
+]
+
+SIGNALLED = [sys.executable, "-S", str(SUPPORT / "programs/signalled.py")]
+SOURCES = ["timer", "children", "fork", "thread", "replaced", "debugger", "ignored", "waits"]
+HANDLER = "signal.signal(signal.SIGALRM, lambda *_: None)"
+TIMER = f"{HANDLER}; signal.setitimer(signal.ITIMER_REAL, 0.001, 0.001)"
+#: Runs its first argument. The value v77 starts a timer, and is stored as often as the second argument says.
+SERVER = """
+import os, signal, socket, sys
+server = socket.create_server(("127.0.0.1", int(os.environ["PORT"])), backlog=512)
+exec(sys.argv[1])
+values = open("data").read().split() if os.path.exists("data") else []
+while True:
+    with server.accept()[0] as client:
+        try:
+            words = client.recv(99).decode().split()
+            values += words[1:]
+            if "v77" in words:
+                signal.setitimer(signal.ITIMER_REAL, 0.001, 0.001)
+            for _ in range(int(sys.argv[2]) if "v77" in words else len(words[1:])):
+                with open("data.new", "w") as file:
+                    file.write(" ".join(values))
+                os.replace("data.new", "data")
+            client.sendall(" ".join(values * (words == ["list"]) + ["ok\\n"]).encode())
+        except InterruptedError as error:
+            print(error, flush=True)
+            os._exit(1)
+        except ConnectionError:
+            pass
+"""
+HUNT = """
+write: {line: "add {value}", yes: ok, timeout: 60s}
+read: {line: list, yes: ok}
+keep: ["true"]
+never: {crash: true}
+"""
+CONNECTS = f"""
+import os, signal, socket, sys
+host, port = os.environ["SUPERVISOR_NODES"].rsplit(":", 1)
+{TIMER}
+for _ in range(int(sys.argv[1])):
+    with socket.create_connection((host, int(port)), timeout=30) as client:
+        client.sendall(b"list")
+        assert client.makefile().read() == "ok\\n"
+signal.setitimer(signal.ITIMER_REAL, 0)
+"""
+
+
+@pytest.fixture
+def node(new_cluster):
+    def make(command, config=""):
+        usual = "nodes: 1\ntemplate: none\nmesh: {links: none}\n"
+        return new_cluster(f"{usual}worker: {{command: {json.dumps(command)}}}\n{config}")
+
+    return make
+
+
+@pytest.fixture
+def server(node):
+    def make(setup="", config="", renames=1):
+        cluster = node([sys.executable, "-S", "../server.py", setup or "pass", str(renames)], config)
+        (cluster.directory / "server.py").write_text(SERVER)
+        (cluster.directory / "hunt.yaml").write_text(HUNT)
+        return cluster
+
+    return make
+
+
+def is_traced(pid):
+    return "TracerPid:\t0\n" not in Path(f"/proc/{pid}/status").read_text()
+
+
+@pytest.mark.parametrize("source", SOURCES)
+def test_the_calls_of_a_node_are_undisturbed(node, source):
+    config = "hosts: separate\npower_cuts: true\nrestart: {policy: never}\n" + "signal_guard: all\n" * (source == "thread")
+    cluster = node(["sh", "-c", '"$@"; exit 1', "sh", *SIGNALLED, source, "300"], config)
+    cluster.do("up", "--timeout", "55s")
+    assert cluster.do("logs").endswith("undisturbed\n")
+
+
+@pytest.mark.parametrize("source", SOURCES)
+def test_the_calls_of_a_test_are_undisturbed(server, source, monkeypatch, tmp_path):
+    monkeypatch.chdir(tmp_path)
+    assert server().do("run", "--", *SIGNALLED, source, 300) == "undisturbed\n"
+
+
+@pytest.mark.timeout(900)
+@pytest.mark.parametrize("count", [2000, pytest.param(100_000, marks=pytest.mark.long)])
+def test_every_connect_of_a_test_connects(server, count):
+    server().do("run", "--", sys.executable, "-c", CONNECTS, count, timeout=800)
+
+
+def test_a_failed_test_is_told_that_it_had_no_guard(server):
+    cluster = server(config="signal_guard: off\n")
+    failed = cluster.run("run", "--", sys.executable, "-c", CONNECTS, 1_000_000)
+    assert failed.returncode != 0 and "fail with EINTR" in failed.stderr and "`signal_guard: off`" in failed.stderr
+    assert "EINTR" not in cluster.run("run", "--", sys.executable, "-c", CONNECTS, 0).stderr
+
+
+@pytest.mark.parametrize(("config", "renames", "code"), [("", 1000, 0), ("signal_guard: off\n", 1_000_000, 7)])
+def test_a_hunt_accuses_nobody_of_an_interrupted_rename(server, config, renames, code):
+    cluster = server(HANDLER, config, renames)
+    (cluster.directory / "hunt").mkdir()
+    (cluster.directory / "hunt/1.story").write_text("nodes 1\n0ms write v77 at node-1 and wait\n500ms power node-1 for 10ms\n")
+    hunt = cluster.run("hunt", "again", "--times", 1)
+    assert hunt.returncode == code, hunt.stdout + hunt.stderr
+    assert ("fail with EINTR" in hunt.stdout + hunt.stderr) == (code == 7)
+
+
+@pytest.mark.parametrize(
+    ("setup", "is_guarded"),
+    [
+        (TIMER, True),
+        (HANDLER, False),
+        ("signal.signal(signal.SIGTERM, lambda *_: sys.exit()); signal.signal(signal.SIGHUP, print)", False),
+        (f"{TIMER}; signal.alarm(0); server.close(); os.execv(sys.executable, [sys.executable, sys.argv[0], 'print(1)', '1'])", False),
+    ],
+)
+def test_only_a_program_that_signals_itself_is_kept_from_debuggers(server, setup, is_guarded):
+    cluster = server(f"{setup}; print(1)")
+    cluster.do("up")
+    eventually(lambda: cluster.do("logs").endswith("1\n"), "the program has its handlers")
+    assert is_traced(cluster.node(1)["pid"]) == is_guarded
+
+
+def test_a_guarded_node_pauses_exits_and_outlives_its_daemon_like_any_other(server):
+    cluster = server(f"{TIMER}; signal.signal(signal.SIGUSR1, lambda *_: os._exit(9)); print(os.getpid())")
+    cluster.do("up")
+
+    def guarded():
+        pid = cluster.node(1)["pid"]
+        return pid if cluster.do("logs").endswith(f" {pid}\n") and is_traced(pid) else None
+
+    pid = eventually(guarded, "the node is guarded")
+    cluster.do("pause", 1)
+    # The timer's signal stays pending only while the process stands still.
+    eventually(lambda: "ShdPnd:\t0000000000002000" in Path(f"/proc/{pid}/status").read_text(), "the node has stopped")
+    cluster.do("resume", 1)
+    os.kill(pid, signal.SIGUSR1)
+    eventually(lambda: cluster.restarts() == 1, "the node has restarted")
+    assert cluster.node(1)["last_exit"]["code"] == 9
+    pid = eventually(guarded, "the next process is guarded")
+    os.kill(int(Path(f"/proc/{pid}/stat").read_text().split()[3]), signal.SIGKILL)
+    eventually(lambda: not is_traced(pid), "the guard has ended with the daemon")
+    cluster.do("up")
+    assert cluster.node(1)["pid"] == pid
+
+
+def test_ctrl_z_stops_a_guarded_command_after_its_handler(server):
+    program = f"""
+import os, signal
+{HANDLER}
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTSTP])
+print("begun", flush=True)
+signal.sigwait([signal.SIGTSTP])
+signal.raise_signal(signal.SIGALRM)
+print("handled", flush=True)
+os.kill(os.getpid(), signal.SIGSTOP)
+"""
+    keyboard, terminal = pty.openpty()
+    shell = ["env", "--default-signal", "setsid", "--ctty", "bash", "-mc", '"$@"; echo stopped; fg >&2', "bash"]
+    command = server().command("run", "--", sys.executable, "-c", program)
+    with subprocess.Popen(shell + command, stdin=terminal, stderr=terminal, stdout=subprocess.PIPE, text=True) as job:
+        try:
+            assert job.stdout.readline() == "begun\n"
+            os.write(keyboard, b"\x1a")
+            assert job.communicate(timeout=60)[0] == "handled\nstopped\n" and job.returncode == 0
+        finally:
+            os.close(keyboard)
+            os.close(terminal)

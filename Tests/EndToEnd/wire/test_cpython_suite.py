@@ -44,6 +44,9 @@ module = importlib.import_module("test." + sys.argv[1])
 # Vsock does not stay inside a network namespace.
 for name in [name for name in vars(module) if "VSOCK" in name and "Test" in name]:
     delattr(module, name)
+# This test has a race of its own: one thread may close the socket before the other has asked for its address.
+if sys.argv[1] == "test_socket":
+    del module.NetworkConnectionAttributesTest.testSourceAddress
 result = unittest.TextTestRunner(verbosity=2).run(unittest.defaultTestLoader.loadTestsFromModule(module))
 outcomes = {kind: sorted({test.id() for test, _ in getattr(result, kind)}) for kind in ("errors", "failures", "skipped")}
 with open(sys.argv[2], "w") as file:

@@ -163,7 +163,8 @@ final class Watch {
         let stale = Set(before.nodes.flatMap(\.outOfDate))
         let isNews = exchange(&lastStale, with: stale) != stale && !stale.isEmpty
         // A program that is gone, as after `make clean`, calls for a build.
-        let missing = Set(before.paths.filter { stale.contains(layout.name(of: $0)) && (try? FileInfo(at: $0)) == nil })
+        let unlisted = before.paths.filter { sources.sources.files[$0] == nil }
+        let missing = Set(unlisted.filter { stale.contains(layout.name(of: $0)) && (try? FileInfo(at: $0)) == nil })
         if exchange(&lastMissing, with: missing) != missing, before.build != nil { saves.formUnion(missing) }
         // A needless update could undo that of another shell.
         let mayMatter = change.map { !$0.sources.isEmpty || !stale.isEmpty || before.problem != nil } ?? false

@@ -134,9 +134,7 @@ final class Watch {
             console.note("not building again for \(ReadableText.few(names)), which each build changes")
         }
         if case let edits = saves.filter(SourceTree.isHandWritten).map(layout.name).sorted(), !edits.isEmpty {
-            console.note(
-                "\(ReadableText.few(edits)) changed during the build; if the next one finds nothing to do, save again"
-            )
+            console.note(Build.noteOnBuildingAgain(for: edits))
         }
         return saves
     }

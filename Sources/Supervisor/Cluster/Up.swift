@@ -86,6 +86,7 @@ enum Up {
                 )
             }
         }
+        if let plan { WithheldVariables.notes(for: plan, in: layout).forEach(invocation.console.note) }
         // --timeout limits neither following the logs nor stopping the cluster afterwards.
         let waiter = DaemonWaiter(layout, invocation.console, until: nil, interruption)
         var foreground: Foreground?

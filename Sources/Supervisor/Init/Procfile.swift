@@ -95,6 +95,9 @@ struct Procfile {
         if processes.last?.name == Self.release { role.set("after", list: [Self.release]) }
         let words = command.replacing("${", with: "$").replacing("$", with: " $")
             .split { !$0.isLetter && !$0.isNumber && !"$_".contains($0) }
+        for variable in ["PS", "DYNO"] where words.contains("$\(variable)") {
+            role.addGap("the command uses \(variable), the name of its process: set it under `env`, or use NODE_ID")
+        }
         // A bare PORT is an assignment or a calculation, so the program may listen elsewhere.
         if !words.contains("$PORT") || words.contains("PORT") {
             role.set("health", "{check: none}", comment: "delete this line if the program listens on its PORT")

@@ -187,11 +187,11 @@ def test_a_node_that_is_added_before_the_build_of_an_edit_is_out_of_date(project
 SAVING_BUILD = "cp page.in page.html; sleep 0.05; grep -q two page.in || echo two > page.in"
 
 
-def test_a_source_that_changes_during_a_build_is_named(project):
+def test_a_source_that_changes_during_a_build_is_built_too(project):
     project.write("page.in", "one")
     project.configure(sources=["page.in"], hooks={"build": SAVING_BUILD})
     assert "page.in changed during the build" in project.say("up", 1)
-    assert "during the build" not in project.say("restart", "all", "--update")
+    assert project.path("page.html").read_text() == "two\n"
 
 
 def test_the_watch_starts_no_node_before_it_has_built_a_save_made_during_its_first_build(project):
@@ -209,3 +209,12 @@ def test_the_watch_deletes_the_compiled_code_of_a_saved_python_module(project):
         project.write("words.py", "WORD = 'other'\n")
         output.expect("words.py has changed")
         assert not project.path("__pycache__/words.any.pyc").exists()
+
+
+def test_a_variable_of_the_shell_that_does_not_arrive_is_named(project):
+    project.write("app.env", "DATABASE=real\n")
+    project.configure(roles={"app": {"env_file": "app.env"}})
+    project.say("up")
+    said = project.say("up", "--update", DATABASE="test", LOG_LEVEL="debug")
+    assert "`env_file` overrides this shell's DATABASE" in said and "do not inherit this shell's LOG_LEVEL" in said
+    assert "To pass on those of this shell" not in said

@@ -352,6 +352,13 @@ extension NodeSettings {
 }
 
 extension NodeSettings {
+    /// The settings of the built-in node, which no node inherits from the user's shell.
+    package static let uninheritedVariables = [
+        "PORT", "BIND", "ADVERTISE", "KNOWN_PEERS", "PUBLIC", "WEBSOCKET", "TOPOLOGY", "DEGREE", "DURABILITY",
+        "NODE_ID",
+        "MY_PUBLIC_KEY", "LOG_LEVEL", "ALLOWED_ORIGINS", "ALLOWED_HOSTS",
+    ]
+
     /// Returns the variables that stand for the keys of `mesh`.
     ///
     /// A program of the user's may mean something else by a name such as ALLOWED_ORIGINS. So a key that has its default

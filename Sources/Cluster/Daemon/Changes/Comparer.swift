@@ -162,7 +162,7 @@ final class Comparer {
         drift.paths = now.values.compactMap(\.path) + (followsMappings ? mapped.paths : [])
         drift.variables = NodeEnvironment(inherited: drift.node.environment).names(
             differingIn: latest.environment,
-            for: drift.wanted
+            for: (try? drift.wanted.withVariablesOfFiles(in: layout, inheriting: latest.environment)) ?? drift.wanted
         )
         .filter { now["$\($0)"] == nil && before?["$\($0)"] == nil }
         drift.missing = now.filter { name, input in

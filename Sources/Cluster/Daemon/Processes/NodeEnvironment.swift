@@ -5,12 +5,10 @@ import WireCalls
 /// Builds the environment of a node's process.
 struct NodeEnvironment {
     /// The worker's settings, which nodes must not inherit from the user's shell.
-    static let workerSettings: Set<String> = [
-        "PORT", "BIND", "ADVERTISE", "KNOWN_PEERS", "PUBLIC", "WEBSOCKET", "TOPOLOGY", "DEGREE", "DURABILITY",
-        "NODE_ID",
-        "MY_PUBLIC_KEY", "LOG_LEVEL", "ALLOWED_ORIGINS", "ALLOWED_HOSTS", "SUPERVISOR_SOCKET", "SUPERVISOR_FAULTS",
-        ProcessMarker.variable, TemporaryRoot.clusterVariable,
-    ]
+    static let workerSettings = Set(
+        NodeSettings.uninheritedVariables
+            + ["SUPERVISOR_SOCKET", "SUPERVISOR_FAULTS", ProcessMarker.variable, TemporaryRoot.clusterVariable]
+    )
 
     /// The variables that differ between any two terminals of a user, and the beginnings of such names. Of PATH, only the
     /// programs matter that a node finds there.

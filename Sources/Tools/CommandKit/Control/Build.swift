@@ -38,25 +38,38 @@ package struct Build: Equatable {
 
     private var text: String { command.map(ReadableText.forShell).joined(separator: " ") }
 
-    /// Runs the command, and throws unless it succeeds. Names the sources that have changed meanwhile, because a node
-    /// that starts now counts as having them.
+    /// Runs the command, and throws unless it succeeds. Runs it once more if a source has changed meanwhile, because a
+    /// node that starts now counts as having that change.
     ///
     /// - Parameter watch: nil if the command does not watch for Ctrl-C yet.
     package func run(in layout: Layout, _ console: Console, until deadline: Instant?, _ watch: SignalWatch? = nil)
         throws(Failure)
     {
-        let start = Timestamp.now().milliseconds
-        try runCommand(in: layout, console, until: deadline, watch)
-        let time = start...max(start, Timestamp.now().milliseconds)
+        for isLast in [false, true] {
+            let start = Timestamp.now()
+            try runCommand(in: layout, console, until: deadline, watch)
+            let late = sources(writtenSince: start, in: layout)
+            if late.isEmpty { return }
+            console.note(isLast ? Self.noteOnGivingUp(late) : Self.noteOnBuildingAgain(for: late))
+        }
+    }
+
+    /// Make compares times, and so misses a save that is older than the end of the last build.
+    package static func noteOnBuildingAgain(for names: [String]) -> String {
+        "\(ReadableText.few(names)) changed during the build; if the next one finds nothing to do, save again"
+    }
+
+    private static func noteOnGivingUp(_ names: [String]) -> String {
+        "\(ReadableText.few(names)) changed during this build too, which may have missed that\n"
+            + "If that was your edit, save it again, and type: supervisor restart all --update\n"
+            + "If the build writes there, exclude its output from `sources` with a leading !"
+    }
+
+    private func sources(writtenSince start: Timestamp, in layout: Layout) -> [String] {
+        let time = start.milliseconds...max(start.milliseconds, Timestamp.now().milliseconds)
         var tree = SourceTree()
         for patterns in sources { tree.add(SourcePatterns(patterns, in: layout.directory)) }
-        let late = tree.files.filter { time.contains($0.value.modifiedMilliseconds) }.keys.map(layout.name).sorted()
-        if late.isEmpty { return }
-        console.note(
-            "\(ReadableText.harmless(ReadableText.few(late))) changed during the build, which may have missed that\n"
-                + "If that was your edit, save it again, and type: supervisor restart all --update\n"
-                + "If the build writes there, exclude its output from `sources` with a leading !"
-        )
+        return tree.files.filter { time.contains($0.value.modifiedMilliseconds) }.keys.map(layout.name).sorted()
     }
 
     /// Only runs the command, for a caller that watches the sources itself.

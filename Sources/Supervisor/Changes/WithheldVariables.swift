@@ -1,0 +1,29 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import ControlAPI
+import Posix
+
+/// Names the variables of the user's shell that their programs do not get.
+enum WithheldVariables {
+    static func notes(for plan: ClusterPlan, in layout: Layout) -> [String] {
+        guard plan.runsOwnPrograms else { return [] }
+        let shell = CurrentProcess.environment()
+        var overridden: Set<String> = []
+        var withheld: Set<String> = []
+        for node in stride(from: 1, through: plan.nodes, by: 1).map(plan.node) where !node.isBuiltIn {
+            // If a file cannot be read, the node's start reports that.
+            let complete = ((try? node.withVariablesOfFiles(in: layout, inheriting: shell)) ?? node).environment
+            // A value that contains the shell's extends it, as that of PATH often does.
+            for (name, value) in complete where node.environment[name] == nil {
+                if let own = shell[name], !value.split(separator: ":").contains(own.split(separator: ":")) {
+                    overridden.insert(name)
+                }
+            }
+            withheld.formUnion(NodeSettings.uninheritedVariables.filter { shell[$0] != nil && complete[$0] == nil })
+        }
+        return [("`env_file` overrides", overridden), ("the nodes do not inherit", withheld)]
+            .filter { !$1.isEmpty }
+            .map { "\($0) this shell's \(ReadableText.list($1.sorted())); set what the nodes need in cluster.yaml" }
+    }
+}

@@ -16,6 +16,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -139,4 +140,21 @@ int linux_call_blocks(const struct linux_call *call) {
     case __NR_splice: return blocks_on(call, 2, is_full) || blocks_on(call, 0, is_empty);
     default: return linux_effect_on_files(call) == LINUX_FILE_OPEN && opens_fifo(call);
     }
+}
+
+static int is_pipe_or_socket(int descriptor) {
+    struct stat status;
+    return fstat(descriptor, &status) == 0 && (S_ISFIFO(status.st_mode) || S_ISSOCK(status.st_mode));
+}
+
+int linux_write_ended_early(const struct linux_call *call, uint64_t written) {
+    const uint64_t *arguments = call->arguments;
+    uint64_t wanted = 0;
+    if (call->number == __NR_write || (call->number == __NR_sendto && !(arguments[3] & MSG_DONTWAIT))) wanted = arguments[2];
+    struct iovec part;
+    for (uint64_t index = 0; call->number == __NR_writev && index < arguments[2] && wanted <= written; index++) {
+        if (linux_read_memory(call->thread, arguments[1] + index * sizeof part, &part, sizeof part) < 0) return 0;
+        wanted += part.iov_len;
+    }
+    return written < wanted && blocks_on(call, 0, is_pipe_or_socket);
 }

@@ -28,9 +28,11 @@ enum { STACK_BYTES = 256 << 10, TIMEOUT_SECONDS = 5, POLL_MICROSECONDS = 100 };
 // The signal with which the main thread ends a guard.
 #define RELEASE_SIGNAL SIGRTMAX
 
-static atomic_long stray_interruptions;
+static atomic_long stray_interruptions, shortened_writes;
 
 long linux_stray_interruptions(void) { return stray_interruptions; }
+
+long linux_shortened_writes(void) { return shortened_writes; }
 
 enum linux_signal_effect linux_effect_on_signals(const struct linux_call *call) {
     if (call->number == __NR_rt_sigaction) return LINUX_SIGNAL_HANDLER;
@@ -98,13 +100,14 @@ static void undo_interruption(pid_t thread, int signal, unsigned kinds) {
     // The kernel wakes a traced thread also for a signal that its process ignores.
     if (was_woken(&saved)) SET_REGISTER(thread, rax, -ERESTARTNOHAND);
     else if ((long)saved.rax == -EINTR && (long)saved.orig_rax != NO_CALL && ignores(thread, signal)) stray_interruptions++;
-    if ((long)saved.rax != -ERESTARTSYS) return;
     struct linux_call call = {
         .thread = thread,
         .number = (int)saved.orig_rax,
         .arguments = {saved.rdi, saved.rsi, saved.rdx, saved.r10, saved.r8, saved.r9},
     };
-    if (linux_filter_suspends(kinds, &call) && !linux_call_blocks(&call)) SET_REGISTER(thread, rax, -ERESTARTNOINTR);
+    if ((long)saved.rax > 0 && linux_write_ended_early(&call, saved.rax) && ignores(thread, signal)) shortened_writes++;
+    if ((long)saved.rax == -ERESTARTSYS && linux_filter_suspends(kinds, &call) && !linux_call_blocks(&call))
+        SET_REGISTER(thread, rax, -ERESTARTNOINTR);
 }
 
 // Lets a stopped tracee go on as it would without a tracer. These requests fail only if it has been killed meanwhile.

@@ -93,7 +93,7 @@ extension Network {
     package func prepareDisks(forTraps: Bool, forErrors: Bool) {
         intercepted.addedCalls = (forTraps ? [.sync, .file] : []) + (forErrors ? [.sync, .write] : [])
         _ = traps.files.takeCounts()
-        intercepted.unguarded = UnguardedNodes()
+        intercepted.interrupted = InterruptedNodes()
     }
 
     package func requireFileTraps() throws(APIError) {
@@ -108,6 +108,8 @@ extension Network {
         }
         try require(for: purpose)
     }
+
+    package func noteStopForClock(of name: String) { intercepted.interrupted.stoppedForClock.insert(name) }
 
     package func disk(of name: String) -> NodeDisk? { endpoints[name]?.disk }
 

@@ -144,6 +144,15 @@ def test_only_a_program_that_signals_itself_is_kept_from_debuggers(server, setup
     assert is_traced(cluster.node(1)["pid"]) == is_guarded
 
 
+def test_a_write_that_tracing_has_shortened_is_named(server):
+    cluster = server(
+        "from subprocess import PIPE, Popen; signal.signal(signal.SIGIO, print); child = Popen(['cat'], stdin=PIPE, stdout=PIPE); "
+        "Popen(['head', '-c1'], stdin=child.stdout, stdout=PIPE); os.write(child.stdin.fileno(), bytes(1 << 22))"
+    )
+    cluster.do("up")
+    eventually(lambda: "blocking write return early" in str(cluster.status()["interruptions"]), "status names the write")
+
+
 def test_a_guarded_node_pauses_exits_and_outlives_its_daemon_like_any_other(server):
     cluster = server(f"{TIMER}; signal.signal(signal.SIGUSR1, lambda *_: os._exit(9)); print(os.getpid())")
     cluster.do("up")

@@ -225,6 +225,12 @@ void linux_end_guard(pid_t thread);
 /// How often a wait has failed with EINTR for an ignored signal, only because a guard traces its process.
 long linux_stray_interruptions(void);
 
+/// How often a blocking write has returned early for the same reason.
+long linux_shortened_writes(void);
+
+/// Whether a call is a blocking write to a pipe or socket that was asked for more bytes than these.
+int linux_write_ended_early(const struct linux_call *call, uint64_t written);
+
 /// The number behind a label in a thread's status (proc_pid_status(5)); 0 if it cannot be read.
 uint64_t linux_status_number(pid_t thread, const char *label, int base);
 

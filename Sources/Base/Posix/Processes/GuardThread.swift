@@ -11,6 +11,8 @@ package struct GuardThread {
 
     /// How often a wait has failed with EINTR for an ignored signal, only because a guard traces its process.
     package static var strayInterruptions: Int { linux_stray_interruptions() }
+    /// How often a blocking write has returned early for the same reason.
+    package static var shortenedWrites: Int { linux_shortened_writes() }
 
     private let id: Int32
 

@@ -21,6 +21,7 @@ extension ControlServer {
         let change = try ClockChange(of: node, in: network, to: Int32(seconds)) { error in
             if let error { reply(.failure(error)) } else { answer() }
         }
+        network.noteStopForClock(of: node.name)
         change.proceed()
     }
 

@@ -20,7 +20,7 @@ final class InterceptedNodes {
     var pageCache: PageCache?
     /// The further kinds of call that the filter of a new process intercepts, for file traps and failing disks.
     var addedCalls: [InterceptedCall.Kind] = []
-    var unguarded = UnguardedNodes()
+    var interrupted = InterruptedNodes()
     /// Whether the cluster is the copy of a hunt or a test.
     var isInCopy = false
     private let guardPolicy: SignalGuardPolicy
@@ -67,7 +67,7 @@ final class InterceptedNodes {
         let signalGuard = newGuard(interceptingSyncs: interceptingSyncs)
         pageCache?.willSpawn(node)
         // In a copy, an interruption matters until the test or the life has ended.
-        if !isInCopy { unguarded.forget(node) }
+        if !isInCopy { interrupted.forget(node) }
         return try request.spawn(intercepting: signalGuard.kinds) { pid, intercepted in
             add(intercepted, signalGuard, of: node, pid: pid, isComplete: true)
             calls[pid]?.shareWithWire()

@@ -45,7 +45,7 @@ final class NodeCalls: EventSource {
         self.signalGuard = signalGuard
         self.all = all
         super.init()
-        signalGuard.unguarded = { [unowned all] in all.unguarded.add($0, of: node, because: $1) }
+        signalGuard.unguarded = { [unowned all] in all.interrupted.add($0, of: node, because: $1) }
         // A job's traffic is that of a command: it makes no links, and meets no faults.
         if endpoint?.settings.isJob != true { sockets.traffic = self }
         try all.loop.register(sockets.calls.descriptor.rawValue, source: self, interest: .readable)
@@ -74,7 +74,7 @@ final class NodeCalls: EventSource {
         if isWithWire { return }
         do throws(SystemCallError) {
             guard let call = try sockets.calls.next() else { return }
-            if let latest, call.id != latest &+ 1 { all.unguarded.missedCall(of: node, before: call.executable) }
+            if let latest, call.id != latest &+ 1 { all.interrupted.missedCall(of: node, before: call.executable) }
             announceIfDue(call.id)
             answer(call)
         } catch {

@@ -20,6 +20,11 @@ final class ProgramSockets {
         return held.duplicate()
     }
 
+    /// Returns false for a node of which the wire knows no process, so that a failed search says nothing about its sockets.
+    func hasProcesses(_ member: String) -> Bool {
+        member == NodeName.client || !wire.firstProcesses(of: member).isEmpty
+    }
+
     func forget() { known = [:] }
 
     private func processes(of member: String) -> [Int32] {

@@ -56,7 +56,9 @@ final class TimeoutWatch {
         if hasBacklog { programSent() }
         guard let program = programSocket() else {
             // Without the options, only the program's own kernel can tell when to give up.
-            return ignorePackets(isUninspectable && end.deadDirections == 2)
+            return ignorePackets(
+                isUninspectable && end.deadDirections == 2 && wire.programSockets.hasProcesses(end.link.from)
+            )
         }
         ignorePackets(false)
         if inspect(program) { timeOut(program) }

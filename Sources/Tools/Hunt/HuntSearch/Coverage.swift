@@ -153,8 +153,8 @@ package struct Coverage: Sendable {
     private var interrupted: Doubt? {
         guard let (lives, reason) = setAside else { return nil }
         return Doubt(
-            "a promise was broken in \(ReadableText.lives(lives)), but \(reason)",
-            advice: "A program whose signal handlers have SA_RESTART needs no guard"
+            "what went wrong in \(ReadableText.lives(lives)) accuses nobody: \(reason)",
+            advice: "Remove that cause, or let the program repeat an interrupted call, and hunt again"
         )
     }
 

@@ -93,6 +93,11 @@ package final class SignalGuard {
             + "program; repeat such a wait, or set `signal_guard: off` in cluster.yaml"
     }
 
+    /// The sentence about the ``GuardThread/shortenedWrites``.
+    package static let doubtOnWrites =
+        "an ignored signal has made a blocking write return early, only because the signal guard traces the program; "
+        + "check how many bytes a write has taken, or set `signal_guard: off` in cluster.yaml"
+
     private func start(for process: Int32) {
         if policy == .off { return unguarded(Self.program(of: process), "cluster.yaml has `signal_guard: off`") }
         do {

@@ -90,6 +90,7 @@ package final class TestCalls {
             let watched = [end, rawValue, intercepted].compactMap(\.self) + clients.map(\.rawValue)
             let ready = try Readable.which(of: watched, until: .distantFuture)
             if GuardThread.strayInterruptions > 0 { note(doubt: SignalGuard.doubtOnTracing("the test")) }
+            if GuardThread.shortenedWrites > 0 { note(doubt: SignalGuard.doubtOnWrites) }
             // Packets come first, so that a call does not meet a copy that has gone.
             for client in clients where ready.contains(client.rawValue) { try read(from: client) }
             if let intercepted, ready.contains(intercepted) { try answerNextCall() }

@@ -1,0 +1,60 @@
+import Posix
+import WireCalls
+
+/// Collects the evidence that the supervisor has let a signal interrupt a call of a node.
+struct InterruptedNodes {
+    /// A node with programs that need a ``SignalGuard`` and have none.
+    private struct Entry {
+        let reason: String
+        /// The paths of the executables; nil for one that may not be read.
+        var programs: Set<String?> = []
+        var hasLostCall = false
+    }
+
+    private static let maxPrograms = 64
+
+    private var entries: [String: Entry] = [:]
+    private let earlierStrays = GuardThread.strayInterruptions
+    private let earlierShortWrites = GuardThread.shortenedWrites
+    /// The nodes that were stopped and resumed for a change of their clock, which ends waits such as `epoll_wait`.
+    var stoppedForClock: Set<String> = []
+
+    mutating func add(_ program: String?, of node: String, because reason: String) {
+        if entries[node]?.programs.count == Self.maxPrograms { return }
+        entries[node, default: Entry(reason: reason)].programs.insert(program)
+    }
+
+    /// Notes that a number is missing in the sequence of a node's calls, so that a call has ended before it was received.
+    ///
+    /// - Parameter program: that of the next call. A start script may be unguarded while its server needs no guard.
+    mutating func missedCall(of node: String, before program: @autoclosure () -> String?) {
+        if entries[node]?.programs.contains(program()) == true { entries[node]?.hasLostCall = true }
+    }
+
+    mutating func forget(_ node: String) {
+        entries[node] = nil
+        stoppedForClock.remove(node)
+    }
+
+    /// Returns a sentence for each node that has lost a call. The log tells of a loss that no further call has followed.
+    func sentences(among nodes: [Endpoint], log: (_ node: String) -> [String]) -> [String] {
+        var found: [String] = []
+        for node in nodes {
+            guard let doubt = doubt(about: node.name) else { continue }
+            if entries[node.name]?.hasLostCall == true || SignalGuard.isInterruption(in: log(node.name)) {
+                found.append(doubt)
+            }
+        }
+        if GuardThread.shortenedWrites > earlierShortWrites { found.append(SignalGuard.doubtOnWrites) }
+        return found
+    }
+
+    /// Returns how the supervisor may have caused an EINTR in a node; nil if it knows of no way.
+    private func doubt(about node: String) -> String? {
+        if let entry = entries[node] { return SignalGuard.doubt(about: node, because: entry.reason) }
+        if GuardThread.strayInterruptions > earlierStrays { return SignalGuard.doubtOnTracing(node) }
+        guard stoppedForClock.contains(node) else { return nil }
+        return "a wait of \(node) may have failed with EINTR, only because the supervisor stops a process for a moment "
+            + "to change its clock"
+    }
+}

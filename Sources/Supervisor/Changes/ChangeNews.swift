@@ -150,7 +150,10 @@ struct ChangeNews {
 
     /// What an update that has started no node has done, if this comparison was made before it; nil if nothing.
     var appliedSettings: String? {
-        comparison.settings.isEmpty ? nil : "applied \(ReadableText.few(comparison.settings)) without a restart"
+        if comparison.settings.isEmpty { return nil }
+        let ports = "; base_port moves no node that has a `port` in `worker`, its role or `overrides`"
+        return "applied \(ReadableText.few(comparison.settings)) without a restart"
+            + (comparison.settings.contains("base_port") ? ports : "")
     }
 }
 

@@ -16,6 +16,11 @@ struct EchoLoop {
     private var skipped: Set<String> = []
     private var rounds: [String: Int] = [:]
     private var lastEnd: Instant?
+    /// How many rounds in a row each file has caused, however far apart.
+    private var streaks: [String: Int] = [:]
+
+    /// The files that have just caused five rounds in a row, and still count because a person may be saving them.
+    var doubtful: [String] { streaks.filter { $1 == Self.maxRounds.untracked && !setAside.contains($0) }.map(\.key) }
 
     /// Takes a tracked file back if it changes twice without a round in between, because no start explains the second time.
     mutating func noteChanges(ofTracked files: Set<String>) {
@@ -43,6 +48,7 @@ struct EchoLoop {
         let isEcho = !hadEffect || lastEnd.map { time.lowerBound - $0 < Self.maxPause } == true
         lastEnd = time.upperBound
         skipped = []
+        streaks = Dictionary(uniqueKeysWithValues: files.map { ($0, streaks[$0, default: 0] + 1) })
         // Nodes may write their untracked files in turns.
         rounds = rounds.filter {
             likelyData.contains($0.key) || isEcho && (files.contains($0.key) || !tracked.contains($0.key))

@@ -211,6 +211,9 @@ final class Watch {
             during: start...MonotonicClock.now(),
             hadEffect: hadEffect
         )
+        for name in loop.doubtful.map(layout.name).sorted() {
+            console.note("\(name) keeps changing; if the nodes write it, list only your other files under `sources`")
+        }
         if setAside.isEmpty { return }
         let names = ReadableText.few(setAside.map(layout.name).sorted())
         console.note(

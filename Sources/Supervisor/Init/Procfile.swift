@@ -95,8 +95,11 @@ struct Procfile {
         if processes.last?.name == Self.release { role.set("after", list: [Self.release]) }
         let words = command.replacing("${", with: "$").replacing("$", with: " $")
             .split { !$0.isLetter && !$0.isNumber && !"$_".contains($0) }
-        for variable in ["PS", "DYNO"] where words.contains("$\(variable)") {
-            role.addGap("the command uses \(variable), the name of its process: set it under `env`, or use NODE_ID")
+        for variable in Set(words).sorted()
+        where ["$PS", "$DYNO"].contains(variable) || variable.hasPrefix("$OVERMIND_") {
+            role.addGap(
+                "the command uses \(variable.dropFirst()), which the supervisor does not set: set it under `env`"
+            )
         }
         // A bare PORT is an assignment or a calculation, so the program may listen elsewhere.
         if !words.contains("$PORT") || words.contains("PORT") {

@@ -69,6 +69,9 @@ struct NodeAction: Sendable {
         action.parameters = ["update": updates]
         if updates, comparison != nil {
             action.body = ShellVariables(environment: CurrentProcess.environment()).json.bytes()
+            if let plan = try? client.layout.loadPlan() {
+                WithheldVariables.notes(for: plan, in: client.layout).forEach(invocation.console.note)
+            }
         }
         return action
     }

@@ -53,6 +53,10 @@ enum Logs {
         var printer = try LogPrinter(invocation, RecordedRoles(layout), nodes: names)
         let daemon = follows ? try daemon(of: layout, invocation) : nil
         if follows { try reporting(logs.follow()) }
+        if follows, let names, (try? layout.loadPlan())?.roleNames.contains(where: arguments.operands.contains) == true
+        {
+            invocation.console.note("following \(ReadableText.few(names)), but no node that the role gets later")
+        }
         var history = logs.history(last: count, since: earliest)
         while let lines = history.next() {
             try printer.print(lines)

@@ -219,20 +219,3 @@ def test_a_variable_of_the_shell_that_does_not_arrive_is_named(project):
     assert "`env_file` overrides this shell's DATABASE" in said and "do not inherit this shell's LOG_LEVEL" in said
     assert "To pass on those of this shell" not in said
     assert "`env_file` overrides this shell's DATABASE" in project.say("restart", "all", "--update", DATABASE="test")
-
-
-def test_the_watch_points_out_a_file_that_keeps_restarting_the_nodes(project):
-    project.write("state.json", "0")
-    project.configure(nodes=1, worker={"command": ["python3", "../server.py", "../state.json"]})
-    project.git("init")
-    project.git("add", "state.json")
-    with project.watching() as output:
-        output.expect("watching")
-        # A restart does not count if the daemon has seen the save before the watch.
-        for count in range(1, 40):
-            if "keeps changing" in output.text:
-                break
-            project.write("state.json", str(count))
-            output.expect("state.json has changed", count)
-            project.say("wait")
-        output.expect("state.json keeps changing")

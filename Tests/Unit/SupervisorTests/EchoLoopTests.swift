@@ -14,6 +14,15 @@ import Testing
         #expect(announced == (isLoop ? ["state.json"] : []))
     }
 
+    @Test func aFileThatKeepsCausingSlowRoundsIsPointedOutOnce() {
+        var loop = EchoLoop()
+        for minute in 1...7 {
+            let time = Instant.origin + .seconds(60 * minute)
+            _ = loop.noteRound(causedBy: ["state.json"], during: time...time, hadEffect: true)
+            #expect(loop.doubtful == (minute == 5 ? ["state.json"] : []))
+        }
+    }
+
     @Test func likelyDataIsSetAsideWhateverThePause() {
         var loop = EchoLoop()
         for minute in 1...5 {

@@ -18,6 +18,8 @@ package final class SignalGuard {
     package var unguarded: (_ program: String?, _ reason: String) -> Void = { _, _ in }
     package var policy: SignalGuardPolicy
 
+    private static let shell = Directory.resolved("/bin/sh")
+
     private let coversAllSignals: Bool
     private var hasTimer = false
     private var hasHandlerForTimer = false
@@ -39,6 +41,7 @@ package final class SignalGuard {
             case .tracing(let thread): return release(thread, because: "a debugger traces it")
             case .interruptingHandler(let isForTimer):
                 if isForTimer { hasHandlerForTimer = true }
+                if needsNoGuard(call) { return }
                 // Servers such as Redis install a handler for a timer that they never set.
                 guard coversAllSignals || !isForTimer || hasTimer else { return }
             case .timer:
@@ -51,6 +54,12 @@ package final class SignalGuard {
         } catch {
             // The caller has exited, or has passed a bad address, for which its call is going to fail.
         }
+    }
+
+    /// Returns whether the caller is `sh`, which always handles SIGCHLD but opens no sockets. Unless its calls on files are
+    /// suspended, a guard would only make each paused start script look as if a debugger held it.
+    private func needsNoGuard(_ call: InterceptedCall) -> Bool {
+        !coversAllSignals && !kinds.contains(.file) && !kinds.contains(.write) && call.executable == Self.shell
     }
 
     /// Guards the processes that are about to get their stop signal. Nearly every server has a handler for that signal, and

@@ -202,8 +202,9 @@ static int is_allocated(int file, const struct stat *status, int64_t start, int6
 
 // Returns whether a write to the range succeeds on a full disk.
 //
-// ext4 and XFS also take an append that fits into the file's last block, but Btrfs does not. We refuse it unless the next
-// block is reserved, because a log with short records would otherwise hardly ever meet the fault.
+// On a full disk, ext4 and XFS still accept an append that fits into the file's last block, whereas Btrfs fails it. We
+// fail such an append unless the program has preallocated the next block. Otherwise a log with short records would
+// almost never get ENOSPC.
 static int has_room(int file, const struct stat *status, int64_t start, int64_t end) {
     if (!is_allocated(file, status, start, end)) return 0;
     if (end <= status->st_size) return 1;
@@ -241,7 +242,7 @@ static int64_t source_bytes(const struct linux_disk_request *request, int source
     return status.st_size - (request->source_offset == CURRENT_OFFSET ? lseek(source, 0, SEEK_CUR) : request->source_offset);
 }
 
-// Returns how many bytes of the target the request covers; 0 or less if the kernel will write none.
+// Returns how many bytes the request would write or allocate in the target file; 0 or less if there are none.
 static int64_t covered_bytes(const struct linux_disk_request *request, int target, int mode, int source) {
     if (request->operation == LINUX_DISK_WRITE) return request->flags & ~POSSIBLE_WRITE_FLAGS ? 0 : request->bytes;
     if (request->operation == LINUX_DISK_ALLOCATE) return takes_blocks(request->flags, target) ? request->bytes : 0;

@@ -191,7 +191,8 @@ static const struct sock_filter conditions[] = {
     BRANCH(34, BPF_JEQ, PTRACE_ATTACH, ALWAYS, 35),
     BRANCH(35, BPF_JEQ, PTRACE_SEIZE, ALWAYS, NEVER),
 
-    // The signals that others send to a program which is to go on working. Those above SIGSYS are real-time signals.
+    // The signals that come from other processes, and whose handlers usually do not end the program, such as SIGHUP for
+    // a reload. All numbers above SIGSYS are real-time signals.
     [IF_ANY_HANDLER] = LOAD(args[0]),
     BRANCH(37, BPF_JGT, SIGSYS, IF_NEW_HANDLER, 38),
     BRANCH(38, BPF_JEQ, SIGHUP, IF_NEW_HANDLER, 39),

@@ -1,8 +1,8 @@
 // Keeps signals from making suspended calls fail. SignalGuard.swift says why, and for which processes.
 //
-// A thread of ours traces the process and the children that it forks (ptrace(2)). They stop only for signals and new
-// threads, and never for system calls. The kernel detaches a thread's tracees when it exits, so a killed supervisor leaves
-// them running.
+// A thread of the supervisor traces the process and the children that it forks (ptrace(2)). A tracee stops when it gets
+// a signal, forks, starts a thread or calls execve(2), but not at other system calls. The kernel detaches all tracees
+// when the tracing thread exits, so they keep running if the supervisor is killed.
 #define _GNU_SOURCE
 #include "CLinux.h"
 

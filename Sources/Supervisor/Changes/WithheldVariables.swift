@@ -14,7 +14,7 @@ enum WithheldVariables {
         for node in stride(from: 1, through: plan.nodes, by: 1).map(plan.node) where !node.isBuiltIn {
             // If a file cannot be read, the node's start reports that.
             let complete = ((try? node.withVariablesOfFiles(in: layout, inheriting: shell)) ?? node).environment
-            // A value that contains the shell's extends it, as that of PATH often does.
+            // A value such as `PATH=bin:$PATH` extends the shell's value, and does not count as overriding it.
             for (name, value) in complete where node.environment[name] == nil {
                 if let own = shell[name], !value.split(separator: ":").contains(own.split(separator: ":")) {
                     overridden.insert(name)

@@ -43,7 +43,8 @@ extension ComposeRole {
         }
     }
 
-    /// Reports the values of a file that use other variables. Compose looks for those in the shell and in `.env` first.
+    /// Reports the entries of an `env_file` that interpolate other variables. Their values may differ under Compose,
+    /// which looks those variables up in the shell and in `.env` first.
     mutating func reportVariables(inFile path: String) {
         let values = source.variables(in: path)
         for name in Set(values.values.flatMap(ComposeVariables.references).map(\.name)).sorted() {

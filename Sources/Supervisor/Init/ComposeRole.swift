@@ -1,7 +1,8 @@
 import ClusterConfig
 import YAML
 
-/// Translates one service into a role. The extensions hold its program, variables, files and addresses.
+/// Translates one service of a compose file into a role. The files `ComposeRole+….swift` translate the service's
+/// program, variables, files and addresses.
 struct ComposeRole {
     /// What the roles so far have taken or reported.
     struct Claims {

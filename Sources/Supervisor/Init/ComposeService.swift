@@ -89,7 +89,7 @@ struct ComposeService {
 
 /// An item of `volumes`: `[SOURCE:]TARGET[:OPTIONS]`, or the same as a mapping.
 struct ComposeVolume {
-    /// A path or the name of a volume; nil for an anonymous volume or a tmpfs.
+    /// The host path of a bind mount, or the name of a named volume; nil for an anonymous volume or a tmpfs.
     let source: String?
     let target: String
     let options: String?

@@ -88,7 +88,7 @@ struct Dockerfile {
         return Instruction(keyword: keyword.uppercased(), argument: String(argument))
     }
 
-    /// Returns the words of the exec form, which is a JSON array; nil for the shell form.
+    /// Parses a Dockerfile argument in exec form, which is a JSON array of strings. Returns nil for the shell form.
     private static func list(_ argument: String) -> [String]? {
         let start = argument.filter { !$0.isWhitespace }.prefix(2)
         return start == "[\"" || start == "[]" ? (try? YAMLNode.parse(argument))?.items?.compactMap(\.scalarText) : nil

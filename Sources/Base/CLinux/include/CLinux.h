@@ -231,7 +231,7 @@ long linux_shortened_writes(void);
 /// Whether a call is a blocking write to a pipe or socket that was asked for more bytes than these.
 int linux_write_ended_early(const struct linux_call *call, uint64_t written);
 
-/// The number behind a label in a thread's status (proc_pid_status(5)); 0 if it cannot be read.
+/// Returns a numeric field of /proc/TID/status, such as Tgid (proc_pid_status(5)); 0 if the field cannot be read.
 uint64_t linux_status_number(pid_t thread, const char *label, int base);
 
 int linux_is_own_thread(pid_t thread);

@@ -61,7 +61,8 @@ extension FileDescriptor {
         _ = Glibc.send(rawValue, "\0", 1, Int32(MSG_DONTWAIT | MSG_NOSIGNAL))
     }
 
-    /// Returns the inode of the other end of this connection within the machine; nil if no process holds that end.
+    /// Returns the inode of the peer's socket, for a connection between two sockets on this machine. Returns nil if no
+    /// process has the peer's socket open.
     ///
     /// - Throws: if the kernel cannot tell.
     package func peerInode() throws(SystemCallError) -> UInt64? {

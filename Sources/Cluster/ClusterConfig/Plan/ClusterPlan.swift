@@ -177,10 +177,11 @@ package enum WirePolicy: String, CaseIterable, Sendable {
 
 /// Which programs are traced, so that a signal cannot make a call fail that the wire has suspended.
 package enum SignalGuardPolicy: String, CaseIterable, Sendable {
-    /// Those that handle the signals of their own children, descriptors or timers. In a copy, the same as ``all``.
+    /// Traces the programs that handle SIGCHLD, SIGIO or the signal of a timer that they set. In the temporary cluster
+    /// of a hunt or of `run`, this setting acts like ``all``.
     case on
     case off
-    /// Also those that handle signals from others.
+    /// Also traces the programs that handle signals from other processes, such as SIGHUP and SIGUSR1.
     case all
 }
 

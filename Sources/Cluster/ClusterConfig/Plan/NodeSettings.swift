@@ -361,8 +361,8 @@ extension NodeSettings {
 
     /// Returns the variables that stand for the keys of `mesh`.
     ///
-    /// A program of the user's may mean something else by a name such as ALLOWED_ORIGINS. So a key that has its default
-    /// leaves such a program's own variable alone.
+    /// The user's program may use a variable such as ALLOWED_ORIGINS for its own purpose. So if the user has set the
+    /// variable, and the matching key of `mesh` has its default value, the user's value is kept.
     package func meshVariables(besides own: [String: String]) -> [String: String] {
         let usual = MeshPolicy()
         var variables: [String: String] = [:]

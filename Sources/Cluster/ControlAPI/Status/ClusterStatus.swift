@@ -46,7 +46,7 @@ package struct ClusterStatus: Equatable, Sendable {
     package var unreached: [String] = []
     /// Those that name something else that the programs meet only under the supervisor.
     package var caveats: [String] = []
-    /// The caveats about nodes in which a signal may have made an intercepted call fail.
+    /// The entries of ``caveats`` which warn that the supervisor may have let a signal interrupt a node's system call.
     package var interruptions: [String] = []
     /// The name of the configuration file, if some of its settings are not in force.
     package var unappliedConfiguration: String?

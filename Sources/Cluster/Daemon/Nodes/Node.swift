@@ -285,7 +285,8 @@ final class Node {
         started?.isOfEarlierDaemon = false
     }
 
-    /// Records the files that a job's command names, and that the job has created. They do not make it out of date.
+    /// Marks a file as a job's output if the job's command names the file and the job has created it. A later change of
+    /// that file does not make the job run again.
     private func noteOutputs() {
         guard settings.sources == nil, let before = started?.inputs else { return }
         for (name, input) in services.platform.inputs(of: settings, environment: environment)

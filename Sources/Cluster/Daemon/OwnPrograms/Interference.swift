@@ -47,7 +47,7 @@ enum Interference: Equatable {
         case .noNewPrivileges: "under the wire, sudo and other setuid programs gain no rights"
         case .interruptedCall:
             "under the wire, before Linux 7.4, a signal can interrupt calls such as bind, connect, sendto and fsync, "
-                + "unless the signal guard covers it"
+                + "unless `signal_guard` protects the program from that signal"
         case .emptyConnection: "the supervisor's health probe had just made an empty connection"
         }
     }

@@ -151,8 +151,8 @@ struct CommandWalk {
 
     /// Reads a word that may be a path, or contain some, as `--config=../a.toml` and `../lib:../classes` do.
     ///
-    /// - Parameter isValue: whether the word is a variable's value. It may then be a secret, which must not become a name in
-    ///   the state file.
+    /// - Parameter isValue: whether the operand is the value of an environment variable. Such a value may be a secret,
+    ///   so the state file must not record it as the name of an input.
     private mutating func read(operand: String, in bases: [String], isProgram: Bool = false, isValue: Bool = false) {
         for part in operand.split(whereSeparator: { "=:,".contains($0) }).map(String.init) {
             let isCode = isProgram || NodeTemplate.isCode(part)

@@ -36,7 +36,8 @@ struct InterruptedNodes {
         stoppedForClock.remove(node)
     }
 
-    /// Returns a sentence for each node that has lost a call. The log tells of a loss that no further call has followed.
+    /// Returns a warning for each node that may have had a call interrupted. A gap in the numbers of calls shows only
+    /// at the next call, so the log is also searched, in case the node has crashed at once.
     func sentences(among nodes: [Endpoint], log: (_ node: String) -> [String]) -> [String] {
         var found: [String] = []
         for node in nodes {
@@ -54,7 +55,7 @@ struct InterruptedNodes {
         if let entry = entries[node] { return SignalGuard.doubt(about: node, because: entry.reason) }
         if GuardThread.strayInterruptions > earlierStrays { return SignalGuard.doubtOnTracing(node) }
         guard stoppedForClock.contains(node) else { return nil }
-        return "a wait of \(node) may have failed with EINTR, only because the supervisor stops a process for a moment "
+        return "a blocking call of \(node) may have failed with EINTR, because the supervisor briefly stops a process "
             + "to change its clock"
     }
 }

@@ -14,8 +14,8 @@ package struct SocketTimeouts: Equatable {
         }
     }
 
-    /// The wire suspends TCP_USER_TIMEOUT by adding these twelve days. The socket itself then keeps the program's value, and
-    /// the program may replace it at any time.
+    /// The offset, about twelve days, that the wire adds to TCP_USER_TIMEOUT to keep it from expiring. Subtracting the
+    /// offset restores the program's value, so the wire stores no copy that a later `setsockopt` could outdate.
     private static let suspension = Duration.milliseconds(1 << 30)
     /// No link keeps a window shut for so long, so a longer timeout needs no suspension.
     private static let maxSuspended = Duration.seconds(86_400)

@@ -21,7 +21,8 @@ enum RelayLimits {
     static let timeoutCheckInterval: Duration = .milliseconds(200)
     /// So many unread bytes cannot shut the window of a socket.
     static let backlogBytes = 4 << 10
-    /// How long a program's kernel may take to report a provoked timeout. An earlier reset would change the error.
+    /// How long the relay keeps its socket open after `provokeTimeout()`. Closing the socket earlier would send a
+    /// reset, and the program would get ECONNRESET instead of ETIMEDOUT.
     static let timeToTimeOut: Duration = .seconds(5)
     /// How long the process stays awake during a quick exchange, because another answer often follows.
     static let busyPollTime: Duration = .microseconds(50)

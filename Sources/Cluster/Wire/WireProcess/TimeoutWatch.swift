@@ -106,7 +106,8 @@ final class TimeoutWatch {
     }
 
     private func timeOut(_ program: borrowing FileDescriptor) {
-        // If the kernel has ended the connection already, a further write would take its error from the program.
+        // Skip a connection that the kernel has already ended. Writing to it would clear the socket's pending error
+        // before the program has seen that error.
         if (try? program.peerAddress()) != nil {
             ignorePackets(true)
             program.provokeTimeout()

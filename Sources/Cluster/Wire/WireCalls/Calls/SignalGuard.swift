@@ -5,16 +5,18 @@ import Posix
 
 /// Chooses the processes of a node or a test that need a ``GuardThread``.
 ///
-/// Before Linux 7.4, a call that the filter has suspended fails with EINTR if a signal arrives before we have received the
-/// call, and the handler lacks `SA_RESTART`. No program expects that of `rename`, and Python takes it for a `connect` that
-/// has begun. Only a tracer can make the kernel repeat the call instead.
+/// Before Linux 7.4, a call that the filter has suspended fails with EINTR if a signal arrives before we have received
+/// the call, and the handler lacks `SA_RESTART`. Programs do not expect EINTR from `rename`. After EINTR from
+/// `connect`, Python assumes that the handshake has started, and returns an unconnected socket. Only a tracer can make
+/// the kernel restart the call instead.
 ///
 /// A process can have only one tracer, so a guard keeps debuggers out. That is why ``SignalGuardPolicy/on`` guards only
 /// processes that cause signals themselves. Go and Java install their handlers with `SA_RESTART`, and need no guard.
 package final class SignalGuard {
     /// The calls that the filter has to suspend.
     package let kinds: [InterceptedCall.Kind]
-    /// Called for a program that needs a guard and has none, with the path of its executable.
+    /// Called when a process needs a guard but is not traced. Gets the path of its executable, if known, and the
+    /// reason.
     package var unguarded: (_ program: String?, _ reason: String) -> Void = { _, _ in }
     package var policy: SignalGuardPolicy
 
@@ -85,7 +87,8 @@ package final class SignalGuard {
         tracer.end(for: thread).forEach(start)
     }
 
-    /// Returns whether lines of a log report EINTR. In small letters, that name is a part of ordinary words.
+    /// Returns whether lines of a log report EINTR. That name is matched in upper case only, because "reintroduce"
+    /// contains it.
     package static func isInterruption(in log: [String]) -> Bool {
         log.contains { $0.contains("EINTR") || $0.lowercased().contains("interrupted system call") }
     }
@@ -98,8 +101,8 @@ package final class SignalGuard {
 
     /// Returns the sentence about one of the ``GuardThread/strayInterruptions``.
     package static func doubtOnTracing(_ name: String) -> String {
-        "an ignored signal may have made a wait of \(name) fail with EINTR, only because the signal guard traces the "
-            + "program; repeat such a wait, or set `signal_guard: off` in cluster.yaml"
+        "an ignored signal may have made a blocking call of \(name) fail with EINTR, because the signal guard traces the "
+            + "program; retry the call after EINTR, or set `signal_guard: off` in cluster.yaml"
     }
 
     /// The sentence about the ``GuardThread/shortenedWrites``.

@@ -12,30 +12,16 @@
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <sys/un.h>
 #include <unistd.h>
 
-uint64_t linux_status_number(pid_t thread, const char *label, int base) {
-    char path[32], text[8192] = {0};
-    snprintf(path, sizeof path, "/proc/%d/status", thread);
-    int file = open(path, O_RDONLY | O_CLOEXEC);
-    if (file < 0) return 0;
-    const char *line = read(file, text, sizeof text - 1) > 0 ? strstr(text, label) : NULL;
-    close(file);
-    return line ? strtoull(line + strlen(label), NULL, base) : 0;
-}
-
 // Returns whether an argument is a blocking descriptor for which `waits` is true. One that cannot be inspected counts as
 // such, because repeating a real wait could hang the program.
 static int blocks_on(const struct linux_call *call, int argument, int (*waits)(int descriptor)) {
-    // O_EXCL is PIDFD_THREAD, which needs Linux 6.9.
-    int process = (int)syscall(SYS_pidfd_open, call->thread, O_EXCL);
-    if (process < 0) process = (int)syscall(SYS_pidfd_open, linux_status_number(call->thread, "\nTgid:", 10), 0);
+    int process = linux_open_thread(call->thread);
     if (process < 0) return 1;
     int descriptor = linux_take_descriptor(process, (int)call->arguments[argument]), code = errno;
     close(process);

@@ -8,6 +8,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
@@ -126,6 +127,27 @@ int linux_duplicate_closes_on_exec(const struct linux_call *call) {
 
 int linux_lowest_duplicate(const struct linux_call *call) {
     return call->number == __NR_fcntl ? (int)call->arguments[2] : 0;
+}
+
+int64_t linux_status_number(pid_t thread, const char *label, int base) {
+    char path[32], text[8192] = {0};
+    snprintf(path, sizeof path, "/proc/%d/status", thread);
+    int file = open(path, O_RDONLY | O_CLOEXEC);
+    if (file < 0) return -1;
+    const char *line = read(file, text, sizeof text - 1) > 0 ? strstr(text, label) : NULL;
+    close(file);
+    if (line) return (int64_t)strtoull(line + strlen(label), NULL, base);
+    errno = ESRCH;
+    return -1;
+}
+
+int linux_open_thread(pid_t thread) {
+    // O_EXCL is PIDFD_THREAD. Before Linux 6.9 only the main thread has a pidfd, and /proc has to name that thread.
+    int pidfd = (int)syscall(SYS_pidfd_open, thread, O_EXCL);
+    if (pidfd < 0) pidfd = (int)syscall(SYS_pidfd_open, thread, 0);
+    if (pidfd >= 0) return pidfd;
+    int64_t process = linux_status_number(thread, "\nTgid:", 10);
+    return process < 0 ? -1 : (int)syscall(SYS_pidfd_open, process, 0);
 }
 
 int linux_take_descriptor(int process, int number) {

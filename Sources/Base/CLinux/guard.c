@@ -79,10 +79,14 @@ static int was_woken(const struct user_regs_struct *saved) {
     }
 }
 
+static int is_in_mask(pid_t thread, const char *label, int signal) {
+    int64_t mask = linux_status_number(thread, label, 16);
+    return mask != -1 && (uint64_t)mask >> (signal - 1) & 1;
+}
+
 static int ignores(pid_t thread, int signal) {
-    if (signal == SIGCHLD || signal == SIGURG || signal == SIGWINCH)
-        return !(linux_status_number(thread, "\nSigCgt:", 16) >> (signal - 1) & 1);
-    return signal != 0 && linux_status_number(thread, "\nSigIgn:", 16) >> (signal - 1) & 1;
+    if (signal == SIGCHLD || signal == SIGURG || signal == SIGWINCH) return !is_in_mask(thread, "\nSigCgt:", signal);
+    return signal != 0 && is_in_mask(thread, "\nSigIgn:", signal);
 }
 
 // Lets such a wait fail because its process has stopped, as it does without a tracer.

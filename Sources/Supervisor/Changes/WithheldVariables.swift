@@ -11,9 +11,13 @@ enum WithheldVariables {
         let shell = CurrentProcess.environment()
         var overridden: Set<String> = []
         var withheld: Set<String> = []
+        var valuesByFiles: [[String]: [String: String]] = [:]
         for node in stride(from: 1, through: plan.nodes, by: 1).map(plan.node) where !node.isBuiltIn {
+            let files = node.worker.environmentFiles
             // If a file cannot be read, the node's start reports that.
-            let complete = ((try? node.withVariablesOfFiles(in: layout, inheriting: shell)) ?? node).environment
+            let values = valuesByFiles[files] ?? (try? node.variablesOfFiles(in: layout, inheriting: shell)) ?? [:]
+            valuesByFiles[files] = values
+            let complete = values.merging(node.environment) { _, own in own }
             // A value such as `PATH=bin:$PATH` extends the shell's value, and does not count as overriding it.
             for (name, value) in complete where node.environment[name] == nil {
                 if let own = shell[name], !value.split(separator: ":").contains(own.split(separator: ":")) {

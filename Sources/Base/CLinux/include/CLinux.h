@@ -231,8 +231,8 @@ long linux_shortened_writes(void);
 /// Whether a call is a blocking write to a pipe or socket that was asked for more bytes than these.
 int linux_write_ended_early(const struct linux_call *call, uint64_t written);
 
-/// Returns a numeric field of /proc/TID/status, such as Tgid (proc_pid_status(5)); 0 if the field cannot be read.
-uint64_t linux_status_number(pid_t thread, const char *label, int base);
+/// Returns a numeric field of /proc/TID/status, such as Tgid (proc_pid_status(5)); or -1 and errno.
+int64_t linux_status_number(pid_t thread, const char *label, int base);
 
 int linux_is_own_thread(pid_t thread);
 
@@ -338,6 +338,9 @@ int linux_write_as_tracer(pid_t thread, int is_child, uint64_t address, const vo
 
 /// Sends SIGSTOP to one thread, which then stops its whole process: 0, or -1 and errno.
 int linux_stop_thread(pid_t process, pid_t thread);
+
+/// Returns a pidfd through which a thread's descriptors can be taken, or -1 and errno.
+int linux_open_thread(pid_t thread);
 
 /// pidfd_getfd(2): a duplicate of another process's descriptor, or -1 and errno.
 int linux_take_descriptor(int process, int number);

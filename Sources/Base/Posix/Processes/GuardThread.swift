@@ -35,7 +35,7 @@ package struct GuardThread {
 
     /// Lets go of all processes of this guard, and returns those to which a thread does not belong.
     package func end(for thread: Int32) -> [Int32] {
-        let own = try? statusNumber("Tgid:", of: thread)
+        let own = statusNumber("Tgid:", of: thread)
         let all = ((try? Directory.list("/proc")) ?? []).compactMap { Int32($0) }
         defer { linux_end_guard(id) }
         return all.filter { $0 != own && Self.tracer(of: $0) == id }
@@ -48,7 +48,7 @@ package struct GuardThread {
     }
 
     private static func tracer(of thread: Int32) -> Int32? {
-        (try? statusNumber("TracerPid:", of: thread)).flatMap { $0 == 0 ? nil : $0 }
+        statusNumber("TracerPid:", of: thread).flatMap { $0 == 0 ? nil : $0 }
     }
 }
 

@@ -39,11 +39,7 @@ extension InterceptedCall {
     }
 
     private func need(of request: linux_disk_request) throws(SystemCallError) -> DiskNeed? {
-        // O_EXCL is PIDFD_THREAD, which needs Linux 6.9.
-        let process = try systemCall("pidfd_open", "thread \(thread)") {
-            let own = pidfd_open(thread, UInt32(O_EXCL))
-            return own >= 0 ? own : pidfd_open(caller?.process ?? thread, 0)
-        }
+        let process = try openThread().take()
         let target = linux_take_descriptor(process, request.target)
         let source = linux_take_descriptor(process, request.source)
         defer { for number in [process, target, source] where number >= 0 { close(number) } }

@@ -90,7 +90,7 @@ package struct InterceptedCall {
     package var number: Int32 { Int32(truncatingIfNeeded: raw.arguments.1) }
 
     /// The path of the caller's executable; nil if it cannot be read.
-    package var executable: String? { try? Directory.linkTarget("/proc/\(thread)/exe") }
+    package var executable: String? { ProcessThread.executable(of: thread) }
 
     /// Whether the caller of `io_uring_setup` may depend on a ring. Some releases of Node ask at every start, and do without.
     package var mayNeedRing: Bool { executable.map { !["node", "nodejs"].contains(File.split($0).name) } ?? true }

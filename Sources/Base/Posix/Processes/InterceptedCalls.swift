@@ -6,9 +6,6 @@ import Glibc
 /// Each call suspends its thread until it is answered, by whoever holds a duplicate of the descriptor. When nobody
 /// holds one any more, all calls fail with ENOSYS.
 package struct InterceptedCalls: ~Copyable {
-    /// PIDFD_THREAD, which older headers lack.
-    private static let anyThread = UInt32(O_EXCL)
-
     /// Readable while calls wait, hung up when the last process has exited.
     package let descriptor: FileDescriptor
 
@@ -71,7 +68,7 @@ package struct InterceptedCalls: ~Copyable {
     ///
     /// - Throws: EPERM if this process may not take descriptors of the caller.
     package func descriptor(of call: InterceptedCall) throws(SystemCallError) -> FileDescriptor {
-        try descriptor(of: call, in: try process(of: call))
+        try descriptor(of: call, in: try call.openThread())
     }
 
     /// The same, but keeps the pidfd of the thread for its next call: opening one takes longer than sending a datagram.
@@ -79,7 +76,7 @@ package struct InterceptedCalls: ~Copyable {
         -> FileDescriptor
     {
         if let known, known.id == call.thread, let taken = try? descriptor(of: call, in: known.process) { return taken }
-        let thread = CallingThread(id: call.thread, process: try process(of: call))
+        let thread = CallingThread(id: call.thread, process: try call.openThread())
         known = thread
         return try descriptor(of: call, in: thread.process)
     }
@@ -108,25 +105,17 @@ package struct InterceptedCalls: ~Copyable {
         }
         end(call.id, .value(Int(number)))
     }
-
-    /// Returns a pidfd of the calling thread. Before Linux 6.9 only the main thread has one, and /proc has to name it.
-    private func process(of call: InterceptedCall) throws(SystemCallError) -> FileDescriptor {
-        let thread = call.thread
-        for flags in [Self.anyThread, 0] {
-            let direct = pidfd_open(thread, flags)
-            if direct >= 0 { return FileDescriptor(owning: direct) }
-        }
-        guard let process = try statusNumber("Tgid:", of: thread) else {
-            throw SystemCallError("pidfd_open", "thread \(thread)", code: ESRCH)
-        }
-        return FileDescriptor(owning: try systemCall("pidfd_open", "process \(process)") { pidfd_open(process, 0) })
-    }
 }
 
 extension InterceptedCall {
+    /// Returns a pidfd of the calling thread.
+    func openThread() throws(SystemCallError) -> FileDescriptor {
+        FileDescriptor(owning: try systemCall("pidfd_open", "thread \(thread)") { linux_open_thread(thread) })
+    }
+
     /// The calling thread; nil if it has exited.
     package var caller: ProcessThread? {
-        (try? statusNumber("Tgid:", of: thread)).map { ProcessThread(process: $0, id: thread) }
+        statusNumber("Tgid:", of: thread).map { ProcessThread(process: $0, id: thread) }
     }
 }
 
@@ -175,13 +164,12 @@ extension FileDescriptor {
 package enum SystemCallFilters {
     /// Returns how many filters the process has; nil if it has exited, or before Linux 5.9.
     package static func count(of pid: Int32) -> Int? {
-        (try? statusNumber("Seccomp_filters:", of: pid)).map(Int.init)
+        statusNumber("Seccomp_filters:", of: pid).map(Int.init)
     }
 }
 
-/// Returns the number behind a label in the status of a thread (proc_pid_status(5)); nil if no line has the label.
-func statusNumber(_ label: String, of thread: Int32) throws(SystemCallError) -> Int32? {
-    let lines = try File.read("/proc/\(thread)/status", limitInBytes: 8_192).split(separator: UInt8(ascii: "\n"))
-    guard let line = lines.first(where: { $0.starts(with: label.utf8) }) else { return nil }
-    return Int32(String(decoding: line.dropFirst(label.utf8.count), as: UTF8.self).drop(while: \.isWhitespace))
+/// Returns the number behind a label in the status of a thread (proc_pid_status(5)); nil if it cannot be read.
+func statusNumber(_ label: String, of thread: Int32) -> Int32? {
+    let number = linux_status_number(thread, "\n" + label, 10)
+    return number < 0 ? nil : Int32(exactly: number)
 }

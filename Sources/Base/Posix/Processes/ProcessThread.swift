@@ -13,6 +13,9 @@ package struct ProcessThread {
         }
     }
 
+    /// Returns the path of the executable that a thread runs; nil if it cannot be read.
+    package static func executable(of id: Int32) -> String? { try? Directory.linkTarget("/proc/\(id)/exe") }
+
     /// Stops the process by way of this thread. Does nothing if the thread has exited.
     package func stopProcess() { _ = linux_stop_thread(process, id) }
 

@@ -83,7 +83,7 @@ package final class SignalGuard {
     /// Ends the guard of a thread, so that another tracer can attach.
     package func release(_ thread: Int32, because reason: String) {
         guard let tracer = GuardThread(of: thread) else { return }
-        unguarded(Self.program(of: thread), reason)
+        unguarded(ProcessThread.executable(of: thread), reason)
         tracer.end(for: thread).forEach(start)
     }
 
@@ -111,11 +111,13 @@ package final class SignalGuard {
         + "check how many bytes a write has taken, or set `signal_guard: off` in cluster.yaml"
 
     private func start(for process: Int32) {
-        if policy == .off { return unguarded(Self.program(of: process), "cluster.yaml has `signal_guard: off`") }
+        if policy == .off {
+            return unguarded(ProcessThread.executable(of: process), "cluster.yaml has `signal_guard: off`")
+        }
         do {
             try GuardThread.start(for: process, kinds)
         } catch {
-            unguarded(Self.program(of: process), "it cannot be traced (\(error))")
+            unguarded(ProcessThread.executable(of: process), "it cannot be traced (\(error))")
         }
     }
 
@@ -124,6 +126,4 @@ package final class SignalGuard {
         ProcessTree.members(under: pid).compactMap { try? ProcessStat.read(pid: $0) }
             .filter { signals.contains(where: $0.catches) }.map(\.pid)
     }
-
-    private static func program(of thread: Int32) -> String? { try? Directory.linkTarget("/proc/\(thread)/exe") }
 }

@@ -128,19 +128,48 @@ int linux_call_blocks(const struct linux_call *call) {
     }
 }
 
-static int is_pipe_or_socket(int descriptor) {
+static int is_stream_socket(int descriptor) {
+    int type = 0;
+    return getsockopt(descriptor, SOL_SOCKET, SO_TYPE, &type, &(socklen_t){sizeof type}) == 0 && type == SOCK_STREAM;
+}
+
+static int is_stream(int descriptor) {
     struct stat status;
-    return fstat(descriptor, &status) == 0 && (S_ISFIFO(status.st_mode) || S_ISSOCK(status.st_mode));
+    return (fstat(descriptor, &status) == 0 && S_ISFIFO(status.st_mode)) || is_stream_socket(descriptor);
+}
+
+static int is_full_stream_socket(int descriptor) { return is_stream_socket(descriptor) && is_full(descriptor); }
+
+static int has_more_bytes(pid_t thread, uint64_t vector, uint64_t count, uint64_t bytes) {
+    uint64_t sum = 0;
+    struct iovec part;
+    for (uint64_t index = 0; index < count && index < IOV_MAX && sum <= bytes; index++) {
+        if (linux_read_memory(thread, vector + index * sizeof part, &part, sizeof part) < 0) return 0;
+        sum += part.iov_len;
+    }
+    return sum > bytes;
+}
+
+// Returns whether a call is a write of more than these bytes, without MSG_DONTWAIT.
+static int writes_more(const struct linux_call *call, uint64_t bytes) {
+    const uint64_t *arguments = call->arguments;
+    struct msghdr message = {0};
+    switch (call->number) {
+    case __NR_write: return arguments[2] > bytes;
+    case __NR_sendto: return !(arguments[3] & MSG_DONTWAIT) && arguments[2] > bytes;
+    case __NR_writev: return has_more_bytes(call->thread, arguments[1], arguments[2], bytes);
+    case __NR_sendmsg:
+        if (arguments[2] & MSG_DONTWAIT || linux_read_memory(call->thread, arguments[1], &message, sizeof message) < 0) return 0;
+        return has_more_bytes(call->thread, (uintptr_t)message.msg_iov, message.msg_iovlen, bytes);
+    default: return 0;
+    }
 }
 
 int linux_write_ended_early(const struct linux_call *call, uint64_t written) {
-    const uint64_t *arguments = call->arguments;
-    uint64_t wanted = 0;
-    if (call->number == __NR_write || (call->number == __NR_sendto && !(arguments[3] & MSG_DONTWAIT))) wanted = arguments[2];
-    struct iovec part;
-    for (uint64_t index = 0; call->number == __NR_writev && index < arguments[2] && wanted <= written; index++) {
-        if (linux_read_memory(call->thread, arguments[1] + index * sizeof part, &part, sizeof part) < 0) return 0;
-        wanted += part.iov_len;
-    }
-    return written < wanted && blocks_on(call, 0, is_pipe_or_socket);
+    return writes_more(call, written) && blocks_on(call, 0, is_stream);
+}
+
+int linux_stop_may_shorten_write(const struct linux_call *call) {
+    // A pipe takes up to PIPE_BUF bytes whole (pipe(7)), and a socket splits so few only when it is full.
+    return linux_write_ended_early(call, PIPE_BUF) || (writes_more(call, 1) && blocks_on(call, 0, is_full_stream_socket));
 }

@@ -111,6 +111,8 @@ extension Network {
 
     package func noteStopForClock(of name: String) { intercepted.interrupted.stoppedForClock.insert(name) }
 
+    package func noteWriteStoppedForClock(of name: String) { intercepted.interrupted.stoppedInWrite.insert(name) }
+
     package func disk(of name: String) -> NodeDisk? { endpoints[name]?.disk }
 
     var interceptsSyncs: Bool { pageCache != nil || plan.wire == .all && allowsSlowDisks }

@@ -120,6 +120,26 @@ def test_only_the_wall_clock_moves(own_program: MakeCluster) -> None:
     assert "not running" in refusal(cluster, "nodes/1/clock?seconds=1")
 
 
+@pytest.mark.skipif(platform.machine() != "x86_64", reason="clocks move only on x86-64")
+@pytest.mark.parametrize(
+    ("write", "is_shortened"),
+    [
+        ("os.write(pipe[1], bytes(1 << 24))", True),
+        ("signal.signal(signal.SIGIO, print); os.write(pipe[1], bytes(1 << 24))", True),
+        ("pair[0].sendmsg([b'a', bytes(1 << 24)])", True),
+        ("while True: os.write(pipe[1], bytes(4096))", False),
+    ],
+)
+def test_a_write_that_a_change_of_the_clock_shortens_is_named(own_program: MakeCluster, write: str, is_shortened: bool) -> None:
+    program = f"import os, signal, socket\npipe, pair = os.pipe(), socket.socketpair()\n{write}\nsignal.pause()"
+    cluster = own_program("health: {check: none}\nworker: {command: [python3, writer.py]}", {"writer.py": program})
+    cluster.do("up", 1)
+    call = Path(f"/proc/{cluster.node(1)['pid']}/syscall")
+    eventually(lambda: call.read_text().split()[0] in ("1", "46"), "the node waits in write or sendmsg")
+    post(cluster, "nodes/1/clock?seconds=30")
+    assert ("write of node-1 may have returned early" in str(cluster.status()["interruptions"])) == is_shortened
+
+
 def test_a_slow_disk_holds_fsync_until_it_is_restored(own_program: MakeCluster) -> None:
     cluster = own_program(OWN + "wire: all", {"server.py": SERVER})
     cluster.do("up", 1)

@@ -231,6 +231,9 @@ long linux_shortened_writes(void);
 /// Whether a call is a blocking write to a pipe or socket that was asked for more bytes than these.
 int linux_write_ended_early(const struct linux_call *call, uint64_t written);
 
+/// Whether a call is a blocking write that may have taken only a part of its bytes when its thread was stopped.
+int linux_stop_may_shorten_write(const struct linux_call *call);
+
 /// Returns a numeric field of /proc/TID/status, such as Tgid (proc_pid_status(5)); or -1 and errno.
 int64_t linux_status_number(pid_t thread, const char *label, int base);
 

@@ -24,6 +24,20 @@ package struct ProcessThread {
         if ThreadState(of: id) != nil { _ = kill(process, SIGCONT) }
     }
 
+    /// Whether the thread has stopped in a blocking write that may now return early. /proc shows the number and the
+    /// arguments of the call, but not its result (proc_pid_syscall(5)).
+    package var mayHaveShortenedWrite: Bool {
+        let line = (try? File.read("/proc/\(id)/syscall", limitInBytes: 256)) ?? []
+        let words = String(decoding: line, as: UTF8.self).split(whereSeparator: \.isWhitespace)
+        let values = words.dropFirst().compactMap { UInt64($0.dropFirst("0x".count), radix: 16) }
+        guard values.count >= 6, let number = Int32(words[0]) else { return false }
+        var call = linux_call()
+        call.thread = id
+        call.number = number
+        call.arguments = (values[0], values[1], values[2], values[3], values[4], values[5])
+        return linux_stop_may_shorten_write(&call) != 0
+    }
+
     /// Writes to the process's memory as a debugger does, also where it is read-only. The thread has to be stopped.
     ///
     /// - Throws: EPERM if this process may not trace the thread, or if another one does.

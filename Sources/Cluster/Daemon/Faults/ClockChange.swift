@@ -17,6 +17,7 @@ final class ClockChange {
     private static let headerBytes = 64
 
     private let node: Node
+    private let network: Network
     private let disk: NodeDisk?
     private let signalGuard: SignalGuard?
     private let seconds: Int32
@@ -40,6 +41,7 @@ final class ClockChange {
         }
         guard let patch else { throw Self.refusal(node, "that needs an x86-64 processor and Linux's usual vDSO") }
         self.node = node
+        self.network = network
         disk = network.disk(of: node.name)
         signalGuard = network.signalGuard(under: process.pid)
         self.seconds = seconds
@@ -83,6 +85,9 @@ final class ClockChange {
             let canWrite = needsTracer ? try process.stoppedThread() != nil : true
             let isStopped = try process.isStopped(apartFrom: disk?.waitingThreads ?? []) && canWrite
             guard isStopped || isLast else { return false }
+            if node.state != .paused, try ProcessThread.all(of: process.pid).contains(where: \.mayHaveShortenedWrite) {
+                network.noteWriteStoppedForClock(of: node.name)
+            }
             outcome = .success(isStopped ? try change(process) : false)
         } catch {
             outcome = .failure(error)

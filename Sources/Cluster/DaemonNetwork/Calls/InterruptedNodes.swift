@@ -12,12 +12,15 @@ struct InterruptedNodes {
     }
 
     private static let maxPrograms = 64
+    private static let reasonOfClock = "the supervisor briefly stops a process to change its clock"
 
     private var entries: [String: Entry] = [:]
     private let earlierStrays = GuardThread.strayInterruptions
     private let earlierShortWrites = GuardThread.shortenedWrites
     /// The nodes that were stopped and resumed for a change of their clock, which ends waits such as `epoll_wait`.
     var stoppedForClock: Set<String> = []
+    /// The nodes that such a stop has met in a blocking write.
+    var stoppedInWrite: Set<String> = []
 
     mutating func add(_ program: String?, of node: String, because reason: String) {
         if entries[node]?.programs.count == Self.maxPrograms { return }
@@ -34,6 +37,7 @@ struct InterruptedNodes {
     mutating func forget(_ node: String) {
         entries[node] = nil
         stoppedForClock.remove(node)
+        stoppedInWrite.remove(node)
     }
 
     /// Returns a warning for each node that may have had a call interrupted. A gap in the numbers of calls shows only
@@ -46,6 +50,9 @@ struct InterruptedNodes {
                 found.append(doubt)
             }
         }
+        for node in stoppedInWrite.sorted() {
+            found.append("a blocking write of \(node) may have returned early, because \(Self.reasonOfClock)")
+        }
         if GuardThread.shortenedWrites > earlierShortWrites { found.append(SignalGuard.doubtOnWrites) }
         return found
     }
@@ -55,7 +62,6 @@ struct InterruptedNodes {
         if let entry = entries[node] { return SignalGuard.doubt(about: node, because: entry.reason) }
         if GuardThread.strayInterruptions > earlierStrays { return SignalGuard.doubtOnTracing(node) }
         guard stoppedForClock.contains(node) else { return nil }
-        return "a blocking call of \(node) may have failed with EINTR, because the supervisor briefly stops a process "
-            + "to change its clock"
+        return "a blocking call of \(node) may have failed with EINTR, because \(Self.reasonOfClock)"
     }
 }

@@ -14,6 +14,7 @@ import pytest
 
 from cluster import SUPPORT
 from eventually import eventually
+from processes import kill_and_wait
 
 KERNEL = tuple(map(int, re.findall(r"\d+", platform.release())[:2]))
 pytestmark = [
@@ -174,6 +175,16 @@ def test_a_guarded_node_pauses_exits_and_outlives_its_daemon_like_any_other(serv
     eventually(lambda: not is_traced(pid), "the guard has ended with the daemon")
     cluster.do("up")
     assert cluster.node(1)["pid"] == pid
+
+
+@pytest.mark.parametrize("policy", ["on", "off"])
+def test_a_takeover_is_blamed_only_if_it_has_ended_a_guard(server, policy):
+    cluster = server("signal.signal(signal.SIGIO, print); print('EINTR')", f"signal_guard: {policy}\n")
+    cluster.do("up")
+    eventually(lambda: "EINTR" in cluster.do("logs"), "the program has its handler")
+    kill_and_wait(cluster.status()["supervisor"]["pid"])
+    cluster.do("up")
+    assert ("an earlier daemon" in str(cluster.status()["interruptions"])) == (policy == "on")
 
 
 def test_ctrl_z_stops_a_guarded_command_after_its_handler(server):

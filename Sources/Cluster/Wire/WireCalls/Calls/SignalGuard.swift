@@ -21,6 +21,7 @@ package final class SignalGuard {
     package var policy: SignalGuardPolicy
 
     private static let shell = Directory.resolved("/bin/sh")
+    private static let reasonWhenOff = "cluster.yaml has `signal_guard: off`"
 
     private let coversAllSignals: Bool
     private var hasTimer = false
@@ -76,8 +77,8 @@ package final class SignalGuard {
     /// Reports processes whose guard may have ended with an earlier daemon. The flags of their handlers cannot be read.
     package func adopt(processesUnder pid: Int32) {
         let signals = [SIGCHLD, SIGIO, SIGALRM, SIGVTALRM, SIGPROF].map(Signal.init)
-        guard GuardThread.isNeeded, !Self.processes(under: pid, catching: signals).isEmpty else { return }
-        unguarded(nil, "an earlier daemon has started it")
+        guard kinds.contains(.signals), !Self.processes(under: pid, catching: signals).isEmpty else { return }
+        unguarded(nil, policy == .off ? Self.reasonWhenOff : "an earlier daemon has started it")
     }
 
     /// Ends the guard of a thread, so that another tracer can attach.
@@ -112,7 +113,7 @@ package final class SignalGuard {
 
     private func start(for process: Int32) {
         if policy == .off {
-            return unguarded(ProcessThread.executable(of: process), "cluster.yaml has `signal_guard: off`")
+            return unguarded(ProcessThread.executable(of: process), Self.reasonWhenOff)
         }
         do {
             try GuardThread.start(for: process, kinds)

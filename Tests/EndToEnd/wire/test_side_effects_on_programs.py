@@ -139,6 +139,7 @@ def test_an_end_after_the_start_is_explained(own_program):
     (cluster.directory / "end").touch()
     cluster.do("wait", "--state", "stopped")
     assert cluster.node(1)["last_exit"]["summary"] == "ended by itself, without an error"
+    assert "restart.policy" not in cluster.node(1)["last_exit"]["advice"]
 
 
 def test_check_does_not_look_for_the_reason_of_code_0_in_the_log(cluster):

@@ -39,10 +39,10 @@ extension LastExit.Explanation {
     }
 
     /// Explains an exit with code 0 of a program that was ready.
-    static let finished = Self(
-        "ended by itself, without an error",
-        advice: "A node has to keep running in the foreground. If it may end, set restart.policy to on-failure"
-    )
+    static func finished(under policy: RestartPolicy) -> Self {
+        let cure = policy == .always ? ". If it may end, set restart.policy to on-failure" : ""
+        return Self("ended by itself, without an error", advice: "A node has to keep running in the foreground" + cure)
+    }
 
     /// Adds the way to say that a role is meant to end.
     func suggestingJob(for role: String) -> Self {

@@ -97,7 +97,8 @@ final class OwnProgram {
             explanation = .init(log: log)
         } else {
             explanation =
-                state == .starting && hasOwnPort ? .finished(beforeServing: node.settings.port) : .finished
+                state == .starting && hasOwnPort
+                ? .finished(beforeServing: node.settings.port) : .finished(under: node.settings.lifecycle.restart)
             if let role = node.settings.role { explanation = explanation?.suggestingJob(for: role.name) }
         }
         if hasOwnPort, !node.settings.worker.takesInput {

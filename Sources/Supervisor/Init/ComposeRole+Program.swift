@@ -113,7 +113,7 @@ extension ComposeRole {
         } else {
             advice += ", and check `command`"
         }
-        if let more = stockImage?.advice { advice += " (\(more))" }
+        if let more = stockImage?.advice, !StockImage.isClient(command) { advice += " (\(more))" }
         if let entry = service["build"] ?? service["image"] {
             addGap(entry, advice)
         } else if command[0] == Self.unknownProgram {

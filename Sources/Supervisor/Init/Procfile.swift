@@ -76,10 +76,26 @@ struct Procfile {
             }
         }
         top.set("base_port", "\(first - 1)")
-        let ports = processes.prefix { $0.name != Self.release }.enumerated().map { index, process in
-            "node-\(index + 1): {port: \(first + index * Self.portDistance)}  # the PORT of \(process.name)"
+        let servers = processes.prefix { $0.name != Self.release }
+        var ports = servers.indices.map { first + $0 * Self.portDistance }
+        for index in servers.indices {
+            // The page has `base_port`, and the job has the port that follows from its number.
+            let taken = ports + [first - 1] + (servers.count < processes.count ? [first + servers.count] : [])
+            if let own = Self.assignedPort(in: servers[index].command), !taken.contains(own) { ports[index] = own }
         }
-        top.set("overrides", block: ports)
+        let lines = servers.indices.map { "node-\($0 + 1): {port: \(ports[$0])}  # the PORT of \(servers[$0].name)" }
+        top.set("overrides", block: lines)
+    }
+
+    /// Returns the unprivileged port that a command such as `PORT=3000 node app.js` gives to its program.
+    private static func assignedPort(in command: String) -> Int? {
+        // In `PORT=3000 serve $PORT`, the shell expands the argument before it assigns the variable.
+        if command.prefix(while: { $0 != "'" }).replacing("${", with: "$").contains("$PORT") { return nil }
+        let assignments = command.split(whereSeparator: \.isWhitespace).prefix { $0 == "env" || $0.contains("=") }
+        guard let word = assignments.last(where: { $0.hasPrefix("PORT=") }),
+            let port = Int(word.dropFirst("PORT=".count))
+        else { return nil }
+        return (1024...65535).contains(port) ? port : nil
     }
 
     private func role(_ name: String, running command: String) -> Draft.Section {

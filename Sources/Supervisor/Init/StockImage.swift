@@ -1,3 +1,5 @@
+import ClusterConfig
+
 /// A well-known server, and how it runs without its image. A draft only suggests this, beside a gap.
 struct StockImage {
     let port: Int
@@ -5,6 +7,10 @@ struct StockImage {
     var command: [String] = []
     var advice: String?
 
+    private static let clients: Set<Substring> = [
+        "redis-cli", "redis-benchmark", "valkey-cli", "valkey-benchmark", "psql", "pg_dump", "pg_restore", "mysql",
+        "mysqldump", "mariadb", "mongo", "mongosh", "mongoimport", "mongorestore", "rabbitmqctl",
+    ]
     private static let all: [String: StockImage] = [
         "redis": redis("redis-server"),
         "redismod": redis("redis-server"),
@@ -27,6 +33,12 @@ struct StockImage {
     /// - Parameter image: such as `library/redis:7`.
     static func named(_ image: String) -> StockImage? {
         all[String(image.split(separator: "/").last?.prefix { $0 != ":" && $0 != "@" } ?? "")]
+    }
+
+    /// Returns whether a command, or its shell script, begins with a client that comes with a server's image.
+    static func isClient(_ command: [String]) -> Bool {
+        let words = command.dropFirst(ShellScript.index(in: command) ?? 0).first?.split(whereSeparator: \.isWhitespace)
+        return clients.contains(words?.first?.split(separator: "/").last ?? "")
     }
 
     /// Returns the whole command for a service's `command`, which may consist of options only.

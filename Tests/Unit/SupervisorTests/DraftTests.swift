@@ -99,6 +99,21 @@ struct DraftTests {
     }
 
     @Test(arguments: [
+        ("PORT=3000 serve", 3000), ("env A=b PORT=3000 sh -c 'serve $PORT'", 3000), ("PORT=3000 serve $PORT", 5000),
+        ("serve PORT=3000", 5000), ("PORT=5100 serve", 5000), ("PORT=70000 serve", 5000),
+    ])
+    func aProcessKeepsThePortThatItAssigns(command: String, port: Int) throws {
+        let text = try translate("web: \(command)\nworker: work", named: "Procfile").text
+        #expect(text.contains("node-1: {port: \(port)}"))
+    }
+
+    @Test(arguments: [("redis-cli ping", false), ("sh -c 'redis-cli ping'", false), ("sh start.sh", true)])
+    func aClientGetsNoAdviceForServers(command: String, isAdvised: Bool) throws {
+        let text = try translate("services: {a: {image: redis, command: \(command)}}").text
+        #expect(text.contains("--protected-mode") == isAdvised)
+    }
+
+    @Test(arguments: [
         ("Procfile", "web: a\nworker b"), ("Procfile", "web: a\nweb: b"), ("compose.yaml", "services:\n  - a"),
         ("compose.yaml", "services:\n  a: {extends: a}"),
     ])

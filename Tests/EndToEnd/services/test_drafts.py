@@ -62,7 +62,7 @@ def test_a_procfile_runs_as_it_is(fresh):
     fresh.write("app/.env", f"PORT={port}\nWORD=one\n")
     fresh.write("app/Procfile", "# shop\r\nrelease: echo $WORD > released\r\nweb: cat released && echo $PORT && python3 service.py\r\n")
     assert "2 roles and 0 gaps" in fresh.say("init", "--from", "app/Procfile")
-    fresh.say("up")
+    assert "PORT cannot be set" not in fresh.say("up")
     assert greeting(port)[1] == str(fresh.path("app"))
     assert fresh.path("app/released").read_text() == "one\n"
 

@@ -60,15 +60,23 @@ def test_a_directory_that_a_clean_build_replaces_restarts_its_node(shop):
     assert "restarted node-1: the folder dist has changed" in shop.say("up", "--update")
 
 
+def test_a_list_in_a_shell_command_needs_single_quotes(shop):
+    lists = {"all": {"each": "{{name}}", "join": ";"}}
+    shop.configure(lists=lists, roles={"web": {"command": "echo --peers={{list.all}} && exec python3 service.py"}})
+    assert "put it in single quotes" in shop.say("up", code=4)
+    shop.configure(lists=lists, roles={"web": {"command": "echo '--peers={{list.all}}' && exec python3 service.py"}})
+    shop.say("up")
+
+
 def test_variables_come_from_files_that_the_state_does_not_repeat(shop):
     shop.configure(roles={"web": {"env_file": "web.env", "env": ["C=env", "E=${A}${C}"], "sources": []}})
     shop.worker(env_file=".env")
     assert "env_file cannot be read" in shop.say("up", code=4)
     shop.write(".env", "A=first\nB=first\nC=first\nPORT=1\nTOKEN=hidden#{{port}}\n")
-    shop.write("web.env", "B=second\nD=${A}#$B$UNSET\n")
+    shop.write("web.env", "B=second\nD=${A}#$B$UNSET$$B\n")
     assert "line 4 of .env is skipped" in shop.cluster.do("up")
     values = shop.cluster.do("exec", 1, "printenv", "A", "B", "C", "D", "E", "TOKEN").split()
-    assert values == ["first", "second", "env", "first#second$UNSET", "firstenv", "hidden#{{port}}"]
+    assert values == ["first", "second", "env", "first#second$UNSET$$B", "firstenv", "hidden#{{port}}"]
     assert "hidden" not in shop.path(".supervisor/state.json").read_text()
     shop.write("web.env", "B=third\n")
     assert "restarted node-1: web.env has changed" in shop.say("up", "--update")

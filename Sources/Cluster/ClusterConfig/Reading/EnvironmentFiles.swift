@@ -9,8 +9,28 @@ struct EnvironmentFiles {
     let read: EnvironmentFile.Reader?
     let problems: ConfigProblems
 
+    /// Warns of the lines that have no effect, except for a PORT that a role with this file has anyway.
+    func warnOfSkippedLines(in plan: ClusterPlan) {
+        for role in plan.allRoles {
+            _ = variables(of: root["roles"]?[role.name ?? ""]) { file, path, position in
+                for (line, reason) in file.skipped {
+                    let readers = plan.allRoles.lazy.filter { $0.worker.environmentFiles.contains(path) }
+                    if let port = file.portsByLine[line], readers.contains(where: { plan.sample(of: $0).port == port })
+                    {
+                        continue
+                    }
+                    problems.warn("line \(line) of \(path.abridged) is skipped: \(reason)", at: position)
+                }
+            }
+        }
+    }
+
     /// Returns the variables from the files of `worker`, and from those of a role.
-    func variables(of role: YAMLNode?) -> [String: String] {
+    ///
+    /// - Parameter visit: gets each file, with its path and the place where cluster.yaml names it.
+    func variables(of role: YAMLNode?, visit: (EnvironmentFile, String, YAMLPosition) -> Void = { _, _, _ in })
+        -> [String: String]
+    {
         guard let read else { return [:] }
         var values: [String: String] = [:]
         for item in [root["worker"], role].compactMap({ $0?["env_file"] }).flatMap({ $0.items ?? [$0] }) {
@@ -21,9 +41,7 @@ struct EnvironmentFiles {
             case .success(let contents):
                 let file = EnvironmentFile(contents, variables: shell.merging(values) { _, own in own })
                 values.merge(file.values) { _, later in later }
-                for (line, reason) in file.skipped {
-                    problems.warn("line \(line) of \(path.abridged) is skipped: \(reason)", at: item.position)
-                }
+                visit(file, path, item.position)
             case .failure(let error):
                 // These hooks may yet write the file. If they do not, the node's start fails.
                 guard root["hooks"]?["build"] == nil, root["hooks"]?["setup"] == nil else { continue }

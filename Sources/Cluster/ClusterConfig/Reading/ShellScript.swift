@@ -20,6 +20,15 @@ package struct ShellScript {
         return nil
     }
 
+    static func has(_ text: String, outsideSingleQuotesIn script: String) -> Bool {
+        var reader = ShellScript()
+        for index in script.indices {
+            if !reader.isInSingleQuotes, script[index...].hasPrefix(text) { return true }
+            reader.read(script[index])
+        }
+        return false
+    }
+
     /// The character that ends the open quote or comment.
     private var closer: Character?
     private var isEscaped = false

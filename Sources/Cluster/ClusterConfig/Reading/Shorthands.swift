@@ -38,7 +38,7 @@ struct Shorthands {
         for list in lists?.entries ?? [] where words.starts(with: ["sh", "-c"]) {
             let placeholder = "{{list.\(list.key)}}"
             guard list.value["join"]?.text?.contains(where: ";&|\n".contains) != false,
-                text.contains(" " + placeholder) || text.contains("=" + placeholder)
+                [" ", "="].contains(where: { ShellScript.has($0 + placeholder, outsideSingleQuotesIn: text) })
             else { continue }
             let advice = "put it in single quotes, or write the command as a list of words"
             problems.report(

@@ -11,6 +11,8 @@ package struct EnvironmentFile {
     package private(set) var values: [String: String] = [:]
     /// The lines that have no effect, each with the reason. None quotes a value, which may be secret.
     private(set) var skipped: [(line: Int, reason: String)] = []
+    /// The numbers in the skipped lines that set PORT.
+    private(set) var portsByLine: [Int: Int] = [:]
 
     /// - Parameter variables: the values for `${NAME}` that no earlier line sets.
     package init(_ contents: [UInt8], variables: [String: String]) {
@@ -27,6 +29,7 @@ package struct EnvironmentFile {
             let isLiteral = raw.first { !$0.isWhitespace } == "'" || !written.contains("$")
             if let reason = ConfigSection.reservedVariables[key] {
                 skipped.append((statement.line, "\(key) cannot be set: \(reason)"))
+                if key == "PORT" { portsByLine[statement.line] = Int(written) }
             } else if isLiteral || raw.contains("\\$") && statement.oddity != .variable {
                 values[key] = written
             } else if raw.contains("\\$") {
@@ -42,7 +45,10 @@ package struct EnvironmentFile {
     /// `$NAME` counts only if that variable is set, because a password may contain a dollar sign.
     private static func expand(_ text: String, by variables: [String: String]) -> String? {
         let pieces = text.split(separator: "$", omittingEmptySubsequences: false)
-        let braced = pieces.dropFirst().map { piece -> String in
+        let braced = pieces.indices.dropFirst().map { index -> String in
+            let piece = pieces[index]
+            // Braces would turn `$$NAME` into the escape `$${`, and so end up in the value.
+            if index > 1, pieces[index - 1].isEmpty { return "$\(piece)" }
             let name = piece.prefix { $0 == "_" || $0.isLetter || $0.isNumber }
             return variables[String(name)] == nil ? "$\(piece)" : "${\(name)}\(piece[name.endIndex...])"
         }

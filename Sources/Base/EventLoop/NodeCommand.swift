@@ -16,10 +16,15 @@ package final class NodeCommand {
         /// Nil if the command has not started, or has timed out.
         package var status: ExitStatus?
 
-        /// The problem with the last line of the output, where most programs say what is wrong.
+        /// The problem with the last line of the output, where most programs say what is wrong, or with the error
+        /// above a stack trace.
         package var complaint: String? {
             problem.map { problem in
-                problem + ((lines.last ?? output.last).map { "; last output: \($0.prefix(Self.maxQuoteLength))" } ?? "")
+                if let error = ErrorLine.aboveTrace(in: lines) {
+                    return "\(problem); last error: \(error.prefix(Self.maxQuoteLength))"
+                }
+                return problem
+                    + ((lines.last ?? output.last).map { "; last output: \($0.prefix(Self.maxQuoteLength))" } ?? "")
             }
         }
 

@@ -36,6 +36,8 @@ package struct NodeAnswer: Equatable, Sendable {
     }
 
     package static let maxTextLength = 200
+    /// How much of the end of a long answer is searched for an error.
+    package static let searchedBytes = 4_000
 
     package var outcome: Outcome
     /// The values that the node has returned, in its order.
@@ -63,9 +65,23 @@ package struct NodeAnswer: Equatable, Sendable {
         self.text = text
         // Most answers are one ASCII word, such as `read_ok`. They skip the clean-up below, which is slow.
         if text.utf8.count <= Self.maxTextLength, text.utf8.allSatisfy({ 0x21...0x7E ~= $0 }) { return }
+        let text = Self.skippingToError(in: text, isFailure: outcome != .acknowledged)
         let start = text.prefix(Self.maxTextLength)
         let line = start.split(whereSeparator: \.isWhitespace).joined(separator: " ")
         self.text = ReadableText.onOneLine(line) + (start.endIndex < text.endIndex ? "…" : "")
+    }
+
+    /// Shortens the beginning of a long answer, which may be a greeting, to make room for the line that says what is wrong.
+    private static func skippingToError(in text: String, isFailure: Bool) -> String {
+        guard text.utf8.count > maxTextLength, isFailure else { return text }
+        let end = String(decoding: text.utf8.suffix(searchedBytes), as: UTF8.self)
+        let lines = end.split(whereSeparator: \.isNewline).filter { $0.contains(where: \.isLetter) }.map(String.init)
+        let later = Array(lines.dropFirst())
+        let isErrorFirst = ErrorLine.aboveTrace(in: lines) == lines.first
+        guard !isErrorFirst, let line = ErrorLine.last(in: later) ?? later.last, line.first?.isWhitespace == false,
+            !text.prefix(maxTextLength).has(line)
+        else { return text }
+        return "\(text.prefix(maxTextLength * 2 / 5)) … \(line)"
     }
 
     package var isAcknowledged: Bool { outcome == .acknowledged }

@@ -31,7 +31,8 @@ extension Exchange {
                 && received.dropLast().contains(lineFeed)
             guard !piece.isEmpty else { return mayGoOn ? conclude(call) : () }
             let problem = received.last == lineFeed ? "neither yes nor no matches" : "no line feed follows"
-            remark = "\(problem): \(AnswerText(received.prefix(NodeAnswer.maxTextLength)).plain)"
+            let end = received.dropFirst(NodeAnswer.maxTextLength).suffix(NodeAnswer.searchedBytes)
+            remark = "\(problem): \(AnswerText(received.prefix(NodeAnswer.maxTextLength) + end).plain)"
             unmatchedKey = received.last == lineFeed ? "yes" : nil
             guard mayGoOn else { return conclude(call) }
             timedOut = { [self] in

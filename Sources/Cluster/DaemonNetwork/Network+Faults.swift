@@ -92,7 +92,7 @@ extension Network {
     /// Chooses which further calls on files we intercept in the nodes' next processes, and forgets the earlier calls.
     package func prepareDisks(forTraps: Bool, forErrors: Bool) {
         intercepted.addedCalls = (forTraps ? [.sync, .file] : []) + (forErrors ? [.sync, .write] : [])
-        _ = traps.files.takeCounts()
+        _ = traps.files.takeCalls()
         intercepted.interrupted = InterruptedNodes()
     }
 

@@ -113,7 +113,7 @@ def test_the_built_in_node_needs_no_file_and_is_not_accused(folder):
     assert result.returncode == 0, result.stdout + result.stderr
     report = json.loads(result.stdout)
     assert report["verdict"] == "not_broken" and report["lives"] and report["writes"]
-    assert list(folder.iterdir()) == []
+    assert {path.name for path in folder.rglob("*")} <= {"hunt", "points.ledger"}
 
 
 @pytest.mark.guards_data

@@ -34,6 +34,7 @@ INSTALLED = {
         ("OLD_ETCD", "etcd-3.4.16/bin/etcd"),
         ("ETCD_3_5_1", "etcd-3.5.1/etcd"),
         ("CONSUL", "consul/bin/consul"),
+        ("REDIS_8_8", "redis-8.8.0/bin/redis-server"),
         ("PYSYNCOBJ", "pysyncobj/bin/python3"),
     )
 }
@@ -166,6 +167,7 @@ SERVERS = [
     Server("etcd-single-node", ("etcd", "curl", INSTALLED["OLD_ETCD"]), ("${OLD_ETCD:-etcd}", "etcd")),
     Server("nats-jetstream", ("nats-server",), search_seconds=300, burst_seconds=300),
     Server("redis-everysec", ("redis-server", "redis-cli"), ("appendfsync, everysec", "appendfsync, always")),
+    Server("redis-migration", (INSTALLED["REDIS_8_8"], "redis-cli"), search_seconds=300, burst_seconds=300),
     Server("redis-sentinel", ("redis-server", "redis-cli", "redis-sentinel")),
     Server(
         "zookeeper-stale-read",

@@ -16,7 +16,7 @@ package struct ProjectSources {
     /// The endings of what programs and compilers write.
     private static let outputEndings: Set<Substring> = [
         "log", "out", "pid", "sock", "tmp", "db", "sqlite", "sqlite3", "db-wal", "db-shm", "db-journal", "wal", "rdb",
-        "aof", "o", "a", "d", "so", "class", "jar", "pyc", "gcda", "tsbuildinfo",
+        "aof", "o", "a", "d", "so", "class", "jar", "pyc", "gcda", "tsbuildinfo", "ledger",
     ]
 
     package let root: String

@@ -53,20 +53,6 @@ package struct FileCallCount: Equatable, Sendable {
         self.first = first
     }
 
-    /// Reads the answer to `POST /v1/files/calls`.
-    package static func list(parsing bytes: [UInt8]) throws(DocumentError) -> [FileCallCount] {
-        try FieldReader(parsing: bytes).objects("calls").map { fields throws(DocumentError) in
-            guard let operation = FileCall.Operation(rawValue: try fields.string("call")) else {
-                throw fields.bad("call", "a call on files")
-            }
-            return FileCallCount(
-                FileCall(operation, of: try fields.string("file")),
-                count: try fields.integer("count", in: 0...Int.max),
-                first: Int64(try fields.integer("first", in: 0...Int.max))
-            )
-        }
-    }
-
     package var json: JSONValue {
         [
             "call": .string(call.operation.rawValue), "file": .string(call.file), "count": .integer(count),

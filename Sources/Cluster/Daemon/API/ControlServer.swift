@@ -167,7 +167,7 @@ final class ControlServer: ConnectionDelegate {
         case .addNodes: try addNodes(request, reply)
         case .removeNode: try remove(name, request, reply)
         case .cutPower: try cutPower(request, reply)
-        case .fileCalls: reply(.success(["calls": .array(network.traps.files.takeCounts().map(\.json))]))
+        case .fileCalls: reply(.success(network.traps.files.takeCalls()))
         case .writeBack: try writeBack(request, reply)
         case .join, .leave: try advanceHooks(of: try findNode(name), joining: operation == .join, reply)
         case .setCommand: try setCommand(try request.otherCommand(), reply)
@@ -184,7 +184,10 @@ final class ControlServer: ConnectionDelegate {
         case .setFaults: try answerSetFaults(request, reply)
         case .heal: try answerHeal(reply)
         case .setTrap: try setTrap(name, request, on: connection, reply)
-        case .releaseTrap: reply(.success(["released": .bool(network.traps.release(name))]))
+        case .releaseTrap:
+            let call = network.traps.unreportedCall(in: name)
+            let answer: JSONValue = ["released": .bool(network.traps.release(name))]
+            reply(.success(call.map { answer.adding("delayed", $0.json) } ?? answer))
         case .down: goDown(keepingData: try request.keeps()) { reply(.success($0.json)) }
         case .metrics:
             status.ofCluster { [self] status in

@@ -77,6 +77,8 @@ struct NodeRequests {
         let finish = {
             answer(done) {
                 if awaitsTurn() { return nil }
+                // The node has died on its way to ready, and a kill may keep it down for an hour.
+                if timeToReady != nil, node.state == .backoff { return .success(node.status().json) }
                 // The status of a blocked node says what it waits for.
                 return Self.outcome(of: operation, on: node, before)
                     ?? (operation != .stop && hooks.isBlocked(node) ? .success(node.status().json) : nil)

@@ -2,6 +2,7 @@ import Basics
 import ControlAPI
 import EventLoop
 import Glibc
+import JSON
 import Posix
 
 /// Waits for a node's call on a file.
@@ -45,18 +46,27 @@ package final class FileTraps {
     /// The calls in each trap, by its id.
     private var held: [Int: [TrappedCall]] = [:]
     private var counts: [FileCall: FileCallCount] = [:]
+    private var log = FileCallLog()
+    /// The first call that each trap with a delay has held, by the trap's id.
+    private var delayed: [Int: FileCallLog.Entry] = [:]
 
     func arm(_ trap: FileTrap) { armed.append(trap) }
 
     /// Counts a call, and returns the trap that holds it. The caller then has to ``hold(_:in:_:sprung:)`` it.
     func trap(for call: FileCall, of node: String) -> FileTrap? {
+        let entry = FileCallLog.Entry(call, of: node, at: Timestamp.microsecondsNow())
+        log.add(entry)
         let pattern = call.generalised
         if counts[pattern] != nil || counts.count < Self.maxCounts {
-            counts[pattern, default: FileCallCount(pattern, count: 0, first: Timestamp.microsecondsNow())].count += 1
+            counts[pattern, default: FileCallCount(pattern, count: 0, first: entry.time)].count += 1
         }
         for index in armed.indices where armed[index].matches(call, of: node) { armed[index].remaining -= 1 }
-        return armed.first { $0.remaining <= 0 && $0.matches(call, of: node) }
+        let trap = armed.first { $0.remaining <= 0 && $0.matches(call, of: node) }
+        if let trap, trap.delay > .zero, delayed[trap.id] == nil { delayed[trap.id] = entry }
+        return trap
     }
+
+    func firstDelayedCall(in id: Int) -> FileCallLog.Entry? { delayed[id] }
 
     /// Holds a call. If it is the trap's first, `sprung` is called once all calls have reached the trap's moment.
     func hold(_ call: TrappedCall, in trap: FileTrap, _ loop: EventLoop, sprung: @escaping () -> Void) {
@@ -74,10 +84,14 @@ package final class FileTraps {
     func release(_ id: Int) -> Bool {
         let isKnown = held[id] != nil || armed.contains { $0.id == id }
         armed.removeAll { $0.id == id }
+        delayed[id] = nil
         for call in held.removeValue(forKey: id) ?? [] { call.release() }
         return isKnown
     }
 
     /// Returns the calls since the last time, the earliest first.
-    package func takeCounts() -> [FileCallCount] { exchange(&counts, with: [:]).values.sorted(on: \.first) }
+    package func takeCalls() -> JSONValue {
+        let (counts, log) = (exchange(&counts, with: [:]), exchange(&log, with: FileCallLog()))
+        return ["calls": .array(counts.values.sorted(on: \.first).map(\.json)), "log": .array(log.entries.map(\.json))]
+    }
 }

@@ -70,6 +70,11 @@ package final class TrapRequests {
         ReadableText.onOneLine([type, summary].first { !$0.allSatisfy(\.isWhitespace) } ?? "message")
     }
 
+    /// Returns the call that a trap has delayed without springing, as when the caller was killed meanwhile.
+    package func unreportedCall(in name: String) -> FileCallLog.Entry? {
+        requests[name].flatMap { $0.waiting == nil ? nil : files.firstDelayedCall(in: $0.id) }
+    }
+
     /// Lets the held message go on, or disarms the trap. Returns whether there was such a trap.
     @discardableResult
     package func release(_ name: String) -> Bool {

@@ -86,7 +86,6 @@ package struct Aims: Sendable {
 
     /// These return estimates, which are 1 until a similar fault has missed.
     package func chance(of trigger: Fault.Trigger) -> Double { chance(of: Aim(trigger)) }
-    package func chance(of call: FileCall) -> Double { chance(of: .call(call)) }
     package func chance(ofEffectOf fault: Fault) -> Double { Aim(effectOf: fault).map(chance) ?? 1 }
 
     private func chance(of aim: Aim) -> Double {

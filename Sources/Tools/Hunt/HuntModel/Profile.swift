@@ -80,11 +80,11 @@ package struct Profile: FaultProfile {
     package private(set) var lives = 0
     package private(set) var census = MessageCensus()
     package var volume = Volume()
-    package var files = FileCensus()
+    package var points = PointLedger()
     package var aims = Aims()
-    package private(set) var hasLeaderChanged = false
+    package internal(set) var hasLeaderChanged = false
     /// How long a new leader has taken, if that was longer than the usual faults.
-    package private(set) var slowFailover: Duration?
+    package internal(set) var slowFailover: Duration?
     /// The longest time in which nothing changed, and after which the nodes still came to agree.
     package var longestLull = Duration.zero
 

@@ -20,10 +20,10 @@ package enum Strategy: String, CaseIterable, Sendable {
     case volume
     /// Many rounds of a small burst and a kill, for bugs that only one crash in a hundred hits.
     case crashRounds = "crash-rounds"
-    /// A story that has caused a call on a file is played again, with a crash at that call.
-    case fileCalls = "file-calls"
-    /// Delays a file call before crashing at it. Other threads run on meanwhile, and other nodes reach the same call.
-    case slowCalls = "slow-calls"
+    /// Each operation is watched, and then played again with a crash at each of its steps.
+    case points
+    /// A power cut comes while an append crosses a sector boundary.
+    case tears
     /// Faults that have often been idle begin at a message instead, or are drawn less often.
     case aims
 
@@ -50,6 +50,8 @@ package enum Strategy: String, CaseIterable, Sendable {
     case rounds
     /// Each request waits for the one before.
     case inTurn = "in-turn"
+    /// A slow disk, and then slow links, widen the moment of a crash at a call on a file.
+    case slowDisk = "slow-disk"
     /// All times are doubled.
     case slower
     /// The story waits for an election after its first fault has begun.

@@ -1,5 +1,7 @@
 import Basics
+import ControlAPI
 import HuntStories
+import JSON
 
 /// How many writes a life can have: what the user allows, what the program manages, and what a read can show.
 ///
@@ -18,8 +20,6 @@ package struct Volume: Sendable {
     private var readable = Int.max
     /// The most writes that a life without faults has been given.
     package private(set) var tested = 0
-    /// The number of such lives that have ended.
-    package private(set) var probes = 0
     private var writesPerSecond: Double?
     /// How much each write adds to the time of reading all nodes. With a key for each write, that can exceed the burst's time.
     package private(set) var readTimePerWrite = Duration.zero
@@ -53,7 +53,6 @@ package struct Volume: Sendable {
             readable = min(readable, (reads.holders.first?.reads.first?.answer.values.count ?? written) / 2)
         }
         guard story.faults.isEmpty else { return }
-        probes += 1
         tested = max(tested, story.volume)
         writesPerSecond = Double(written) / max(0.001, history.burstTime.seconds)
         readTimePerWrite =
@@ -83,6 +82,24 @@ package struct Volume: Sendable {
 
     /// Returns about how long a burst takes.
     package func duration(ofBurst count: Int) -> Duration { .seconds(Double(count) / max(1, writesPerSecond ?? 1_000)) }
+
+    /// Returns about how many writes a burst makes in this time.
+    package func writes(in time: Duration) -> Int { Int(time / duration(ofBurst: 1)) }
+
+    var json: JSONValue {
+        [
+            "tested": .integer(tested), "readable": .integer(min(readable, Story.maxVolume)),
+            "writes_per_second": .integer(writes(in: .seconds(1))),
+            "read_nanoseconds": .integer(readTimePerWrite.nanoseconds),
+        ]
+    }
+
+    mutating func restore(from fields: FieldReader) throws(DocumentError) {
+        tested = try fields.integer("tested", in: 0...Story.maxVolume)
+        readable = try fields.integer("readable")
+        writesPerSecond = tested == 0 ? nil : Double(try fields.integer("writes_per_second"))
+        readTimePerWrite = .nanoseconds(try fields.integer("read_nanoseconds", in: 0...1 << 40))
+    }
 
     private var sizes: [Int] {
         guard let wanted else { return Self.usualSizes }

@@ -2,6 +2,7 @@ import Basics
 import CommandKit
 import ControlAPI
 import HuntModel
+import HuntSearch
 import HuntStories
 import Inspect
 import JSON
@@ -10,6 +11,7 @@ import Posix
 /// What is kept of a life that has broken a promise.
 struct Evidence {
     let breach: Breach
+    let likeness: Likeness
     /// The text of the breach, with the nodes' roles.
     let headline: String
     /// The document of the history, with the witnesses marked.
@@ -28,6 +30,7 @@ struct Evidence {
         let (plan, layout) = (setup.plan, life.cluster.mesh.layout)
         self.breach = plan.dialect.qualified(breach, in: life.history)
         headline = life.history.namingRoles(in: self.breach.text)
+        likeness = Likeness(breach, in: life.history, of: life.story)
         overload = life.load.caveat(on: breach)
         history = life.history.json(keep: plan.keep.name, breach: breach)
         let writes = plan.keep.needs.writes

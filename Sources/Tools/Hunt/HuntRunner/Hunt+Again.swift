@@ -97,6 +97,7 @@ extension Hunt {
                 }
                 try noteRemarks(hunter)
                 if shrinks, let first, let evidence = entry.evidence {
+                    report.stories = earlier
                     if try follow(first, evidence, hunter) { return }
                     continue
                 }
@@ -107,6 +108,16 @@ extension Hunt {
                 _ = try reporting(file.folders.delete())
                 report.stories = earlier
             }
+        }
+    }
+
+    private func keepFolders(of life: Life, _ evidence: Evidence, beside file: StoryFile) {
+        keepFolders(beside: file) { folders throws(SystemCallError) in
+            let isSaved = try folders.save(
+                from: life.cluster.mesh,
+                story: life.story.text(comments: evidence.sentences)
+            )
+            return isSaved ? nil : "\(folders.path) is not the hunt's"
         }
     }
 

@@ -10,50 +10,68 @@ import Workload
 extension Hunt {
     /// Each of two versions is first hunted alone, for an eighth of the search or at most so long.
     private static let maxTimeAlone: Duration = .seconds(15)
+    /// The last lives get this time beyond the waits that a verdict may need.
+    private static let timeToFinish: Duration = .seconds(30)
+    /// The search's clock stands still during shrinking, in all for this time or for as long as the search itself.
+    private static let minTimeToShrink: Duration = .seconds(300)
 
     func search() throws(Failure) {
         let seconds = try invocation.arguments.number(Self.seconds, in: 1...1_000_000, of: invocation.verb) ?? 120
         report.seed = setup.seed
+        try loadKnownStories()
         invocation.console.note(setup.introduction)
         line.show { "trying the program without faults" }
         try Hunter.with(setup, line) { hunter throws(Failure) in
             defer {
                 report.profile = hunter.profile
-                report.notes += hunter.profile.notesOnUntriedKinds
+                ledger?.save(hunter.profile)
+                report.notes += hunter.profile.notesOnUntriedKinds + [ledger?.failure].compactMap(\.self)
             }
             if let omitted = setup.plan.omission(from: setup.kinds) { report.notes.append("not tried: \(omitted)") }
             if hunter.profile.kinds.isEmpty {
                 let lines = ["none of the faults is possible"] + report.notes + hunter.profile.notesOnUntriedKinds
                 throw Failure(.configuration, lines.joined(separator: "\n"))
             }
-            var generator = StoryGenerator(seed: setup.seed)
-            let limit = Duration.seconds(seconds)
-            var phases: [(alone: ProgramVersion?, end: Duration)] = [(nil, limit)]
-            if setup.oldVersion != nil {
-                let share = min(limit / 8, Self.maxTimeAlone)
-                phases = [(.old, share), (.new, share * 2)] + phases
+            ledger = LedgerFile(setup, ProgramDigest(setup, processes: try hunter.processes()))
+            if let note = ledger?.load(into: &hunter.profile) { tell(note) }
+            try playKnownStories(hunter)
+            try search(for: .seconds(seconds), hunter)
+        }
+    }
+
+    private func search(for limit: Duration, _ hunter: Hunter) throws(Failure) {
+        var generator = StoryGenerator(seed: setup.seed)
+        var timeToShrink = max(limit, Self.minTimeToShrink)
+        var phases: [(alone: ProgramVersion?, end: Duration)] = [(nil, limit)]
+        if setup.oldVersion != nil {
+            let share = min(limit / 8, Self.maxTimeAlone)
+            phases = [(.old, share), (.new, share * 2)] + phases
+        }
+        for (version, end) in phases {
+            if phases.count > 1 {
+                line.note(version.map { "hunting the \($0) version alone" } ?? "upgrading the nodes one by one")
             }
-            for (version, end) in phases {
-                if phases.count > 1 {
-                    line.note(version.map { "hunting the \($0) version alone" } ?? "upgrading the nodes one by one")
-                }
-                // Each phase gets a life, even if slow ones have used up its time.
-                var isFirst = true
-                let next = { [setup] (elapsed: Duration) -> Attempt? in
-                    guard exchange(&isFirst, with: false) || elapsed < end else { return nil }
-                    if setup.oldVersion == nil { return generator.next(for: hunter.profile, within: end - elapsed) }
-                    return generator.next(for: hunter.profile, alone: version, within: end - elapsed)
-                }
-                while let (life, evidence) = try firstBreach(hunter, of: limit, next) {
-                    if try follow(life, evidence, hunter) { return }
-                    report.coverage.count(life.history)
-                }
+            // Each phase gets a life, even if slow ones have used up its time.
+            var isFirst = true
+            let next = { [setup] (elapsed: Duration, running: [Attempt]) -> Attempt? in
+                guard exchange(&isFirst, with: false) || elapsed < end else { return nil }
+                return setup.oldVersion == nil
+                    ? generator.next(for: hunter.profile, within: end - elapsed, beside: running)
+                    : generator.next(for: hunter.profile, alone: version, within: end - elapsed, beside: running)
+            }
+            while let (life, evidence) = try firstBreach(hunter, of: limit, next) {
+                let start = MonotonicClock.now()
+                if try isNewFinding(life, evidence, hunter), !invocation.arguments.has(Self.keepGoing) { return }
+                let time = MonotonicClock.now() - start
+                report.duration += max(.zero, time - timeToShrink)
+                timeToShrink = max(.zero, timeToShrink - time)
             }
         }
     }
 
     /// Searches until `next` returns nil for the report's duration, and the lives that have begun by then have ended.
-    private func firstBreach(_ hunter: Hunter, of limit: Duration, _ next: (Duration) -> Attempt?) throws(Failure)
+    private func firstBreach(_ hunter: Hunter, of limit: Duration, _ next: (Duration, [Attempt]) -> Attempt?)
+        throws(Failure)
         -> (Life, Evidence)?
     {
         let start = MonotonicClock.now()
@@ -61,15 +79,28 @@ extension Hunt {
         defer { report.duration = elapsed() }
         var found: (Life, Evidence)?
         var tempo = hunter.profile.tempo
-        line.show { [unowned self] in report.progress(after: elapsed(), of: limit) }
-        try hunter.run { _ in
-            found == nil ? next(elapsed()) : nil
+        let waits = hunter.profile.recoveryTime * 3 + .milliseconds(4 * tempo)
+        let end = max(limit, report.duration) + Self.timeToFinish + waits
+        var hasAnnouncedEnd = false
+        var abandoned = 0
+        line.show { [unowned self] in report.progress(after: elapsed(), of: limit, endingBy: end) }
+        try hunter.run { running in
+            found == nil ? next(elapsed(), running) : nil
         } wants: { _ in
-            found == nil
+            if found == nil, elapsed() > limit + .seconds(1), !exchange(&hasAnnouncedEnd, with: true) {
+                line.announce()
+            }
+            return found == nil && elapsed() < end
+        } cancelled: { life in
+            guard found == nil else { return }
+            abandoned += 1
+            report.unfinishedBreach = life.settling.breach?.text ?? report.unfinishedBreach
         } ended: { life throws(Failure) in
+            ledger?.saveIfDue(hunter.profile)
             report.coverage.count(life.verdicts, of: setup.plan.checkers)
             if let interruption = life.interruption { report.coverage.setAside(because: interruption) }
             if let breach = life.breach {
+                if group(Likeness(breach, in: life.history, of: life.story), of: life, hunter) != nil { return }
                 found = (life, try Evidence(of: breach, in: life, setup))
                 return hunter.giveSecondChance(to: life, accusedOf: breach)
             }
@@ -77,6 +108,9 @@ extension Hunt {
             guard hunter.profile.tempo != tempo, let time = hunter.profile.slowFailover else { return }
             tempo = hunter.profile.tempo
             tell("a new leader has taken over only after \(ReadableText.span(time)), so faults last longer from now on")
+        }
+        if abandoned > 0 {
+            report.notes.append("not counted: \(ReadableText.lives(abandoned)) that did not end in time")
         }
         try noteRemarks(hunter)
         return found

@@ -13,56 +13,74 @@ extension Hunt {
     /// Prints and saves the original story, then shrinks it. Returns false if the finding is withdrawn.
     func follow(_ life: Life, _ evidence: Evidence, _ hunter: Hunter) throws(Failure) -> Bool {
         let mayBeSlow = evidence.breach.property == .convergence && life.load.isHigh
-        if report.coverage.lives > 0 { try print(report.prelude) }
-        try print(style(.bad, "✗ life \(report.coverage.lives + 1): ") + ReadableText.onOneLine(evidence.headline))
+        if report.coverage.lives > 0, report.stories.isEmpty { try print(report.prelude) }
+        try print(
+            style(.bad, "✗ life \(report.coverage.lives + report.stories.count + 1): ")
+                + ReadableText.onOneLine(evidence.headline)
+        )
         let file = try save(life.story, evidence)
-        report.stories = [.init(file: file, story: life.story, trial: Trial(lives: 1, breaches: 1), evidence: evidence)]
-        keepFolders(of: life, evidence, beside: file)
+        report.stories.append(
+            .init(file: file, story: life.story, trial: Trial(lives: 1, breaches: 1), evidence: evidence)
+        )
         report.isUnconfirmed = hunter.hasSuspect
         let isLong = evidence.sentences.count > Self.maxFirstSteps
         if isLong { try print("  in outline, without the other requests and faults:") }
         try print(HuntReport.steps(isLong ? evidence.outline : evidence.sentences, style))
         try print("  the whole story is in \(file.path); looking for the shortest way there …")
-        try shrink(life, evidence, in: file, hunter)
+        let hasRecurred = try shrink(life, evidence, in: file, hunter)
         guard try isConfirmed(hunter) else {
-            report.stories = []
+            report.stories.removeLast()
             report.needsWholeWait = false
             try file.delete()
             return false
         }
-        if mayBeSlow, report.stories[0].trial.breaches == 1 {
+        let story = report.stories[report.stories.count - 1].story
+        let subject = invocation.arguments.has(Self.keepGoing) ? "\(file.path): " : ""
+        if mayBeSlow, !hasRecurred {
             report.notes.append(
-                "this story broke the promise only once. All processors were busy at the first breach, which can make "
+                "\(subject)this story broke the promise only once. All processors were busy at the first breach, which can make "
                     + "correct nodes too slow. Repeat the story on an idle machine, or raise `settle`"
             )
         }
-        if report.stories[0].story.faults.isEmpty { report.notes.append("the promise breaks even without any fault") }
-        if case let story = report.stories[0].story, setup.oldVersion != nil, !story.mixesVersions {
+        if story.faults.isEmpty { report.notes.append("\(subject)the promise breaks even without any fault") }
+        if setup.oldVersion != nil, !story.mixesVersions {
             report.notes.append(
-                "the \(story.startsOld ? "old" : "new") version breaks the promise alone, without any upgrade"
+                "\(subject)the \(story.startsOld ? "old" : "new") version breaks the promise alone, without any upgrade"
             )
         }
         return true
     }
 
     /// Shrinks the story and saves each improvement, so that Ctrl-C loses nothing. Once the user has seen a short story,
-    /// the file keeps that story until the hunt prints another.
-    private func shrink(_ first: Life, _ original: Evidence, in file: StoryFile, _ hunter: Hunter) throws(Failure) {
+    /// the file keeps that story until the hunt prints another. Returns whether any life has broken the promise again.
+    private func shrink(_ first: Life, _ original: Evidence, in file: StoryFile, _ hunter: Hunter) throws(Failure)
+        -> Bool
+    {
         let start = MonotonicClock.now()
         let lull = first.settling.longestLull
         var shrinker = Shrinker(first.story, original.breach, took: first.duration, lull: lull, hunter.profile)
         var evidence = [0: original]
-        var saved: Int? = 0
+        var saved: Int?
         var told: Int?
-        var storyOfFolders = first.story
-        defer { report.mayShrinkFurther = shrinker.isUnfinished }
+        var folders = CandidateFolders()
+        folders.add(first, original, as: 0, in: shrinker)
+        defer {
+            report.mayShrinkFurther = shrinker.isUnfinished
+            folders.removeAll()
+        }
         func keep(_ place: Int) throws(Failure) {
             let candidate = shrinker.candidates[place]
-            if saved != place { try file.save(candidate.story, evidence[place] ?? original) }
+            if saved != place {
+                try file.save(candidate.story, evidence[place] ?? original)
+                keepFolders(beside: file) { target throws(SystemCallError) in try folders.install(place, as: target) }
+            }
             saved = place
-            report.stories = [
-                .init(file: file, story: candidate.story, trial: candidate.trial, evidence: evidence[place])
-            ]
+            report.stories[report.stories.count - 1] = .init(
+                file: file,
+                story: candidate.story,
+                trial: candidate.trial,
+                evidence: evidence[place]
+            )
             report.needsWholeWait = !candidate.isConfirmed
         }
         func tell(_ place: Int) throws(Failure) {
@@ -71,7 +89,8 @@ extension Hunt {
             try print(HuntReport.steps((evidence[place] ?? original).sentences, style))
             told = place
         }
-        line.show { "  " + shrinker.progress }
+        try keep(0)
+        line.show { "  \(shrinker.progress); at most \(Int(shrinker.timeLeft.seconds) + 1) s more" }
         note("found by", first.attempt.strategies)
         try hunter.run { running in
             shrinker.next(beside: running)
@@ -89,33 +108,25 @@ extension Hunt {
             return shrinker.wants(attempt)
         } ended: { life throws(Failure) in
             if let place = shrinker.count(life.attempt, life.breach, took: life.duration), let breach = life.breach {
-                evidence[place] = try Evidence(of: breach, in: life, setup)
-                if saved == place { saved = nil }
-            }
-            // The folders can be copied only now, so the page and the history are taken from the same life.
-            if case let place = told ?? shrinker.best, let breach = life.breach, !life.attempt.isProbe,
-                life.story == shrinker.candidates[place].story, life.story != storyOfFolders
-            {
                 let latest = try Evidence(of: breach, in: life, setup)
-                keepFolders(of: life, latest, beside: file)
-                storyOfFolders = life.story
                 evidence[place] = latest
-                saved = nil
+                folders.add(life, latest, as: place, in: shrinker)
+                if saved == place { saved = nil }
             }
             try keep(told ?? shrinker.best)
         }
-        if hunter.isSuspectCleared { return }
+        if hunter.isSuspectCleared { return shrinker.hasRecurred }
         try keep(shrinker.result)
-        if shrinker.result != shrinker.best {
-            return try print(
-                "  with the whole time to settle the shorter story keeps the promise, so the first one stays"
-            )
+        if shrinker.isBestRefuted {
+            try print("  with the whole time to settle the shorter story keeps the promise, so the first one stays")
+            return shrinker.hasRecurred
         }
         if told != shrinker.result { try tell(shrinker.result) }
         let result = shrinker.candidates[shrinker.result]
         let limit = result.repetitions.lives < Shrinker.repetitions ? "; there was no time for more repeats" : ""
         note("shrunk by", result.strategies)
         try print("  breaks it \(result.trial.breaches) of \(result.trial.lives) times\(limit)")
+        return shrinker.hasRecurred
     }
 
     /// Tells a benchmark which strategies have helped.

@@ -15,6 +15,7 @@ import Workload
 //     Survey          begins the program's Profile before the first fault; each life adds to it
 //     Hunter          runs lives side by side, in as many clusters of a ClusterPool as its Crowd admits
 //     StoryGenerator  draws the stories, from the seed and the Profile, each by a Strategy
+//     PointPlan       goes through the points of each operation; a LedgerFile keeps its progress for the next hunt
 //     Life            one run: a reset, then WarmUp, StoryPlayer, and reads until the verdict is final
 //     StoryPlayer     sends the calls of a FaultLedger; StoryClients make the requests, a BurstPlayer plays a burst, and a
 //                     RacePlayer a race
@@ -22,6 +23,7 @@ import Workload
 //     Settling        asks the Checkers what is wrong, and Waits whether it has been wrong for long enough
 //     Coverage        counts what the faults have affected, and decides between "not broken" and "unknown"
 //     Shrinker        finds a short story that repeats the breach, among Candidates
+//     Likeness        groups a breach with an earlier or a known finding
 //     Evidence        the steps in words and the page, which a StoryFile saves and a HuntReport prints
 
 extension Verb {
@@ -52,6 +54,7 @@ extension Verb {
             ("hunt --seconds 600 --faults kill,cut", "longer, with two kinds of fault"),
             ("hunt --faults usual,join,leave", "while nodes come and go"),
             ("hunt --from 'python3 ../old.py'", "during a rolling upgrade"),
+            ("hunt --seconds 28800 --keep-going", "for a night, and beyond the first finding"),
             ("hunt again 1", "does hunt/1.story still break the promise?"),
             ("hunt judge history.json", "is this history linearizable?"),
         ],
@@ -70,13 +73,14 @@ final class Hunt {
         value: "COMMAND",
         "upgrade the nodes from this old program; 'ROLE: COMMAND' for one role"
     )
+    static let keepGoing = CommandOption("keep-going", "search on after a finding, and group those that look alike")
     static let times = CommandOption("times", value: "N", "with again: how often to run each story (10)")
     static let slow = CommandOption("slow", "with again: show the story step by step on a page")
     static let shrink = CommandOption("shrink", "with again: look for a shorter story, and save it as a new one")
     static let clusters = CommandOption("clusters", value: "N", "how many run side by side (as many as fit)")
     static let schema = CommandOption("schema", "print the JSON Schema of hunt.yaml, for editors")
     static let junit = CommandOption("junit", value: "FILE", "also write the result as JUnit XML")
-    fileprivate static let searchOptions = [seconds, seed, faults, nodes]
+    fileprivate static let searchOptions = [seconds, seed, faults, nodes, keepGoing]
     fileprivate static let againOptions = [times, slow, shrink]
     /// A finding with a longer story says how to shrink it further.
     private static let maxReadableSteps = 15
@@ -87,6 +91,8 @@ final class Hunt {
     var style: Style { invocation.console.style }
     let line: ProgressLine
     var report = HuntReport()
+    /// Nil until a search has tried the program without faults.
+    var ledger: LedgerFile?
 
     private init(_ setup: HuntSetup) {
         self.setup = setup
@@ -175,20 +181,15 @@ final class Hunt {
         report.printedNotes.append(note)
     }
 
-    /// Saves a copy of the nodes' folders beside the story's file. Call this before the cluster is reset. If copying
-    /// fails, the report says so and the hunt goes on.
-    func keepFolders(of life: Life, _ evidence: Evidence, beside file: StoryFile) {
-        let path = file.folders.path
-        report.keptFolders[path] = nil
+    /// Saves a copy of the nodes' folders beside the story's file. If copying fails, the report says so and the hunt goes on.
+    ///
+    /// - Parameter copy: returns why it has copied nothing; nil if it has.
+    func keepFolders(beside file: StoryFile, by copy: (KeptFolders) throws(SystemCallError) -> String?) {
+        let subject = "the nodes' folders were not kept"
         do {
-            let story = life.story.text(comments: evidence.sentences)
-            guard try file.folders.save(from: life.cluster.mesh, story: story) else {
-                return report.notes.append("the nodes' folders were not kept, because \(path) is not the hunt's")
-            }
-            report.keptFolders[path] = life.story
+            report.missingFolders[file.path] = try copy(file.folders).map { "\(subject), because \($0)" }
         } catch {
-            let note = "the nodes' folders were not kept: \(error)"
-            if !report.notes.contains(note) { report.notes.append(note) }
+            report.missingFolders[file.path] = "\(subject): \(error)"
         }
     }
 
@@ -222,7 +223,8 @@ final class Hunt {
 
     private func conclude() throws(Failure) {
         line.clear()
-        if report.stories.isEmpty { try print(report.summary(style)) }
+        if report.stories.isEmpty || invocation.arguments.has(Self.keepGoing) { try print(report.summary(style)) }
+        for line in report.linesOnGroups(listingAll: invocation.arguments.has(Self.keepGoing)) { try print(line) }
         for note in report.closingNotes { invocation.console.note(note) }
         if invocation.wantsJSON { try invocation.console.print(report.json) }
         let broken = report.stories.filter { $0.evidence != nil }.map(\.file)
@@ -237,7 +239,7 @@ final class Hunt {
         if let reason = report.interruption { invocation.console.note("the hunt has ended early: \(reason)") }
         let again = "supervisor hunt again \(ReadableText.forShell(first.argument))"
         let steps = invocation.arguments.has(Self.slow) ? try showSteps(of: first) : "\(again) --slow"
-        let folders = broken.map(\.folders.path).filter(report.keptFolders.keys.contains).joined(separator: " ")
+        let folders = broken.filter { report.missingFolders[$0.path] == nil }.map(\.folders.path).joined(separator: " ")
         let isLong = report.stories.first { $0.evidence != nil }?.story.stepCount ?? 0 > Self.maxReadableSteps
         throw Failure(
             .failed,

@@ -22,6 +22,8 @@ struct HuntReport {
         var trial = Trial()
         /// Of a life that has broken the promise; nil if none has.
         var evidence: Evidence?
+        /// The further breaches of the search that look like this one.
+        var alike = 0
     }
 
     /// Nil unless a search has begun. It is set when the search ends.
@@ -42,14 +44,26 @@ struct HuntReport {
     /// Whether the saved story has so far broken the promise only with the shortened waits of shrinking.
     var needsWholeWait = false
     var stories: [Entry] = []
-    /// The story of each copy of the nodes' folders, by its path.
-    var keptFolders: [String: Story] = [:]
+    /// The findings that hunt.yaml sets aside.
+    var known: [Entry] = []
+    /// Why a finding lacks the nodes' folders, by the path of its story.
+    var missingFolders: [String: String] = [:]
+    /// What was wrong in a life that the hunt had no time to finish.
+    var unfinishedBreach: String?
     /// Whether the shrinker had smaller stories left to try.
     var mayShrinkFurther = false
 
     var isBroken: Bool { stories.contains { $0.evidence != nil } }
     /// Why "not broken" would say too much.
-    var doubts: [Coverage.Doubt] { coverage.doubts(profile) }
+    var doubts: [Coverage.Doubt] {
+        let unfinished = unfinishedBreach.map {
+            Coverage.Doubt(
+                "the time ran out while a life was waiting for this to heal: \($0)",
+                advice: "Hunt for longer, with --seconds"
+            )
+        }
+        return coverage.doubts(profile) + [unfinished].compactMap(\.self)
+    }
 
     var conclusion: Conclusion {
         if isBroken { return .broken }
@@ -72,10 +86,8 @@ struct HuntReport {
         let ownRules = stories.compactMap { entry in
             entry.evidence?.breach.leniency.map { "\(entry.file.path) breaks a rule of ours. \($0)" }
         }
-        let otherFolders = stories.filter { keptFolders[$0.file.folders.path] ?? $0.story != $0.story }.map {
-            "\($0.file.folders.path) has the files of an earlier story than \($0.file.path); its README.txt tells that one"
-        }
-        return notes + coverage.notesOnCrashes + doubts + ownRules + otherFolders
+        let folders = stories.compactMap { missingFolders[$0.file.path] }.distinct
+        return notes + coverage.notesOnCrashes + doubts + ownRules + folders
             + coverage.notesOnUnchecked(isBroken: isBroken)
     }
 
@@ -86,29 +98,48 @@ struct HuntReport {
     }
 
     /// The line about the lives before a breach.
-    var prelude: String { "no promise broken in \(extent)" }
+    var prelude: String {
+        (stories.isEmpty && known.allSatisfy { $0.evidence == nil } ? "no promise broken" : "no further finding")
+            + " in \(extent)"
+    }
 
-    func progress(after time: Duration, of limit: Duration) -> String {
+    func progress(after time: Duration, of limit: Duration, endingBy end: Duration) -> String {
         let activity =
-            time < limit ? "searching: \(Int(time.seconds)) of \(Int(limit.seconds)) s," : "finishing the last lives:"
+            time < limit
+            ? "searching: \(Int(time.seconds)) of \(Int(limit.seconds)) s,"
+            : "finishing the last lives, for at most \(Int((end - time).seconds) + 1) s more:"
         return
             "\(activity) \(ReadableText.lives(coverage.lives)), \(ReadableText.count(coverage.faultCount, "fault")) so far"
     }
 
-    /// Says what was tried, if there is no story to show.
+    /// Says what was tried.
     func summary(_ style: Style) -> String {
         let noVerdict = style(.caution, "? ") + "no verdict"
         guard let profile else {
             return "\(noVerdict): "
                 + (seed == nil ? "no life had ended" : "the first cluster, without faults, was still being tried")
         }
-        guard coverage.lives > 0 else {
+        guard coverage.lives > 0 || isBroken else {
             let start = ReadableText.span(profile.startTime)
             return
                 "\(noVerdict): the program starts and takes a write in \(start), but no life with faults had ended"
         }
-        let head = conclusion == .notBroken ? prelude : "\(noVerdict) after \(extent)"
-        return ([head] + coverage.lines(profile).map { "  " + ReadableText.onOneLine($0) }).joined(separator: "\n")
+        let head = conclusion != .unknown ? prelude : "\(noVerdict) after \(extent)"
+        let lines = coverage.lines(profile) + PointSummary(profile, after: duration).lines
+        return ([head] + lines.map { "  " + ReadableText.onOneLine($0) }).joined(separator: "\n")
+    }
+
+    /// Returns a line for each known finding, with the number of lives that looked like it.
+    ///
+    /// - Parameter listingAll: whether the new findings get such a line too.
+    func linesOnGroups(listingAll: Bool) -> [String] {
+        let groups = known.map { ("known, and set aside: ", $0) } + (listingAll ? stories : []).map { ("found: ", $0) }
+        return groups.compactMap { label, entry in
+            entry.evidence.map {
+                "\(label)\(entry.file.path), and \(ReadableText.lives(entry.alike)) that looked like it\n  "
+                    + ReadableText.onOneLine($0.headline)
+            }
+        }
     }
 
     static func steps(_ sentences: [String], _ style: Style) -> String {
@@ -139,6 +170,12 @@ struct HuntReport {
         members["interruption"] = .optional(interruption, JSONValue.string)
         members["notes"] = .strings(printedNotes + closingNotes)
         members["stories"] = .array(stories.map(json))
+        members["points"] = .optional(profile) { PointSummary($0, after: duration).json }
+        members["known"] = .array(
+            known.map {
+                ["file": .string($0.file.path), "broken": .bool($0.evidence != nil), "alike": .integer($0.alike)]
+            }
+        )
         return .object(members)
     }
 
@@ -146,13 +183,14 @@ struct HuntReport {
         let evidence = entry.evidence
         return [
             "file": .string(entry.file.path), "lives": .integer(entry.trial.lives),
-            "breaches": .integer(entry.trial.breaches),
+            "breaches": .integer(entry.trial.breaches), "alike": .integer(entry.alike),
             "faults": .integer(entry.story.faults.count), "writes": .integer(entry.story.writeCount),
             "promise": .optional(evidence?.breach.promise, JSONValue.string),
             "steps": .strings(evidence?.sentences ?? []),
             "page": evidence == nil ? .null : .string(entry.file.pagePath),
             "history": evidence == nil ? .null : .string(entry.file.historyPath),
-            "folders": keptFolders[entry.file.folders.path] == nil ? .null : .string(entry.file.folders.path),
+            "folders": evidence == nil || missingFolders[entry.file.path] != nil
+                ? .null : .string(entry.file.folders.path),
         ]
     }
 
@@ -160,13 +198,17 @@ struct HuntReport {
     var cases: [JUnitFile.Case] {
         let doubts = doubts.map(\.reason).joined(separator: "; ")
         let error = (interruption ?? (doubts.isEmpty ? nil : doubts)).map(JUnitFile.Case.Result.error)
-        guard !stories.isEmpty else { return [JUnitFile.Case(name: "hunt", result: error ?? .passed)] }
-        return stories.map { entry in
-            let failure = entry.evidence.map { JUnitFile.Case.Result.failure($0.headline, lines: $0.sentences) }
-            return JUnitFile.Case(
-                name: entry.file.path,
-                result: failure ?? error ?? entry.trial.gap.map { .skipped($0) } ?? .passed
-            )
+        let setAside = known.compactMap { entry in
+            entry.evidence.map { JUnitFile.Case(name: entry.file.path, result: .skipped("known: \($0.headline)")) }
         }
+        guard !stories.isEmpty else { return [JUnitFile.Case(name: "hunt", result: error ?? .passed)] + setAside }
+        return setAside
+            + stories.map { entry in
+                let failure = entry.evidence.map { JUnitFile.Case.Result.failure($0.headline, lines: $0.sentences) }
+                return JUnitFile.Case(
+                    name: entry.file.path,
+                    result: failure ?? error ?? entry.trial.gap.map { .skipped($0) } ?? .passed
+                )
+            }
     }
 }

@@ -23,12 +23,13 @@ final class HuntedCluster {
         let tracksWrites: Bool
         let startsOld: Bool
 
-        init(for attempt: Attempt) {
+        init(for attempt: Attempt, _ profile: Profile) {
             let story = attempt.story
             func needs(_ need: Fault.Need) -> Bool { story.faults.contains { $0.kind.needs.contains(need) } }
             startsOld = story.startsOld
             interceptsSyncs = needs(.interceptedSyncs)
-            interceptsFileCalls = attempt.countsFileCalls || story.faults.contains { $0.fileCall != nil }
+            interceptsFileCalls =
+                attempt.watch != nil && profile.canTrapFileCalls || story.faults.contains { $0.fileCall != nil }
             interceptsWrites = needs(.interceptedWrites)
             tracksWrites = needs(.trackedWrites)
         }
@@ -114,7 +115,7 @@ final class HuntedCluster {
         client.missingKeyAnswer = profile.missingKeyAnswer
         isResting = false
         let formation = profile.formsLinks ? Self.formationTime + profile.waits.allowance : .zero
-        let preparation = Preparation(for: attempt)
+        let preparation = Preparation(for: attempt, profile)
         self.preparation = preparation
         client.syncObserver = nil
         if preparation.tracksWrites {
@@ -193,11 +194,11 @@ final class HuntedCluster {
         return messages
     }
 
-    /// Returns the nodes' calls on files since the story began; none unless they are intercepted.
-    func fileCalls() throws(Failure) -> [FileCallCount] {
-        guard preparation?.interceptsFileCalls == true else { return [] }
+    /// Returns the nodes' calls on files since the watch began; none unless they are intercepted.
+    func fileCalls() throws(Failure) -> FileCallLog {
+        guard preparation?.interceptsFileCalls == true else { return FileCallLog() }
         let answer = try ControlClient(mesh.layout, waiter).request(APICall(.fileCalls))
-        return try ControlClient.read(FileCallCount.list(parsing: answer))
+        return try ControlClient.read(FileCallLog(parsing: answer))
     }
 
     /// Returns how the nodes' messages have travelled so far.
@@ -254,20 +255,20 @@ final class HuntedCluster {
         // If the daemon does not answer, the log is still there.
         let crashes = (try? crashes(origin: 0)) ?? []
         if let crash = crashes.last(where: { $0.node == node }) ?? crashes.last {
-            let last = lastLines(of: crash.node).last.flatMap { crash.reason.hasPrefix("exit code") ? $0 : nil }
-            return "\(crash.node) has crashed: \(crash.reason)" + (last.map { "; its log ends with: \($0)" } ?? "")
+            let lines = crash.reason.hasPrefix("exit code") ? lastLines(of: crash.node) : []
+            let quote =
+                ErrorLine.aboveTrace(in: lines).map { "; the last error in its log: \($0)" }
+                ?? lines.last.map { "; its log ends with: \($0)" }
+            return "\(crash.node) has crashed: \(crash.reason)" + relative(quote ?? "")
         }
-        let line = lastLines(of: node).last {
-            ["error", "exception", "panic", "fatal"].contains(where: $0.lowercased().contains)
-        }
-        return line.map { "the last error in its log: \($0)" }
+        return ErrorLine.last(in: lastLines(of: node)).map { "the last error in its log: \(relative($0))" }
     }
 
     func logPath(of node: Int) -> String { mesh.layout.logPath(of: NodeName.name(of: node)) }
 
     private func lastLines(of node: String) -> [String] {
         LogFile(of: node, at: mesh.layout.logPath(of: node), timeout: .zero).tail(lines: Self.searchedLogLines)
-            .map { relative(String($0.text.prefix(NodeAnswer.maxTextLength))) }
+            .map { String($0.text.prefix(NodeAnswer.maxTextLength)) }
     }
 
     private func relative(_ text: String) -> String {

@@ -9,7 +9,7 @@ import Workload
 /// Runs lives in several clusters side by side, and learns from them how the program behaves.
 final class Hunter {
     let setup: HuntSetup
-    private(set) var profile: Profile
+    var profile: Profile
     /// What the survey has noted, and everything that ``newRemarks()`` has returned.
     private(set) var remarks: [String] = []
     /// The life that has been accused, and whose cluster runs on in case it is only slow.
@@ -100,6 +100,9 @@ final class Hunter {
         return Array(remarks[before...])
     }
 
+    /// Returns the process of each node in the first cluster.
+    func processes() throws(Failure) -> [Int] { try pool.clusters[0].status().nodes.compactMap(\.pid).map { Int($0) } }
+
     // MARK: Lives
 
     /// Runs lives until none is left, or until an accused cluster turns out to be only slow.
@@ -107,10 +110,12 @@ final class Hunter {
     /// - Parameters:
     ///   - next: gets the running attempts whenever there is room for another, and returns that.
     ///   - wants: is asked about each running attempt, at least once a second. False cancels the life.
+    ///   - cancelled: gets each life that `wants` has cancelled.
     ///   - ended: gets each finished life before its cluster is reset.
     func run(
         next: ([Attempt]) -> Attempt?,
         wants: (Attempt) throws(Failure) -> Bool = { _ in true },
+        cancelled: (Life) -> Void = { _ in },
         ended: (Life) throws(Failure) -> Void
     ) throws(Failure) {
         var running: [Life] = []
@@ -120,6 +125,7 @@ final class Hunter {
         while !isSuspectCleared {
             for life in running where try !wants(life.attempt) {
                 running.removeAll { $0 === life }
+                cancelled(life)
                 cancel(life)
             }
             if let index = running.firstIndex(where: { $0.result != nil }) {
@@ -188,19 +194,38 @@ final class Hunter {
     private func learn(from life: Life) throws(Failure) {
         try checkForRefusedWrite(in: life.cluster, after: life.problem)
         if try life.result?.get() == nil { profile.learn(from: life.history, lull: life.settling.longestLull) }
-        let messages = profile.wantsMessages || setup.plan.needsMessages ? try life.messages() : []
+        let isWatch = life.attempt.watch != nil
+        let messages =
+            profile.wantsMessages || setup.plan.needsMessages || isWatch && profile.canTrigger
+            ? try life.messages() : []
         let end = life.storyStart + (life.history.healed ?? .zero).nanoseconds / 1_000
         profile.countLife(
             with: messages,
             during: Timestamp.text(microseconds: life.storyStart)...Timestamp.text(microseconds: end)
         )
         guard life.attempt.purpose == .search else { return }
-        profile.aims.learn(from: life.history, of: life.story)
         profile.volume.learn(from: life.history, of: life.story)
-        let calls = try life.cluster.fileCalls().map {
-            ($0.call, $0.count, Duration.microseconds($0.first - life.storyStart))
+        switch life.attempt.errand {
+        case .watch(let operation, _):
+            // Ordinary writes and snapshots are tried only with the new version.
+            if operation.isQuiet, life.story.startsOld { return }
+            let since = Timestamp.text(
+                microseconds: life.storyStart + (life.history.watch?.since ?? .zero).nanoseconds / 1_000
+            )
+            let recording = Recording(
+                of: operation,
+                life.history,
+                try life.cluster.fileCalls(),
+                messages.filter { $0.time >= since },
+                start: life.storyStart,
+                time: Timestamp.microseconds
+            )
+            let known = profile
+            profile.points.add(recording, of: operation, known)
+        case .trial(let trial):
+            if life.breach == nil { profile.points.count(trial, life.history, hasVerdict: life.hasVerdict) }
+        case nil: profile.aims.learn(from: life.history, of: life.story)
         }
-        profile.files.learn(calls, from: life.story, life.history, profile.aims)
     }
 
     /// Looks for a refused write in the first life, and in each that has gone wrong. Otherwise a program that could not

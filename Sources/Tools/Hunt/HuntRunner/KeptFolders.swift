@@ -23,9 +23,27 @@ struct KeptFolders {
     ///
     /// - Parameter story: the story's text, which goes into the folder's README.
     func save(from mesh: TemporaryMesh, story: String) throws(SystemCallError) -> Bool {
+        try replace { () throws(SystemCallError) in try fill(from: mesh, story: story) }
+    }
+
+    /// Does the same with folders that were saved inside a temporary cluster.
+    func save(from other: KeptFolders, in mesh: TemporaryMesh) throws(SystemCallError) -> Bool {
+        try replace { () throws(SystemCallError) in
+            for (source, _) in mesh.files(in: other.path) {
+                let name = String(source.dropFirst(other.path.count + 1))
+                _ = try File.remove("\(path)/\(name)")
+                _ = try copy(source, as: name, within: .max)
+            }
+        }
+    }
+
+    private func replace(by fill: () throws(SystemCallError) -> Void) throws(SystemCallError) -> Bool {
         guard try delete() else { return false }
         do {
-            try fill(from: mesh, story: story)
+            try Directory.createParents(of: "\(path)/\(Self.readme)")
+            try File.create("\(path)/\(Self.readme)", with: [])
+            try File.create("\(path)/.gitignore", with: Array("*\n".utf8))
+            try fill()
         } catch {
             // Half a copy would keep the disk full, and the shorter story needs room.
             try Tree.deleteAny(path)
@@ -35,9 +53,6 @@ struct KeptFolders {
     }
 
     private func fill(from mesh: TemporaryMesh, story: String) throws(SystemCallError) {
-        try Directory.createParents(of: "\(path)/\(Self.readme)")
-        try File.create("\(path)/\(Self.readme)", with: [])
-        try File.create("\(path)/.gitignore", with: Array("*\n".utf8))
         let written = Self.writtenInWorkingDirectories(of: mesh)
         var files = written
         for node in try Directory.list(mesh.layout.directory) where NodeName.number(ofName: node) != nil {

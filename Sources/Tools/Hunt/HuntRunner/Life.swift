@@ -16,6 +16,7 @@ final class Life {
     private static let timeBeforeWatchingLoad: Duration = .seconds(1)
     /// How often a story is checked for what `never` forbids.
     private static let watchInterval: Duration = .milliseconds(200)
+    private static let maxPauseAfterBurst: Duration = .seconds(1)
 
     private(set) var attempt: Attempt
     var story: Story { attempt.story }
@@ -80,7 +81,9 @@ final class Life {
     }
 
     /// Returns whether the nodes were started as another story needs them.
-    func isPrepared(for other: Attempt) -> Bool { cluster.preparation == HuntedCluster.Preparation(for: other) }
+    func isPrepared(for other: Attempt) -> Bool {
+        cluster.preparation == HuntedCluster.Preparation(for: other, cluster.profile)
+    }
 
     /// Gives a suspended life another story.
     func resume(with attempt: Attempt, _ profile: Profile, as new: Crowd.Member) {
@@ -110,6 +113,9 @@ final class Life {
     func messages() throws(Failure) -> [NodeMessage] {
         observation.messages.isEmpty ? try cluster.messages(after: messageCursor) : observation.messages
     }
+
+    /// Whether the checkers could have noticed a breach.
+    var hasVerdict: Bool { interruption == nil && verdicts.first == .kept }
 
     /// Takes the next step, or ends the life with the failure of either step.
     private func proceed<Value>(after previous: Result<Value, Failure>, to step: (Value) throws(Failure) -> Void) {
@@ -147,6 +153,7 @@ final class Life {
         player = StoryPlayer(story, in: cluster, after: start, hearing: hearing, at: origin) { [unowned self] in
             proceed(after: $0, to: wasPlayed)
         }
+        if let time = attempt.watch?.start { player?.watch(from: time) }
         if watch != nil { timer.set(after: Self.watchInterval) }
     }
 
@@ -235,7 +242,9 @@ final class Life {
     private func follow(_ step: Settling.Step) {
         proceed(after: Result(catching: forbiddenEvent)) { forbidden in
             guard step == .decided || forbidden != nil else {
-                return timer.set(after: Waits.pause(afterWaiting: timeSinceHealing))
+                // Checking thousands of values holds up the clients of all other lives.
+                let rest = story.volume > 0 ? min(timeSinceHealing / 2, Self.maxPauseAfterBurst) : .zero
+                return timer.set(after: max(rest, Waits.pause(afterWaiting: timeSinceHealing)))
             }
             let conclude = { [unowned self] in result = Result(catching: verdict) }
             if let watch { watch.finish(done: conclude) } else { conclude() }

@@ -28,6 +28,11 @@ final class ProgressLine {
         lastOutput = MonotonicClock.now()
     }
 
+    /// Shows the text now, also where that takes a line of its own.
+    func announce() {
+        if console.isInteractive { refresh() } else { note(text()) }
+    }
+
     func note(_ text: String) {
         clear()
         console.note(text)

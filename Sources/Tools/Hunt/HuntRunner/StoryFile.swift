@@ -32,6 +32,14 @@ struct StoryFile {
         folders = KeptFolders(path: "\(folder)/\(stem)\(Layout.suffixOfKeptFolders)")
     }
 
+    /// A path in hunt.yaml begins in that file's folder. A bare name is looked for there too, and then in the folder hunt.
+    init(namedInPlan name: String, in layout: Layout) {
+        let folder = Self.folder(in: layout)
+        let path = folder == "hunt" ? name : layout.path(of: name)
+        let isPath = name.contains("/") || name.hasSuffix(Self.suffix) && (try? FileInfo(at: path)) != nil
+        self.init(isPath ? path : name.replacing(Self.suffix, with: ""), in: layout)
+    }
+
     /// Relative, if the user stands in the cluster's directory.
     static func folder(in layout: Layout) -> String {
         (try? Directory.canonicalPath(".")) == layout.directory ? "hunt" : "\(layout.directory)/hunt"

@@ -42,8 +42,12 @@ final class StoryPlayer {
     /// The story's time at the latest step, and when that step was complete.
     private lazy var clock: (time: Milliseconds, since: Instant) = (0, start)
     private var unconfirmed = 0
+    /// How many of the unconfirmed calls wait for a node to stop or to get ready.
+    private var waitingForNodes = 0
     /// The node from which each trap takes its message or call, if it does not take any node's.
     private var senders: [Int: Int] = [:]
+    /// The history before the story, and what only the player sees.
+    private lazy var notes = warmUp.history
     private var runningCommands = 0
     private var awaited: Wait?
     /// The current race. `index` and `restart` are the places in ``script`` of the race and of its latest restart.
@@ -83,12 +87,15 @@ final class StoryPlayer {
         agenda = Agenda(story)
         // A power cut may take only what the story has written.
         if story.faults.contains(where: \.kind.losesWrites) { send(APICall(.writeBack)) }
-        // Discard the calls that the nodes have made while the cluster was set up.
-        if cluster.preparation?.interceptsFileCalls == true { send(APICall(.fileCalls)) }
         timer.set(to: start)
     }
 
     var pastFaults: [PastFault] { faults.faults(until: elapsed) }
+
+    /// Makes the recording of an operation begin at this time of the story.
+    func watch(from time: Milliseconds) {
+        if time == 0 { agenda.putFirst(.watch, at: 0) } else { agenda.add(.watch, at: time) }
+    }
 
     /// Begins nothing more, and ends the faults at once.
     func cutShort() {
@@ -123,13 +130,14 @@ final class StoryPlayer {
             case .rank:
                 do { faults.rankNodes(by: try messages()) } catch { return done.take()?(.failure(error)) ?? () }
                 clock.since = MonotonicClock.now()
+            case .watch: beginWatch()
             case .request(let request): ask(request)
             case .arm(let index, let trigger): arm(index, trigger)
             case .awaitMessage(let index, let timeout):
                 guard agenda.contains(.disarm(index)) else { continue }
                 awaited = .message(until: now + .milliseconds(timeout))
                 return advance()
-            case .disarm(let index): release(index)
+            case .disarm(let index): disarm(index)
             case .begin(let index, let message): begin(index, at: message)
             case .end(let index):
                 end(index)
@@ -147,11 +155,18 @@ final class StoryPlayer {
         done.take()?(.success((history, leader)))
     }
 
+    private func beginWatch() {
+        let titles = cluster.profile.titles + [.busiest]
+        notes.watch = (elapsed, titles.map { ($0, $0.number(leader: leader, in: faults.roster)) })
+        // This request discards the calls so far.
+        if cluster.preparation?.interceptsFileCalls == true { send(APICall(.fileCalls)) }
+    }
+
     // MARK: Clients
 
     /// The calls so far, and their excuses.
     private var historyOfCalls: History {
-        var history = warmUp.history
+        var history = notes
         history.calls = clients.calls
         for removal in removalReader.removals { history.allow(for: removal, cluster.plan.keep.needs.writes) }
         return history
@@ -184,16 +199,7 @@ final class StoryPlayer {
         let title = trigger.fileCall == nil ? trigger.from : fault.titles.first.flatMap { $0 == .caller ? nil : $0 }
         let sender = title?.number(leader: leader, in: faults.roster)
         guard sender.map(faults.roster.present.contains) != false else { return }
-        let call = APICall(
-            .setTrap,
-            on: trap(of: index),
-            [
-                "nth": trigger.nth, "half": fault.kind.tearsMessage, "type": trigger.type, "from": sender,
-                "call": trigger.fileCall?.operation.rawValue, "file": trigger.fileCall?.file,
-                "after": trigger.isAfterCall, "delay": trigger.delay.map { Double($0) / 1_000 },
-                "sectors": trigger.isAcrossSectors,
-            ]
-        )
+        let call = APICall(settingTrap: trap(of: index), for: trigger, of: fault.kind, from: sender)
         senders[index] = sender
         // The wait starts after the requests of this millisecond, because one of them may cause the message.
         if let timeout = trigger.timeout { agenda.add(.awaitMessage(index, timeout), at: clock.time) }
@@ -208,7 +214,12 @@ final class StoryPlayer {
         do {
             let bytes = try answer.get()
             let message = try ControlClient.read(HeldMessage(parsing: bytes))
-            takeAtOnce(.begin(index, message), inPlaceOf: .disarm(index))
+            guard waitingForNodes > 0, script[index].kind.onlyStopsProcesses else {
+                return takeAtOnce(.begin(index, message), inPlaceOf: .disarm(index))
+            }
+            // The node can neither stop nor get ready while it is held, so the crash must not wait for that.
+            agenda.remove(.disarm(index))
+            begin(index, at: message, overtaking: true)
         } catch {
             // A trap is set aside from the other calls, so its sender may have left just before.
             let mayHaveLeft =
@@ -228,6 +239,13 @@ final class StoryPlayer {
         if let planned { agenda.remove(planned) }
         agenda.putFirst(step, at: time)
         advance()
+    }
+
+    /// Releases a trap whose fault has not begun. A call that it has delayed may still be the cause of a breach.
+    private func disarm(_ index: Int) {
+        send(APICall(.releaseTrap, on: trap(of: index))) { [unowned self] answer throws(DocumentError) in
+            notes.delayedCalls += try script[index].trigger?.delayedCalls(in: answer, receivedAt: elapsed) ?? []
+        }
     }
 
     private func release(_ index: Int) { send(APICall(.releaseTrap, on: trap(of: index))) }
@@ -309,7 +327,7 @@ final class StoryPlayer {
 
     // MARK: Faults
 
-    private func begin(_ index: Int, at message: HeldMessage?) {
+    private func begin(_ index: Int, at message: HeldMessage?, overtaking: Bool = false) {
         let planned = script[index]
         if planned.kind.changesMembers, faults.change != nil {
             postponed.append(.begin(index, message))
@@ -328,7 +346,7 @@ final class StoryPlayer {
         if planned.fileCall != nil, let caller = message?.from, !active.nodes.isEmpty, !active.nodes.contains(caller) {
             active.nodes[0] = caller
         }
-        carryOut(faults.begin(active, numbered: index, at: elapsed))
+        carryOut(faults.begin(active, numbered: index, at: elapsed), overtaking: overtaking)
         agenda.add(.end(index), at: clock.time + planned.length)
         if faults.change?.number == index { followHooks() }
         if let name = planned.command, let node = faults[index]?.nodes.first { run(name, at: node, for: index) }
@@ -353,17 +371,30 @@ final class StoryPlayer {
         if faults.change?.number == index, faults.activeCount == 1 { awaited = .memberChange }
     }
 
-    private func carryOut(_ orders: [FaultLedger.Order]) {
-        for order in orders { send(order.call, for: order) }
+    private func carryOut(_ orders: [FaultLedger.Order], overtaking: Bool = false) {
+        for order in orders {
+            send(order.call, for: order, overtaking: overtaking) { [unowned self] answer throws(DocumentError) in
+                try faults.answered(order, with: answer, at: elapsed)
+            }
+        }
     }
 
     /// Sends a call to the daemon, and stops the story's clock until the answer.
-    private func send(_ call: APICall, for order: FaultLedger.Order? = nil) {
+    private func send(
+        _ call: APICall,
+        for order: FaultLedger.Order? = nil,
+        overtaking: Bool = false,
+        read: @escaping ([UInt8]) throws(DocumentError) -> Void = { _ in }
+    ) {
+        let waits = order?.waitsForNode == true ? 1 : 0
         unconfirmed += 1
-        cluster.control.send(call) { [unowned self, sent = elapsed] result in
+        waitingForNodes += waits
+        let send = overtaking ? cluster.control.sendAside : cluster.control.send
+        send(call) { [unowned self, sent = elapsed] result in
+            waitingForNodes -= waits
             do throws(Failure) {
                 let answer = try result.get()
-                if let order { try ControlClient.read(faults.answered(order, with: answer, at: elapsed)) }
+                try ControlClient.read(read(answer))
             } catch {
                 let canGoOn = if let order, error.exitCode == .failed { faults.refused(order) } else { false }
                 guard canGoOn else { return done.take()?(.failure(error)) ?? () }
@@ -385,15 +416,5 @@ final class StoryPlayer {
         unconfirmed -= 1
         clock.since = MonotonicClock.now()
         advance()
-    }
-}
-
-extension HeldMessage {
-    init(parsing bytes: [UInt8]) throws(DocumentError) {
-        let fields = try FieldReader(parsing: bytes)
-        guard let from = NodeName.number(in: try fields.string("from")),
-            let to = NodeName.number(in: try fields.string("to"))
-        else { throw fields.bad("from", "two nodes") }
-        self.init(from: from, to: to, name: try fields.string("name"))
     }
 }

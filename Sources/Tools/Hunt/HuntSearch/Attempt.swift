@@ -11,17 +11,28 @@ package struct Attempt: Sendable {
         case repetition(candidate: Int)
     }
 
+    /// What the life adds to the ledger of points.
+    package enum Errand: Equatable, Sendable {
+        /// Records what the nodes do from a time of the story on.
+        case watch(RareOperation, from: Milliseconds)
+        case trial(PointTrial)
+    }
+
     package let story: Story
     package let purpose: Purpose
     /// The strategies that have led to the story.
     package let strategies: Set<Strategy>
-    /// Whether the life counts the nodes' calls on files, even if its story waits for none.
-    package var countsFileCalls = false
+    package var errand: Errand?
 
-    package init(_ story: Story, for purpose: Purpose, by strategies: Set<Strategy> = []) {
+    package init(_ story: Story, for purpose: Purpose, by strategies: Set<Strategy> = [], errand: Errand? = nil) {
+        self.errand = errand
         self.story = story
         self.purpose = purpose
         self.strategies = strategies
+    }
+
+    package var watch: (operation: RareOperation, start: Milliseconds)? {
+        if case .watch(let operation, let start) = errand { (operation, start) } else { nil }
     }
 
     package var isProbe: Bool { if case .probe = purpose { true } else { false } }

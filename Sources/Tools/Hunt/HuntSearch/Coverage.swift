@@ -48,7 +48,9 @@ package struct Coverage: Sendable {
     private var writesBesideRemovals = 0
     private var excusedWrites = 0
     private var hookFailure: String?
-    private var faultsAtFileCalls: [FileCall: Int] = [:]
+    private var faultsAtFileCalls = 0
+    /// How often each command has succeeded.
+    private var commands: [String: Int] = [:]
     private var reboots = 0
     private var cutsWithLosses = 0
     private var hasTornFile = false
@@ -92,7 +94,8 @@ package struct Coverage: Sendable {
             if call.isAcknowledged, isEndangered { endangeredWrites += 1 }
         }
         mostWrites = max(mostWrites, history.calls.count { !$0.isRead && $0.isAcknowledged })
-        for call in effective.compactMap(\.active.fault.fileCall) { faultsAtFileCalls[call, default: 0] += 1 }
+        faultsAtFileCalls += effective.count { $0.active.fault.fileCall != nil }
+        for name in effective.compactMap(\.active.fault.command) { commands[name, default: 0] += 1 }
         reboots += effective.count { $0.kind.kills && $0.active.nodes.count > 1 }
         longestFault = (effective.map(\.length) + [longestFault]).max() ?? .zero
         if let outage = effective.filter(\.kind.isOutage).map(\.length).max() {
@@ -231,7 +234,7 @@ package struct Coverage: Sendable {
     /// Returns what the faults have done to the program, and what not; a line each.
     package func lines(_ profile: Profile) -> [String] {
         let untouchedTypes = untouchedTypes(profile)
-        let untouchedCalls = profile.files.entries.map(\.call).filter { faultsAtFileCalls[$0] == nil }.map(\.text)
+        let runs = profile.commands.keys.sorted().map { "\($0) \(commands[$0].map(ReadableText.times) ?? "never")" }
         let missingKinds = profile.kinds.distinct.filter { faults[$0] == nil }.map(\.name)
         let suggestsPower = profile.wantedKinds == Fault.Kind.usual && profile.obstacles[.disk] == nil
         let suggestsRebind = profile.wantedKinds == Fault.Kind.usual && !profile.nodesBehindNAT.isEmpty
@@ -255,8 +258,7 @@ package struct Coverage: Sendable {
             idle == 0 ? nil : "not counted: \(ReadableText.count(idle, "fault")) that had no effect",
             missingKinds.isEmpty
                 ? nil : "kinds of fault that have had no effect yet: \(ReadableText.list(missingKinds))",
-            untouchedCalls.isEmpty
-                ? nil : "calls on files at which no fault has begun yet: \(ReadableText.few(untouchedCalls))",
+            runs.isEmpty ? nil : "commands that ran with success: \(ReadableText.list(runs))",
             untouchedTypes.isEmpty
                 ? nil : "types of message at which no fault has begun yet: \(ReadableText.few(untouchedTypes))",
             suggestsPower
@@ -280,7 +282,7 @@ package struct Coverage: Sendable {
         let volume = "the largest life had \(ReadableText.count(mostWrites, "write"))"
         guard profile.kinds.contains(where: \.kills) else { return [volume] }
         return [volume] + (profile.nodes > 1 ? ["several nodes died together \(ReadableText.times(reboots))"] : [])
-            + ["\(ReadableText.count(faultsAtFileCalls.values.reduce(0, +), "fault")) began at a call on a file"]
+            + ["\(ReadableText.count(faultsAtFileCalls, "fault")) began at a call on a file"]
     }
 
     package var lineOnExcuses: String? {
@@ -306,6 +308,8 @@ package struct Coverage: Sendable {
     package func members(_ profile: Profile?) -> JSONObject {
         var counts = JSONObject()
         for kind in Fault.Kind.allCases { counts[kind.jsonName] = faults[kind].map(JSONValue.integer) }
+        var runs = JSONObject()
+        for name in profile?.commands.keys.sorted() ?? [] { runs[name] = .integer(commands[name] ?? 0) }
         return [
             "lives": .integer(lives), "writes": .integer(writes[.acknowledged] ?? 0), "faults": .object(counts),
             "shaken": [
@@ -316,8 +320,8 @@ package struct Coverage: Sendable {
                 "power_cuts_with_losses": .integer(cutsWithLosses),
                 "idle_faults": .integer(idleFaults.values.reduce(0, +)),
                 "most_writes": .integer(mostWrites), "group_kills": .integer(reboots),
-                "faults_at_file_calls": .integer(faultsAtFileCalls.values.reduce(0, +)),
-                "untouched_types": .strings(untouchedTypes(profile)),
+                "faults_at_file_calls": .integer(faultsAtFileCalls),
+                "commands": .object(runs), "untouched_types": .strings(untouchedTypes(profile)),
             ],
             "crashes": .array(crashes.map { ["reason": .string($0.first.reason), "count": .integer($0.count)] }),
         ]

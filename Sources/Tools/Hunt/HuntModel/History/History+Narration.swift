@@ -19,6 +19,7 @@ extension History {
         let lastStart = max(starts.max() ?? .zero, forbidden?.at ?? .zero)
         var sentences: [Sentence] = version.map { [(.zero, "all nodes run the \($0) version")] } ?? []
         sentences += faults.sentences(lastStart: lastStart) { occasion(of: $0, among: all, writes) }
+        sentences += delayedCalls
         for burst in all where burst.isOfBurst {
             guard let gist = burst.answer.gist else { continue }
             let length = ReadableText.span(burst.ended - burst.began)
@@ -95,7 +96,7 @@ extension History {
     }
 
     /// Returns the outline of this life. It keeps the latest witnesses and the nearest faults. It also keeps the steps
-    /// whose effect can show much later: bursts, lasting faults, group kills and crashes at file calls.
+    /// whose effect can show much later: bursts, commands, lasting faults, group kills and crashes at file calls.
     package func excerpt(around breach: Breach) -> History {
         var excerpt = self
         let witnesses = Array(calls.filter { !$0.isOfBurst && breach.witnesses.contains($0) }.suffix(Self.maxExcerpted))
@@ -107,10 +108,11 @@ extension History {
             max(.zero, fault.time.lowerBound - last.upperBound, last.lowerBound - fault.time.upperBound)
         }
         func reachesFar(_ fault: PastFault) -> Bool {
-            fault.kind.isLasting || fault.active.fault.fileCall != nil
+            fault.kind.isLasting || fault.kind == .command || fault.active.fault.fileCall != nil
                 || fault.kind.kills && fault.active.nodes.count > 1
         }
-        let effective = faults.filter(\.hadEffect)
+        // A command that a crash has interrupted gets no answer, but has done part of its work.
+        let effective = faults.filter { $0.hadEffect || $0.kind == .command }
         excerpt.faults =
             effective.filter(reachesFar)
             + effective.filter { !reachesFar($0) }.sorted(on: distance).prefix(Self.maxExcerpted)

@@ -33,6 +33,10 @@ package struct History: Sendable {
     package var omittedFaults: [Fault.Kind] = []
     /// The first call on a file that one of them has waited for.
     package private(set) var missingCall: (call: FileCall, nth: Int)?
+    /// The calls that a trap has delayed although its fault never began, in words.
+    package var delayedCalls: [Sentence] = []
+    /// When the hunt began to watch an operation, and which node had each title then.
+    package var watch: (since: Duration, nodes: [(title: Title, number: Int)])?
     /// The nodes that a fault has started without data, each with the first such fault: a join or a wipe.
     var startedEmpty: [String: Fault.Kind] = [:]
     /// The role of each node, by its name.

@@ -8,7 +8,8 @@ import HuntStories
 /// as long as the processors are mostly idle.
 ///
 /// A race is the exception. Its node must restart before the program's timeouts expire, so it gets a quiet machine, on
-/// which no other cluster is starting. A large burst can take a processor by itself, so fewer lives run beside it.
+/// which no other cluster is starting. So does a finding that crashes a node under load, because its clients must not
+/// falter. A large burst can take a processor by itself, so fewer lives run beside it.
 package struct Crowd: Sendable {
     /// One look at the machine.
     package struct Room: Sendable {
@@ -39,8 +40,10 @@ package struct Crowd: Sendable {
 
         fileprivate var isHeavy: Bool { hasLargeBurst && phase != .settling }
 
-        /// Whether the life is loading the machine with new processes.
-        fileprivate var isNoisy: Bool { phase == .starting || phase == .playing && restartsInRace }
+        /// Whether the life is loading the machine with new processes, or with a burst that must run alone.
+        fileprivate var isNoisy: Bool {
+            phase == .starting || phase == .playing && (restartsInRace || needsQuiet && hasLargeBurst)
+        }
     }
 
     package static let maxLives = 24
@@ -95,7 +98,8 @@ package struct Crowd: Sendable {
         if story.volume >= Self.largeBurst { looksToSkip = Self.looksUntilBurstShows }
         return Member(
             story,
-            needsQuiet: isSearch ? countElections(in: story) : story.faults.contains { $0.kind == .race }
+            needsQuiet: isSearch
+                ? countElections(in: story) : story.crashesUnderLoad || story.faults.contains { $0.kind == .race }
         )
     }
 

@@ -1,13 +1,10 @@
 import HuntModel
 import HuntStories
 
-/// Draws stories that test recovery. Nodes have to catch up from a snapshot, restart together, or survive a crash
-/// between two file calls.
+/// Draws stories that test recovery. Nodes have to catch up from a snapshot, or restart together.
 extension StoryDraw {
     /// How many of the usual faults come during one burst.
     private static let maxFaultsInBurst = 3
-    /// The shortest and the longest delay of a file call. Between them, the delay equals the program's tempo.
-    private static let callDelays: ClosedRange<Milliseconds> = 100...1_000
     /// The numbers of writes before each kill of ``crashRounds(within:)``. The largest lets all clients join in.
     private static let writesInRound = 20...250
     /// With fewer rounds, such a story would add little to those with one burst.
@@ -18,9 +15,6 @@ extension StoryDraw {
 
     var canDeposeLeader: Bool { profile.nodes > 2 && !cuts.isEmpty }
     private var cuts: [Fault.Kind] { [.cut, .silence].filter(profile.kinds.contains) }
-
-    /// The faults that can begin at a call on a file.
-    var kindsAtFileCalls: [Fault.Kind] { profile.canTrapFileCalls ? profile.kinds.filter(\.beginsAtFileCalls) : [] }
 
     // MARK: Reboots
 
@@ -68,7 +62,7 @@ extension StoryDraw {
     mutating func burstSize() -> Int? {
         let tested = profile.volume.testedSizes
         guard let largest = tested.max() else { return nil }
-        let aimed = profile.files.thresholds.map { min(largest, Volume.enough(for: $0)) }
+        let aimed = profile.points.thresholds.map { min(largest, Volume.enough(for: $0)) }
         return aimed.isEmpty || number(in: 1...6) == 1 ? pick(tested) : pick(aimed)
     }
 
@@ -88,7 +82,7 @@ extension StoryDraw {
     mutating func crashRounds(within time: Duration) -> Story? {
         let count = min(Self.writesInRound.upperBound, (profile.volume.testedSizes.max() ?? 0) / Story.maxRounds)
         guard profile.kinds.contains(.kill), Self.writesInRound.contains(count) else { return nil }
-        let titles = canTakeAll(.kill) ? [] : Array(profile.titles.prefix(profile.maxDown))
+        let titles = profile.maxDown >= profile.nodes ? [] : Array(profile.titles.prefix(profile.maxDown))
         var story = burst(of: count)
         story.faults = [Fault(kind: .kill, at: 1, length: Fault.moment, titles: titles)]
         story.rounds = Story.maxRounds
@@ -176,52 +170,6 @@ extension StoryDraw {
         } else {
             addEpisode(to: &story, at: 1, span: episodeSpan(), faults: pick([1, 2]), requests: 2...4)
         }
-        return story
-    }
-
-    // MARK: Calls on files
-
-    /// Returns the story that has caused a call, with the worst crash there: all nodes die just after the same call, so
-    /// none can repair another.
-    mutating func worstCase(at entry: FileCensus.Entry) -> Story {
-        let kind = kindsAtFileCalls.first(where: \.kills) ?? kindsAtFileCalls[0]
-        let takesAll = canTakeAll(kind)
-        let trigger = Fault.Trigger(entry.call, nth: 1, isAfter: kind.kills && profile.stopsAfterCalls)
-        return story(causing: entry, kind, at: trigger, takesAll: takesAll, isSlow: takesAll && profile.nodes > 1)
-    }
-
-    /// Returns the story that has caused a call, with any fault at that call.
-    mutating func anyFault(at entry: FileCensus.Entry) -> Story {
-        let kind = pick(kindsAtFileCalls)
-        let takesAll = canTakeAll(kind) && pick([true, false])
-        let isSlow = number(in: 1...(takesAll && profile.nodes > 1 ? 2 : 4)) == 1
-        // Nodes often make a call at about the same time, so the first few are those of different nodes.
-        let last = min(entry.count, pick([profile.nodes, profile.nodes, Fault.Trigger.places.upperBound]))
-        let isAfter = kind.kills && profile.stopsAfterCalls && pick([true, false])
-        let trigger = Fault.Trigger(entry.call, nth: number(in: 1...last), isAfter: isAfter)
-        return story(causing: entry, kind, at: trigger, takesAll: takesAll, isSlow: isSlow)
-    }
-
-    private func canTakeAll(_ kind: Fault.Kind) -> Bool {
-        kind.targets == .nodesOrAll && profile.maxDown >= profile.nodes
-    }
-
-    private mutating func story(
-        causing entry: FileCensus.Entry,
-        _ kind: Fault.Kind,
-        at trigger: Fault.Trigger,
-        takesAll: Bool,
-        isSlow: Bool
-    ) -> Story {
-        var fault = Fault(kind: kind, at: 0, length: Fault.moment, titles: takesAll ? [] : [.caller], trigger: trigger)
-        if isSlow, use(.slowCalls) {
-            fault.trigger?.delay = min(max(Self.callDelays.lowerBound, profile.tempo), Self.callDelays.upperBound)
-        }
-        if let amount = kind.amount { fault.amount = pick(amount.choices(Fault.moment, profile)) }
-        var story = Story(nodes: profile.size)
-        story.oldCommand = entry.cause.oldCommand
-        add(entry.cause.requests, entry.cause.faults, to: &story, at: Fault.timeToArm)
-        story.faults.append(fault)
         return story
     }
 }

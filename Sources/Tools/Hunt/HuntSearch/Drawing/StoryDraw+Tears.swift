@@ -18,7 +18,7 @@ extension StoryDraw {
     /// Another write and another cut follow, because a program may append to the torn record and fail only at its next
     /// start. The second cut also tears the files that the program never synchronises.
     mutating func tornAppend() -> Story? {
-        guard kindsAtFileCalls.contains(.power), use(.fileCalls) else { return nil }
+        guard profile.canTrapFileCalls, profile.kinds.contains(.power), use(.tears) else { return nil }
         let node = profile.titles[0]
         let takesAll = profile.maxDown >= profile.nodes
         let writes = writesThatFillSectors(at: node)

@@ -78,7 +78,7 @@ struct StoryDraw {
 
     /// Returns a story that keeps the leader away until another takes over; nil if no allowed fault can do that.
     func absence(within limit: Milliseconds) -> Story? {
-        guard let kind = kindOfAbsence else { return nil }
+        guard let kind = profile.kindOfAbsence else { return nil }
         var story = Story(nodes: profile.size)
         let fault = Fault(kind: kind, at: 0, length: Fault.moment, titles: [.leader])
         add(failover(at: 1, within: limit), [fault], to: &story, at: 0)
@@ -90,7 +90,8 @@ struct StoryDraw {
     ///
     /// - Parameter place: which of the founders, from 1.
     func absence(ofMember place: Int) -> Story? {
-        guard let kind = kindOfAbsence, let election = profile.electionTime, !profile.hasLeader, place <= profile.nodes
+        guard let kind = profile.kindOfAbsence, let election = profile.electionTime, !profile.hasLeader,
+            place <= profile.nodes
         else { return nil }
         let number = profile.founders[place - 1]
         let fault = Fault(kind: kind, at: 0, length: Int(election * 1.5 / .milliseconds(1)), titles: [.node(number)])
@@ -108,8 +109,6 @@ struct StoryDraw {
         add(writes + (profile.reads ? [read] : []), [fault], to: &story, at: 0)
         return story
     }
-
-    private var kindOfAbsence: Fault.Kind? { [.cut, .silence, .pause, .kill].first(where: profile.kinds.contains) }
 
     /// The shortest episode that leaves its requests enough time. A client may start a JVM for each.
     var minSpan: Milliseconds { min(Profile.tempo(within: profile.requestTime * 10), 2_500) }

@@ -17,7 +17,7 @@ package struct StoryGenerator: Sendable {
     private static let electionCycle = 5
 
     private let seed: UInt64
-    /// The number of usual stories so far, and of those of recovery.
+    /// The number of usual stories so far, and of those of recovery or of the plan.
     private var drawn = 0
     private var drawnForRecovery = 0
     /// The lengths of all stories so far.
@@ -27,6 +27,7 @@ package struct StoryGenerator: Sendable {
     private var hasDrawnAbsence = false
     private var rollouts: [ProgramVersion?: Int] = [:]
     private var recovery: RecoverySchedule
+    private var plan = PointPlan()
 
     package init(seed: UInt64) {
         self.seed = seed
@@ -37,24 +38,41 @@ package struct StoryGenerator: Sendable {
     /// that merely restart the nodes.
     ///
     /// - Parameter version: the one to try alone; nil to mix them.
-    package mutating func next(for profile: Profile, alone version: ProgramVersion?, within time: Duration) -> Attempt {
+    package mutating func next(
+        for profile: Profile,
+        alone version: ProgramVersion?,
+        within time: Duration,
+        beside running: [Attempt] = []
+    ) -> Attempt {
+        if version == nil, let attempt = nextOfPlan(for: profile, within: time, beside: running) { return attempt }
         rollouts[version, default: 0] += 1
         let count = rollouts[version, default: 0]
         var draw = StoryDraw(profile, seed: "\(seed) rollout \(count)")
         let rollout = draw.rollout(maxFaults: count <= Self.singleFaultLives ? 1 : 2)
         guard let version else {
-            if count > Self.singleFaultLives, let attempt = recovery.next(for: profile, within: time, in: rollout) {
+            if count > Self.singleFaultLives,
+                let attempt = recovery.next(for: profile, within: time, beside: running, in: rollout)
+            {
+                plan.earn(profile.duration(of: attempt.story))
                 return attempt
             }
             return usualAttempt(at: rollout, by: [], profile, within: time)
         }
         let isUsual = count.isMultiple(of: 2) && !draw.profile.kinds.isEmpty
-        let attempt = isUsual ? next(for: profile, within: time) : Attempt(rollout, for: .search)
-        return Attempt(attempt.story.alone(version, profile), for: .search, by: attempt.strategies)
+        // The points belong to the last part of the search, which has most of the time.
+        var unplanned = profile
+        unplanned.strategies.remove(.points)
+        let attempt = isUsual ? next(for: unplanned, within: time, beside: running) : Attempt(rollout, for: .search)
+        return Attempt(
+            attempt.story.alone(version, profile),
+            for: .search,
+            by: attempt.strategies,
+            errand: attempt.errand
+        )
     }
 
     /// - Parameter time: how long the search goes on.
-    package mutating func next(for profile: Profile, within time: Duration) -> Attempt {
+    package mutating func next(for profile: Profile, within time: Duration, beside running: [Attempt] = []) -> Attempt {
         if let story = nextAbsence(for: profile, within: time) {
             hasDrawnAbsence = true
             return Attempt(story, for: .search, by: [.absences])
@@ -64,8 +82,12 @@ package struct StoryGenerator: Sendable {
         // Elections keep their share of all lives, because a race often needs several series to succeed.
         let isTurnOfElections = (drawn + drawnForRecovery + 1).isMultiple(of: Self.electionCycle)
         let hasElections = isTurnOfElections && mayBeLong && draw.canRaceElections && draw.use(.elections)
-        if !hasElections, let attempt = recovery.next(for: profile, within: time) {
+        if !hasElections,
+            let attempt = nextOfPlan(for: profile, within: time, beside: running)
+                ?? recovery.next(for: profile, within: time, beside: running)
+        {
             drawnForRecovery += 1
+            if attempt.errand == nil { plan.earn(profile.duration(of: attempt.story)) }
             return attempt
         }
         drawn += 1
@@ -82,10 +104,16 @@ package struct StoryGenerator: Sendable {
         _ profile: Profile,
         within time: Duration
     ) -> Attempt {
-        var attempt = Attempt(story, for: .search, by: strategies)
         recovery.count(story, profile, within: time)
-        attempt.countsFileCalls = recovery.wantsFileCallsOfUsualStory(profile)
-        return attempt
+        plan.earn(profile.duration(of: story))
+        return Attempt(story, for: .search, by: strategies)
+    }
+
+    /// Single faults come first, unless the user has named commands or an earlier hunt has tried those faults.
+    private mutating func nextOfPlan(for profile: Profile, within time: Duration, beside running: [Attempt]) -> Attempt?
+    {
+        let isEager = drawn > 0 && (profile.kinds.contains(.command) || profile.points.isResumed)
+        return isEager || recovery.hasBegun(within: time) ? plan.next(for: profile, within: time, beside: running) : nil
     }
 
     private func story(from draw: inout StoryDraw, mayBeLong: Bool) -> Story {

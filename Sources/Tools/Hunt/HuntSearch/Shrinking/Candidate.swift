@@ -69,8 +69,10 @@ package struct Candidate: Sendable {
         let mayBeStaleLog = breach.property == .convergence && story.faults.contains(where: \.kind.isOutage)
         let untilBreach = breach.lastStep.map(story.until) ?? story
         let recovery = derive(story.recoveryGuesses(from: breach), by: .witnesses)
-        let boldest = recovery.filter { $0.story.volume > 0 && !$0.story.faults.isEmpty && $0.story.allowsRounds }
-            .prefix(1)
+        let boldest = recovery.filter {
+            $0.story.volume > 0 && !$0.story.faults.isEmpty && $0.story.allowsRounds && !$0.story.crashesUnderLoad
+        }
+        .prefix(1)
         let groups: [[Candidate]] = [
             derive(story.withFewerRounds, by: .rounds),
             recovery,
@@ -86,7 +88,9 @@ package struct Candidate: Sendable {
             (story.mixesVersions ? [.new, .old] : []).map { Candidate(story.alone($0, profile), by: strategies) },
             witnesses.first?.widenings(profile) ?? [],
             widest?.widenings(profile) ?? [],
-            derive(story.guessesAtFileCalls(profile), by: .fileCalls),
+            StoryDraw(profile, seed: "").guessesAtPoints(for: story).map {
+                Candidate($0, by: strategies.union([.points]))
+            },
         ]
         return groups.flatMap(\.self)
     }
@@ -96,7 +100,10 @@ package struct Candidate: Sendable {
         if isWidened || story.isSeries || story.rounds > 1 { return [] }
         // The order of a race does not depend on its times.
         if story.stepCount == 1, story.faults.first?.race != nil { return derive([story.inRounds], by: .rounds) }
+        let slowed = derive(StoryDraw(profile, seed: "").slowed(story), by: .slowDisk)
+        if story.crashesUnderLoad, !slowed.isEmpty { return slowed }
         let groups: [[Candidate]] = [
+            slowed,
             // No step decides the moment at which a node recovers from a burst, so another try helps most.
             derive(story.volume > 0 && story.allowsRounds ? [story.inRounds] : [], by: .rounds),
             derive([story.inTurn(tempo: profile.tempo)], by: .inTurn),
@@ -114,7 +121,10 @@ package struct Candidate: Sendable {
     }
 
     func derive(_ stories: [Story], by strategy: Strategy) -> [Candidate] {
-        stories.filter(\.isWorthTrying).map { $0.changed { $0.oldCommand = story.oldCommand } }.map {
+        // Without its slow disk or link, a crash under load still hits now and then, and such luck wastes many lives.
+        stories.filter { $0.isWorthTrying && !($0.crashesUnderLoad && $0.lacksSlowness(of: story)) }.map {
+            $0.changed { $0.oldCommand = story.oldCommand }
+        }.map {
             Candidate($0, by: strategies.union([strategy]), isWidened: isWidened)
         }
     }

@@ -29,6 +29,7 @@ package struct Shrinker: Sendable {
     private static let dearLife: Duration = .seconds(10)
     /// So many new stories are drawn at a time, and so many reductions of an unreliable story are tried.
     private static let batch = 16
+    private static let maxContenders = 6
 
     /// All stories that were proposed. The first is the original.
     package private(set) var candidates: [Candidate]
@@ -103,11 +104,30 @@ package struct Shrinker: Sendable {
         return "shrinking: \(ReadableText.count(candidates[best].story.stepCount, "step")) left, \(tried) tried"
     }
 
-    /// The story of the finding. That is the original if the best one has broken the promise only with shortened waits, and has
-    /// kept it twice with the whole time.
+    /// Whether the best story has broken the promise only with shortened waits, and has kept it twice with the whole time.
+    package var isBestRefuted: Bool { !candidates[best].isConfirmed && candidates[best].repetitions.misses > 1 }
+
+    /// The story of the finding. If the repetitions show that shrinking has spoilt the best story, that is an earlier one.
     package var result: Int {
-        candidates[best].isConfirmed || candidates[best].repetitions.misses <= 1 ? best : 0
+        if isBestRefuted { return 0 }
+        guard candidates[best].repetitions.misses > Self.repetitions / 2 else { return best }
+        let repeated = candidates.indices.filter { candidates[$0].isConfirmed && candidates[$0].allLives.breaches > 1 }
+        return ([best] + repeated).max { candidates[$0].merit < candidates[$1].merit } ?? best
     }
+
+    /// The candidates that are likeliest to become the ``result``.
+    package var contenders: [Int] {
+        let broken = candidates.indices.filter { candidates[$0].first != nil }
+        let smallest = broken.filter { candidates[$0].isReliable }.sorted(on: size, by: <)
+        let steadiest = broken.sorted(on: { -candidates[$0].merit })
+        return [0, best] + Array(smallest.prefix(Self.maxContenders)) + Array(steadiest.prefix(Self.maxContenders))
+    }
+
+    /// Whether any life has broken the promise since the first.
+    package var hasRecurred: Bool { candidates.reduce(0) { $0 + $1.allLives.breaches } > 1 }
+
+    /// The longest time until the shrinker has finished.
+    package var timeLeft: Duration { max(.zero, end - time) }
 
     /// Whether a story with fewer steps than the best one has not been tried, for lack of time.
     package var isUnfinished: Bool {
@@ -199,7 +219,7 @@ package struct Shrinker: Sendable {
     ///
     /// We skip the probe for it, because its first round is a story that has already broken the promise.
     private mutating func steadyStory() -> Int? {
-        guard areLivesDear, time >= Self.maxTimeToChoose,
+        guard areLivesDear, !candidates[best].story.crashesUnderLoad, time >= Self.maxTimeToChoose,
             !candidates.contains(where: { $0.isReliable && ($0.story.volume == 0 || $0.story.allowsRounds) })
         else { return nil }
         let lucky = candidates.filter {
@@ -289,6 +309,8 @@ package struct Shrinker: Sendable {
     }
 
     private mutating func drawFreshStories() {
+        // A random story would not hit the call again, and might break the promise for another reason.
+        if candidates[0].story.faults.contains(where: { $0.fileCall != nil }), !candidates[0].story.isSeries { return }
         var draw = StoryDraw(profile, seed: "fresh \(candidates.count)")
         let isMixed = candidates[0].story.mixesVersions
         let stories = (0..<Self.batch).map { _ in isMixed ? draw.rollout(maxFaults: 1) : draw.episode(maxFaults: 2) }

@@ -6,7 +6,6 @@ import HuntStories
 extension Story {
     /// How many types of message are tried as the moment that matters.
     private static let maxGuessedTypes = 3
-    private static let maxGuessedCalls = 6
     /// How long a guess delays a message. The delay must be long enough for a client's request to finish.
     private static let holdTime: Milliseconds = 100
 
@@ -40,7 +39,9 @@ extension Story {
         if rounds > 1 || bursts.isEmpty && crashes.isEmpty { return [] }
         let witnesses = witnesses(of: breach).filter { !$0.isBurst }
         let others = changed { $0.faults.removeAll(where: crashes.contains) }.suspects(near: bursts + witnesses)
-        let groups = (bursts.isEmpty ? [] : [[]]) + crashes.map { [$0] } + [crashes] + others.map { crashes + [$0] }
+        let commands = faults.filter { $0.kind == .command }
+        let groups: [[Fault]] =
+            (bursts.isEmpty ? [] : [[]]) + crashes.map { [$0] } + [crashes] + (others + commands).map { crashes + [$0] }
         // Without a burst, a call on a file needs the single writes that cause it.
         let writes = bursts.isEmpty ? [requests.filter { $0.value != nil }] : []
         return ([bursts + witnesses] + writes).flatMap { kept in
@@ -61,25 +62,6 @@ extension Story {
             StoryDraw(profile, seed: "").add([write], [crash], to: &story, at: index * period)
         }
         return [story]
-    }
-
-    /// Returns guesses that name a call on a file where a crash has hit the moment between two calls by luck.
-    func guessesAtFileCalls(_ profile: Profile) -> [Story] {
-        guard rounds == 1, faults.allSatisfy({ $0.fileCall == nil }),
-            var crash = faults.last(where: { $0.kind.kills && $0.kind.beginsAtFileCalls })
-        else { return [] }
-        crash.at = 0
-        if !crash.titles.isEmpty { crash.titles = [.caller] }
-        let writes = requests.filter { $0.value != nil }
-        return profile.files.entries.prefix(Self.maxGuessedCalls).flatMap { entry in
-            (profile.stopsAfterCalls ? [false, true] : [false]).map { isAfter in
-                var aimed = crash
-                aimed.trigger = Fault.Trigger(entry.call, nth: 1, isAfter: isAfter)
-                return Story(nodes: nodes, requests: writes).retimed { $0 + Fault.timeToArm }.changed {
-                    $0.faults = [aimed]
-                }
-            }
-        }
     }
 
     /// Returns guesses that keep the lasting faults, which matter however long before the breach they have happened.

@@ -12,6 +12,16 @@ extension Story {
     /// Whether the story has too many faults to try each alone.
     var isSeries: Bool { faults.count > Self.maxSuspects }
 
+    /// Whether a fault waits for a call while other steps happen during a burst. Such a story may need writes in the very
+    /// millisecond of that call.
+    var crashesUnderLoad: Bool {
+        faults.contains { $0.fileCall != nil } && requests.contains { $0.isBurst && !$0.isAwaited && !$0.isAtOnce }
+    }
+
+    func lacksSlowness(of other: Story) -> Bool {
+        !other.isSeries && other.faults.contains { [.disk, .delay].contains($0.kind) && !faults.contains($0) }
+    }
+
     var inRounds: Story { changed { $0.rounds = max(rounds, Self.steadyRounds) } }
 
     /// The story once and in a few rounds, if it has many.
@@ -75,7 +85,8 @@ extension Story {
 
     /// The story with fewer writes in one of its bursts, the smallest first.
     var withSmallerBursts: [Story] {
-        [10, 50, 75, 90].flatMap { percent in
+        // A burst that barely reaches its crash would repeat badly, and be no easier to read.
+        (crashesUnderLoad ? [0] : [10, 50, 75, 90]).flatMap { percent in
             requests.indices.filter { requests[$0].count > 2 }.map { index in
                 changed { $0.requests[index].count = max(2, Volume.rounded(requests[index].count * percent / 100)) }
             }

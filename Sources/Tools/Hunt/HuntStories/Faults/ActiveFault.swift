@@ -11,7 +11,7 @@ package struct ActiveFault: Equatable, Sendable {
     package var nodes: [Int]
     package let message: HeldMessage?
     /// The call on a file at which the fault has begun.
-    private let call: HeldMessage?
+    package let call: HeldMessage?
     package var traffic = Traffic.connections
     /// How much longer than planned the fault has lasted, because the story has waited or was late.
     package var overtime = Duration.zero

@@ -20,6 +20,9 @@ package struct FaultLedger: Sendable {
         fileprivate var replaced: [Int] = []
         /// The fault that lasts until the answer.
         fileprivate var completed: Int?
+
+        /// Whether the daemon answers only when a node has stopped or is ready.
+        package fileprivate(set) var waitsForNode = false
     }
 
     /// A leave or a wipe that may have taken the only copy of a write.
@@ -198,9 +201,18 @@ package struct FaultLedger: Sendable {
     /// The nodes that the active faults keep without a process.
     private var dead: Set<Int> { Set(numbers(where: \.kind.kills).flatMap { self[$0]?.nodes ?? [] }) }
 
+    /// Returns the dead nodes when a fault begins. A node that is being stopped still lives if it makes a call or
+    /// sends a message.
+    private func dead(at fault: ActiveFault) -> Set<Int> {
+        let stopping = numbers {
+            $0.kind.nodeEffect?.comeback != nil && $0.nodes.first == (fault.call ?? fault.message)?.from
+        }
+        return dead.subtracting(stopping.flatMap { self[$0]?.nodes ?? [] })
+    }
+
     /// Returns whether a fault would only stop processes that are dead already.
     private func isFutile(_ fault: ActiveFault) -> Bool {
-        fault.kind.onlyStopsProcesses && dead.isSuperset(of: fault.nodes)
+        fault.kind.onlyStopsProcesses && dead(at: fault).isSuperset(of: fault.nodes)
     }
 
     /// - Parameter fault: is not among the active ones.
@@ -214,11 +226,20 @@ package struct FaultLedger: Sendable {
             return []
         }
         if effect.process == .altered, dead.isSuperset(of: fault.nodes) { return [] }
-        let overlap = Fault.NodeEffect.Overlap(dead: dead, twin: twins(of: fault).last.flatMap { self[$0]?.fault })
+        let overlap = Fault.NodeEffect.Overlap(
+            dead: dead(at: fault),
+            twin: twins(of: fault).last.flatMap { self[$0]?.fault }
+        )
         let all = calls(effect)(fault, overlap)
         // One refused call of several does not undo the fault: the other nodes have to start again.
         return all.map {
-            Order(call: $0, subject: .nodes(effect.evidence), begun: all.count == 1 ? begun : nil, replaced: replaced)
+            Order(
+                call: $0,
+                subject: .nodes(effect.evidence),
+                begun: all.count == 1 ? begun : nil,
+                replaced: replaced,
+                waitsForNode: effect.comeback != nil && effect.comeback != .empty
+            )
         }
     }
 
@@ -242,7 +263,7 @@ package struct FaultLedger: Sendable {
             guard let fault = self[number], twins(of: fault).last == number else { continue }
             calls += fault.kind.nodeEffect?.begin(fault, .init(dead: dead, twin: nil)) ?? []
         }
-        return calls.map { Order(call: $0, subject: .nodes(.acceptance)) }
+        return calls.map { Order(call: $0, subject: .nodes(.acceptance), waitsForNode: waits) }
     }
 
     private func linkOrders(after fault: ActiveFault, replacing replaced: [Int]) -> [Order] {

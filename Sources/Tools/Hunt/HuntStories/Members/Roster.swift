@@ -65,6 +65,8 @@ package struct Roster: Sendable {
     /// Notes that a fault begins, and returns it with the nodes that it really affects; nil if it must not happen.
     mutating func admit(_ planned: ActiveFault) -> ActiveFault? {
         var fault = planned
+        // The newcomer may make its first call before the hunt has heard that it runs.
+        if let node = (fault.call ?? fault.message)?.from, node == newcomer { isNewcomerHeld = false }
         let running = isNewcomerHeld ? members : present
         let comeback = fault.kind.nodeEffect?.comeback
         if fault.kind.targets == .nodesOrAll, fault.nodes.isEmpty { fault.nodes = running }

@@ -4,6 +4,8 @@ package struct Agenda: Sendable {
     package enum Step: Equatable, Sendable {
         /// Counts recent messages, to decide which nodes the titles `busiest` and `quietest` mean.
         case rank
+        /// Begins to record what the nodes do.
+        case watch
         case request(ClientRequest)
         case arm(Int, Fault.Trigger)
         case awaitMessage(Int, Milliseconds)
@@ -46,7 +48,7 @@ package struct Agenda: Sendable {
     package mutating func cutShort(at time: Milliseconds) {
         steps = steps.compactMap { _, step in
             switch step {
-            case .rank, .request, .arm, .awaitMessage, .begin(_, nil): nil
+            case .rank, .watch, .request, .arm, .awaitMessage, .begin(_, nil): nil
             case .disarm, .begin, .end: (time, step)
             }
         }

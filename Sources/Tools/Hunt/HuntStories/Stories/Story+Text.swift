@@ -9,7 +9,7 @@ package struct StoryError: Error, Equatable, Sendable {
     package let message: String
 }
 
-/// The text of a story, as docs/reference/hunt.md describes it. Users commit such files, so the form is a promise.
+/// The text of a story, as docs/reference/stories.md describes it. Users commit such files, so the form is a promise.
 extension Story {
     package static let nodeCounts = 1...50
     /// Further joins of a life are left out.
@@ -20,7 +20,7 @@ extension Story {
     private static let maxSteps = 1_000
     /// Each fault that waits for a message takes one of the 256 connections that a daemon allows a client.
     private static let maxTriggers = 250
-    fileprivate static let times = 0...600_000
+    package static let times = 0...600_000
 
     /// - Parameter comments: lines for people, which come first.
     package func text(comments: [String]) -> String {

@@ -44,7 +44,7 @@ package enum Title: Hashable, Sendable {
         }
     }
 
-    var word: String {
+    package var word: String {
         switch self {
         case .node(let number): nodeName(number)
         case .leader: "leader"

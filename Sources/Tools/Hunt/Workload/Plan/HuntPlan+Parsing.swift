@@ -23,6 +23,7 @@ extension HuntPlan {
         ("from", "The old program, from which the nodes are upgraded."),
         ("from_role", "The role whose nodes are upgraded."),
         ("never", "Expressions for lines that no node may log, and {crash: true} to forbid crashes."),
+        ("known", "The stories of known findings. Breaches that look like these are counted, and fail nothing."),
     ]
     private static let oneSenderKeys: ConfigKeys = [
         ("type", "The type of the messages, such as APPEND."),
@@ -35,7 +36,7 @@ extension HuntPlan {
         let requests = RequestSection.samples.map {
             "{keep: unique, write: \($0), read: \($0), cas: \($0), commands: {a: \($0)}}"
         }
-        let others = "{keep: [a], one_sender: {type: a, per: a}, faults: [], from: [a], never: [a, {}]}"
+        let others = "{keep: [a], one_sender: {type: a, per: a}, faults: [], from: [a], known: [a], never: [a, {}]}"
         schema.read(samples: requests + [others]) {
             root,
             problems in
@@ -119,6 +120,7 @@ extension HuntPlan {
         }
         readFaults(section)
         readCommands(section)
+        known = section.list("known", of: .verbatim, example: "[hunt/1.story]", default: [])
         volume = section.value("volume", as: .integer(0...Story.maxVolume / 2)) ?? volume
         maxDown = section.value("max_down", as: .integer(Story.nodeCounts)) ?? maxDown
         oldRole = section.value("from_role", as: .role(among: cluster.memberRoleNames))

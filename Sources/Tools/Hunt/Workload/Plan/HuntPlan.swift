@@ -41,6 +41,8 @@ package struct HuntPlan {
     package var maxDown: Int?
     /// The operator's commands, by their names.
     var commands: [String: RequestPlan] = [:]
+    /// The stories of the findings that are set aside, as `hunt again` takes their names.
+    package var known: [String] = []
     /// The roles to which `faults` limits joins and leaves.
     package var rolesOfFaults: [Fault.Kind: [String]] = [:]
     /// The old program, from which the nodes are upgraded. Its variables are replaced, but not its placeholders.

@@ -111,14 +111,12 @@ import Testing
         coverage.count(life([PastFault(held, time: .zero ... .milliseconds(5), hadEffect: true)]))
         #expect(coverage.tried == "2 acknowledged writes, 1 kill and 1 late message")
         profile.wantedKinds = [.kill, .cut, .hold, .pause]
-        profile.files.learn([(FileCall(.rename, of: "snap"), 1, .seconds(-1))], from: Story(nodes: 3), killed, Aims())
         #expect(
             coverage.lines(profile) == [
                 "the leader changed once; 1 restart; 0 writes refused, 2 with an unknown outcome; the longest fault took 250 ms",
                 "the largest life had 1 write; several nodes died together once; 0 faults began at a call on a file",
                 "not counted: 1 fault that had no effect",
                 "kinds of fault that have had no effect yet: cut and pause",
-                "calls on files at which no fault has begun yet: rename snap",
                 "types of message at which no fault has begun yet: VOTE",
             ]
         )

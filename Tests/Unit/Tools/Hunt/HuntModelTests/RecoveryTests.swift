@@ -293,24 +293,20 @@ private func probe(of count: Int) -> Story {
             let attempt = generator.next(for: profile, within: .milliseconds(300_000 - turn * 250))
             let (story, history) = (attempt.story, life(writing: max(1, attempt.story.volume)))
             profile.volume.learn(from: history, of: story)
-            let calls = [
-                (FileCall(.sync, of: "log"), 9, Duration.zero), (FileCall(.rename, of: "snap"), 1, .seconds(1)),
-            ]
-            if attempt.countsFileCalls {
-                profile.files.learn(
-                    Array(calls.prefix(story.volume > 1_000 ? 2 : 1)),
-                    from: story,
-                    history,
-                    profile.aims
-                )
+            if let operation = attempt.watch?.operation {
+                let events = [event("sync log"), event("rename snap", after: 1_000)].filter {
+                    $0.writes < story.writeCount
+                }
+                profile.watch(operation, Recording(events: events, writes: story.writeCount))
             }
+            if case .trial(let trial) = attempt.errand { profile.survive(trial, in: story) }
             return story
         }
     }
 
     @Test func itDrawsEachKindOfStoryAndCanSaveIt() throws {
         let stories = search()
-        #expect(stories.prefix(50).allSatisfy { $0.volume == 0 })
+        #expect(stories.prefix(StoryGenerator.singleFaultLives).allSatisfy { $0.volume == 0 })
         #expect(stories.contains { $0.faults.contains { $0.kind == .kill && $0.titles.isEmpty && $0.trigger == nil } })
         #expect(stories.contains { $0.volume == 0 && $0.faults.contains { $0.fileCall?.file == "log" } })
         #expect(stories.contains { $0.volume > 1_000 && $0.faults.contains { $0.fileCall?.file == "snap" } })
@@ -322,19 +318,6 @@ private func probe(of count: Int) -> Story {
         for index in stride(from: 0, to: stories.count, by: amount(quick: 7, full: 1)) {
             #expect(try Story(parsing: stories[index].text(comments: [])) == stories[index])
         }
-    }
-
-    @Test(arguments: [false, true])
-    func aLargeBurstIsABetterCauseThanASmallOneWithAFault(comesFirst: Bool) {
-        let kill = Fault(kind: .kill, at: 0, length: 5, titles: [.node(1)])
-        var killed = life(writing: 250)
-        killed.faults = [PastFault(ActiveFault(kill, leader: 1), time: .zero ... .zero, hadEffect: true)]
-        let lives = [(probe(of: 1_500), life(writing: 1_500)), (probe(of: 250).changed { $0.faults = [kill] }, killed)]
-        var census = FileCensus()
-        for (story, history) in comesFirst ? lives : lives.reversed() {
-            census.learn([(FileCall(.rename, of: "snap"), 1, .seconds(1))], from: story, history, Aims())
-        }
-        #expect(census.entries.map(\.cause.volume) == [1_500])
     }
 
     @Test func allRoundsTogetherStayWithinTheVolumeThatTheUserAllows() {
@@ -351,24 +334,14 @@ private func probe(of count: Int) -> Story {
         for _ in 0..<2 { _ = generator.next(for: profile, alone: .old, within: .seconds(15)) }
         let stories = (0..<200).map { turn in
             let attempt = generator.next(for: profile, alone: nil, within: .seconds(600 - turn))
-            let calls = attempt.countsFileCalls ? [(FileCall(.rename, of: "migrated"), 1, Duration.zero)] : []
-            profile.files.learn(calls, from: attempt.story, History(), Aims())
+            if let operation = attempt.watch?.operation {
+                let events = attempt.story.mixesVersions ? [event("rename migrated")] : []
+                profile.watch(operation, Recording(events: events, writes: attempt.story.writeCount))
+            }
             return attempt.story
         }.filter { $0.startsOld && $0.mixesVersions }
         #expect(stories.contains { $0.volume > 0 })
         #expect(stories.contains { $0.faults.contains { $0.fileCall != nil } })
-    }
-
-    @Test func eachCallOfASnapshotGetsACrashBeforeOtherBursts() {
-        var profile = Profile(nodes: 1, settle: .seconds(1))
-        let (story, history) = (probe(of: 12_000), life(writing: 1_500))
-        let calls = FileCall.Operation.allCases.map { FileCall($0, of: "snap") }
-        profile.volume.learn(from: history, of: story)
-        profile.files.learn(calls.map { ($0, 1, .seconds(1)) }, from: story, history, Aims())
-        var generator = StoryGenerator(seed: 1)
-        let stories = (0..<500).map { generator.next(for: profile, within: .seconds(600 - $0)).story }
-        let first = stories.filter { $0.volume > 0 }.prefix(calls.count)
-        #expect(Set(first.compactMap(\.faults.first?.fileCall)) == Set(calls))
     }
 
     @Test func noKillTakesMoreNodesThanTheUserAllows() {

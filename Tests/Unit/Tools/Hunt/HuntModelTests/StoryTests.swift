@@ -33,7 +33,7 @@ import Testing
         let types = ["VOTE", "VOTE", "two words"] + Array(repeating: "APPEND", count: 50)
         profile.countLife(with: types.enumerated().flatMap { broadcast($1, from: $0 % 2 + 1) })
         // RecoveryScheduleTests draws the stories of recovery.
-        profile.strategies.subtract([.reboots, .volume, .fileCalls])
+        profile.strategies.subtract([.reboots, .volume, .points, .tears])
         change(&profile)
         var generator = StoryGenerator(seed: seed)
         return (0..<count).map { _ in generator.next(for: profile, within: .seconds(seconds)).story }

@@ -1,0 +1,73 @@
+import JSON
+
+/// Lists the nodes' calls on files in their order, with the real names.
+///
+/// A busy node makes thousands of calls a second, and they must not crowd out a rare one. So the log keeps only the first
+/// few calls on each file, and only the first few files whose names have the same layout.
+package struct FileCallLog: Sendable {
+    package struct Entry: Equatable, Sendable {
+        package let node: String
+        package let call: FileCall
+        /// In microseconds since 1970.
+        package let time: Int64
+
+        package init(_ call: FileCall, of node: String, at time: Int64) {
+            self.node = node
+            self.call = call
+            self.time = time
+        }
+
+        package init(_ fields: FieldReader) throws(DocumentError) {
+            guard let operation = FileCall.Operation(rawValue: try fields.string("call")) else {
+                throw fields.bad("call", "a call on files")
+            }
+            node = try fields.string("node")
+            call = FileCall(operation, of: try fields.string("file"))
+            time = Int64(try fields.integer("time", in: 0...Int.max))
+        }
+
+        package var json: JSONValue {
+            [
+                "node": .string(node), "call": .string(call.operation.rawValue), "file": .string(call.file),
+                "time": .integer(time),
+            ]
+        }
+    }
+
+    private struct Group: Hashable {
+        let node: String
+        let operation: FileCall.Operation
+        /// The length of each part of the path; negative if the part has a digit.
+        let layout: [Int]
+    }
+
+    package static let maxCallsOnFile = 8
+    private static let maxFilesInGroup = 24
+    private static let maxEntries = 4_000
+
+    package private(set) var entries: [Entry] = []
+    private var counts: [Group: [String: Int]] = [:]
+
+    package init() {}
+
+    /// Reads the answer to `POST /v1/files/calls`.
+    package init(parsing bytes: [UInt8]) throws(DocumentError) {
+        entries = try FieldReader(parsing: bytes).objects("log").map(Entry.init)
+    }
+
+    /// Whether even rare calls may be missing.
+    package var isFull: Bool { entries.count >= Self.maxEntries }
+
+    package mutating func add(_ entry: Entry) {
+        if isFull { return }
+        let file = entry.call.file
+        let parts = file.utf8.split { $0 == UInt8(ascii: "/") || $0 == UInt8(ascii: ".") }
+        let digits = UInt8(ascii: "0")...UInt8(ascii: "9")
+        let layout = parts.map { $0.contains(where: digits.contains) ? -$0.count : $0.count }
+        let group = Group(node: entry.node, operation: entry.call.operation, layout: layout)
+        let count = counts[group]?[file] ?? 0
+        guard count < Self.maxCallsOnFile, count > 0 || counts[group]?.count ?? 0 < Self.maxFilesInGroup else { return }
+        counts[group, default: [:]][file] = count + 1
+        entries.append(entry)
+    }
+}

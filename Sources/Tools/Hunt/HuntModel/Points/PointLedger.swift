@@ -1,0 +1,139 @@
+import Basics
+import ControlAPI
+import HuntStories
+
+/// Keeps the recordings of each operation, the points that follow from them, and what has been tried at each point.
+package struct PointLedger: Sendable {
+    package struct Count: Equatable, Sendable {
+        /// The lives that have kept the promise after a fault at the point.
+        package var survived = 0
+        /// The lives in which the point did not come, or that had no verdict.
+        package var missed = 0
+    }
+
+    /// Names that differ from life to life show only in a comparison.
+    package static let minRecordings = 2
+    /// The number of writes in ``RareOperation/writing``.
+    package static let maxSingleWrites = 30
+    package static let maxRecordings = 6
+    private static let maxMisses = 3
+
+    /// These are by the keys of operations, points and trials.
+    var recordings: [String: [Recording]] = [:]
+    var counts: [String: [String: Count]] = [:]
+    /// The points that have broken the promise in this hunt.
+    var broken: Set<String> = []
+    private var points: [RareOperation: [CrashPoint]] = [:]
+    /// The lives that this hunt has added.
+    package private(set) var lives = 0
+    /// Whether an earlier hunt has begun the ledger.
+    package internal(set) var isResumed = false
+
+    package init() {}
+
+    /// False while the ledger knows only that ordinary writes have no points.
+    package var isWorthKeeping: Bool { !points(of: .writing).isEmpty || recordings.count > 1 }
+
+    // MARK: Watching
+
+    package mutating func add(_ recording: Recording, of operation: RareOperation, _ profile: Profile) {
+        lives += 1
+        recordings[operation.key] = (recordings(of: operation) + [recording]).suffix(Self.maxRecordings)
+        listPoints(of: [operation] + (operation.isQuiet ? Array(points.keys) : []), profile)
+    }
+
+    mutating func listPoints(of operations: [RareOperation], _ profile: Profile) {
+        for operation in operations.distinct {
+            let quiet = [RareOperation.writing, .snapshot].prefix { $0 != operation }.map(recordings(of:))
+            points[operation] =
+                isWatched(operation)
+                ? CrashPoint.list(of: operation, in: recordings(of: operation), quiet: quiet, profile) : []
+        }
+    }
+
+    package func recordings(of operation: RareOperation) -> [Recording] { recordings[operation.key] ?? [] }
+    package func points(of operation: RareOperation) -> [CrashPoint] { points[operation] ?? [] }
+
+    /// Each recording of a snapshot has another size, so it is compared with the smaller ones and with ordinary writes.
+    package func isWatched(_ operation: RareOperation) -> Bool {
+        recordings(of: operation).count >= (operation == .snapshot ? 1 : Self.minRecordings)
+    }
+
+    /// Whether the nodes do something to their files that only a burst causes.
+    package var hasSnapshotOfBurst: Bool { thresholds.contains { $0 > 1 } }
+
+    /// The numbers of writes after which the nodes have done something new to their files, and 1 if even a few writes make
+    /// them replace files.
+    package var thresholds: [Int] {
+        let first = (points(of: .writing) + points(of: .snapshot)).filter { $0.isFirst && $0.deed.call != nil }
+        let renames = first.filter { $0.deed.call?.operation == .rename }.map(\.writes)
+        return first.filter { $0.operation == .snapshot && $0.writes > Self.maxSingleWrites }.map(\.writes).distinct
+            + (renames.contains(where: (1...Self.maxSingleWrites).contains) ? [1] : [])
+    }
+
+    // MARK: Trying
+
+    /// Counts a life that has broken no promise.
+    package mutating func count(_ trial: PointTrial, _ history: History, hasVerdict: Bool) {
+        lives += 1
+        var count = count(of: trial)
+        let fault = history.faults.first { $0.active.fault.trigger != nil && ($0.hadEffect || !$0.kind.kills) }
+        if hasVerdict, history.omittedFaults.isEmpty, let fault, isAtPoint(fault.active, trial.point) {
+            count.survived += 1
+        } else {
+            count.missed += 1
+        }
+        counts[trial.point.key, default: [:]][trial.key] = count
+    }
+
+    /// A wide pattern such as `*.tmp` may have caught a file of another kind, such as `index.tmp`.
+    private func isAtPoint(_ fault: ActiveFault, _ point: CrashPoint) -> Bool {
+        guard let wanted = point.deed.call, let file = fault.call?.name else { return true }
+        return !(points(of: point.operation) + points(of: .writing)).compactMap(\.deed.call).contains {
+            $0.operation == wanted.operation && $0.file.count > wanted.file.count && $0.matches(file: file)
+        }
+    }
+
+    /// Notes that a fault at a point has broken the promise. The point then needs no further trials.
+    package mutating func noteBreach(at point: CrashPoint) {
+        lives += 1
+        broken.insert(point.key)
+    }
+
+    package func count(of trial: PointTrial) -> Count { counts[trial.point.key]?[trial.key] ?? Count() }
+    package func isBroken(_ point: CrashPoint) -> Bool { broken.contains(point.key) }
+
+    package func isTried(_ point: CrashPoint) -> Bool {
+        isBroken(point) || counts[point.key]?.values.contains { $0.survived > 0 } == true
+    }
+
+    /// Returns whether the hunt has given up waiting for a point.
+    package func isUnreached(_ point: CrashPoint) -> Bool {
+        !isTried(point) && counts[point.key]?.values.reduce(0) { $0 + $1.missed } ?? 0 >= Self.maxMisses
+    }
+
+    package func isOpen(_ trial: PointTrial) -> Bool {
+        let count = count(of: trial)
+        return count.survived == 0 && count.missed < Self.maxMisses && !isBroken(trial.point)
+            && !isUnreached(trial.point)
+    }
+
+    /// Returns whether two crashes seem to hit the same gap in a program's work: an operation makes both calls, and the
+    /// program has survived no plain kill between them.
+    package func areInOneGap(_ one: Fault.Trigger, _ other: Fault.Trigger, _ profile: Profile) -> Bool {
+        points.values.flatMap { Dictionary(grouping: $0, by: \.node).values }.contains { steps in
+            let moments = steps.flatMap { [(point: $0, side: PointTrial.Side.before), (point: $0, side: .after)] }
+            let ends = [one, other].compactMap { trigger in
+                moments.firstIndex {
+                    $0.point.deed.call?.isLike(trigger.fileCall) == true && ($0.side == .after) == trigger.isAfterCall
+                }
+            }.sorted()
+            guard ends.count == 2 else { return false }
+            return !moments[ends[0]..<ends[1]].dropFirst().contains { point, side in
+                PointTrial.all(at: [point], profile).contains {
+                    ($0.kind, $0.side, $0.manner) == (.kill, side, .plain) && count(of: $0).survived > 0
+                }
+            }
+        }
+    }
+}

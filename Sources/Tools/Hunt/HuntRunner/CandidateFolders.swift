@@ -1,0 +1,43 @@
+import Basics
+import ClusterFiles
+import Copies
+import HuntSearch
+import Posix
+
+/// Holds the nodes' folders of each story that may become a finding's short story.
+///
+/// Folders can be copied only at the end of a life, but the shrinker may choose that life's story much later. The copies
+/// lie in the temporary clusters, so they go away with those even if the hunt is killed.
+struct CandidateFolders {
+    /// By the places of the candidates.
+    private var copies: [Int: Result<(folders: KeptFolders, mesh: TemporaryMesh), SystemCallError>] = [:]
+
+    /// Call this before the life's cluster is reset.
+    mutating func add(_ life: Life, _ evidence: Evidence, as place: Int, in shrinker: Shrinker) {
+        let others = copies.keys.filter { !shrinker.contenders.contains($0) }
+        for dropped in [place] + others { remove(dropped) }
+        let mesh = life.cluster.mesh
+        let folders = KeptFolders(path: "\(mesh.layout.stateFolder)/kept-\(place)")
+        copies[place] = Result { () throws(SystemCallError) in
+            _ = try folders.save(from: mesh, story: life.story.text(comments: evidence.sentences))
+            return (folders, mesh)
+        }
+    }
+
+    /// Gives a finding the folders of a candidate, or none. Returns why they are missing; nil if they are there.
+    func install(_ place: Int, as target: KeptFolders) throws(SystemCallError) -> String? {
+        guard try target.delete() else { return "\(target.path) is not the hunt's" }
+        guard let (folders, mesh) = try copies[place]?.get() else { return "many other stories had seemed better" }
+        _ = try target.save(from: folders, in: mesh)
+        return nil
+    }
+
+    mutating func removeAll() {
+        for place in copies.keys { remove(place) }
+    }
+
+    private mutating func remove(_ place: Int) {
+        // What cannot be deleted now goes with its cluster.
+        _ = try? copies.removeValue(forKey: place)?.get().folders.delete()
+    }
+}

@@ -1,0 +1,105 @@
+import Basics
+import CommandKit
+import HuntModel
+import HuntSearch
+import HuntStories
+import Workload
+
+/// Groups breaches with the findings that hunt.yaml sets aside, and with the earlier findings of this hunt.
+extension Hunt {
+    /// Reads the stories that hunt.yaml names as `known`.
+    func loadKnownStories() throws(Failure) {
+        report.known = try setup.plan.known.distinct.map { name throws(Failure) in
+            let file = StoryFile(namedInPlan: name, in: setup.layout)
+            do throws(Failure) {
+                return .init(file: file, story: try file.load(roles: setup.cluster.memberRoleNames, jobs: setup.jobs))
+            } catch {
+                let place = setup.plan.places["known"] ?? "known"
+                throw Failure(
+                    .configuration,
+                    "\(place): \(error.message)",
+                    advice: "Mend the story, or take it out of `known`"
+                )
+            }
+        }
+    }
+
+    /// Plays each known story until it breaks the promise, to see what its breach looks like. The story of a bug that has
+    /// been mended must not hide a new one.
+    func playKnownStories(_ hunter: Hunter) throws(Failure) {
+        for (index, entry) in report.known.enumerated() {
+            if let obstacle = obstacle(to: entry.story, hunter.profile) {
+                tell("\(entry.file.path) sets nothing aside, because this hunt cannot play it: \(obstacle)")
+                continue
+            }
+            var lives = 0
+            var wantsMore: Bool { report.known[index].evidence == nil }
+            line.show { "playing the known finding \(entry.file.path)" }
+            try hunter.run { running in
+                wantsMore && lives + running.count < Shrinker.repetitions
+                    ? Attempt(entry.story, for: .repetition(candidate: 0)) : nil
+            } wants: { _ in
+                wantsMore
+            } ended: { life throws(Failure) in
+                lives += 1
+                if let breach = life.breach { report.known[index].evidence = try Evidence(of: breach, in: life, setup) }
+            }
+            guard wantsMore else { continue }
+            tell(
+                "\(entry.file.path) sets nothing aside, because it has kept the promise in \(ReadableText.lives(lives)); "
+                    + "if its bug is mended, take it out of `known`"
+            )
+        }
+    }
+
+    private func obstacle(to story: Story, _ profile: Profile) -> String? {
+        if story.nodes != profile.size { return "it has \(ReadableText.count(story.nodes, "node"))" }
+        if story.startsOld || story.mixesVersions, setup.oldVersion == nil { return "it needs the old version" }
+        if !profile.compares, story.requests.contains(where: { $0.expectation != nil }) {
+            return "it needs a request cas"
+        }
+        return story.faults.lazy.compactMap(profile.obstacle).first
+    }
+
+    /// Counts a breach for the finding that it looks like, and returns that finding's file; nil if it looks like none.
+    func group(_ likeness: Likeness, of life: Life, _ hunter: Hunter) -> StoryFile? {
+        for list in [\HuntReport.known, \.stories] {
+            let place = report[keyPath: list].firstIndex {
+                $0.evidence?.likeness.covers(likeness, hunter.profile) == true
+            }
+            guard let place else { continue }
+            report[keyPath: list][place].alike += 1
+            if case .trial(let trial) = life.attempt.errand {
+                hunter.profile.points.noteBreach(at: trial.point)
+            }
+            // The crashes belong to the finding, and must not make the verdict unknown.
+            var history = life.history
+            history.crashes = []
+            report.coverage.count(history)
+            return report[keyPath: list][place].file
+        }
+        return nil
+    }
+
+    /// Shrinks a breach, and returns whether it is a new finding. Its short story may turn out to look like an earlier one.
+    func isNewFinding(_ life: Life, _ evidence: Evidence, _ hunter: Hunter) throws(Failure) -> Bool {
+        let notes = report.notes
+        guard try follow(life, evidence, hunter) else {
+            report.coverage.count(life.history)
+            return false
+        }
+        let entry = report.stories.removeLast()
+        guard let earlier = group((entry.evidence ?? evidence).likeness, of: life, hunter) else {
+            report.stories.append(entry)
+            if case .trial(let trial) = life.attempt.errand {
+                hunter.profile.points.noteBreach(at: trial.point)
+            }
+            return true
+        }
+        report.notes = notes
+        report.needsWholeWait = false
+        try entry.file.delete()
+        try print("  this looks like \(earlier.path), so it is counted there, and \(entry.file.path) is deleted")
+        return false
+    }
+}

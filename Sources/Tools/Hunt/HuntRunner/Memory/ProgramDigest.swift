@@ -1,0 +1,86 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import ControlAPI
+import Hashing
+import JSON
+import Posix
+
+/// Identifies a program and its description, so that a hunt does not count points that another program has survived.
+///
+/// It goes by the contents of files, because each checkout in CI gives them new times.
+struct ProgramDigest {
+    /// Once so much has been read, the remaining files count by their size and time. The smallest are read first.
+    private static let maxBytes: Int64 = 64 << 20
+
+    private let parts: [(name: String, digest: String)]
+
+    /// - Parameter processes: those of the running nodes, whose executables a start script may have chosen.
+    init(_ setup: HuntSetup, processes: [Int]) {
+        let layout = setup.layout
+        let executables = processes.compactMap { try? Directory.linkTarget("/proc/\($0)/exe") }
+        let own = [layout.configFile, layout.path(of: "hunt.yaml")]
+        let files = Self.files(of: setup).union(executables).filter {
+            !own.contains($0) && !$0.isWithin(layout.path(of: "hunt")) && !$0.isWithin(layout.stateFolder)
+        }
+        parts = [
+            ("cluster.yaml or the number of nodes", String(setup.cluster.json.text().stableHash)),
+            ("hunt.yaml", Self.digest(of: [own[1]])),
+            ("the old version", String((setup.oldVersion?.command ?? []).joined(separator: "\n").stableHash)),
+            ("the program", Self.digest(of: files)),
+        ]
+    }
+
+    var json: JSONValue { parts.reduce([:]) { $0.adding($1.name, .string($1.digest)) } }
+
+    /// Returns the name of a part that differs from the ``json`` of an earlier digest.
+    func change(since earlier: FieldReader) throws(DocumentError) -> String? {
+        for (name, digest) in parts where try earlier.string(name) != digest { return name }
+        return nil
+    }
+
+    /// Returns the templates, the files that commands name, and the `sources`. Without that key, these are the project's
+    /// code and whatever git tracks. Other files, such as the saved output of a hunt, do not count.
+    private static func files(of setup: HuntSetup) -> Set<String> {
+        let (cluster, layout) = (setup.cluster, setup.layout)
+        var tree = SourceTree()
+        for template in cluster.templates {
+            tree.addTemplate(at: layout.path(of: template), isNode: cluster.original != nil, below: layout.directory)
+        }
+        for texts in cluster.allRoles.compactMap(\.sources) { tree.add(SourcePatterns(texts, in: layout.directory)) }
+        var files = Array(tree.files.keys)
+        if cluster.guessesSources {
+            let project = ProjectSources(around: layout.directory)
+            files += project.paths.filter { project.tracked.contains($0) || NodeTemplate.isCode($0) }
+        }
+        let named = NamedPaths(of: cluster, in: layout)
+        files += named.absolute.union(named.relative).filter { !$0.isWithin("/proc") && !$0.isWithin("/dev") }
+        files += cluster.foundingMembers.flatMap(\.worker.environmentFiles).map { layout.path(of: $0) }
+        let commands = cluster.foundingMembers.flatMap(\.program.command) + (setup.oldVersion?.command ?? [])
+        let folders =
+            (CurrentProcess.environment()["PATH"] ?? "").split(separator: ":") + [layout.nodePath("node-0")[...]]
+        for word in Set(commands.flatMap { $0.split(whereSeparator: \.isWhitespace) }) where !word.hasPrefix("/dev/") {
+            files += word.hasPrefix("/") ? [String(word)] : folders.map { "\($0)/\(word)" }
+        }
+        return Set(files.map(File.normalised))
+    }
+
+    /// Takes the files' names but not their folders, which differ from one checkout to the next.
+    private static func digest(of paths: Set<String>) -> String {
+        var files: [FileInfo.Identity: (path: String, info: FileInfo)] = [:]
+        for path in paths {
+            guard let info = try? FileInfo(at: path, followingLinks: true), info.kind == .regular else { continue }
+            files[info.identity] = (path, info)
+        }
+        var room = maxBytes
+        var digests: Set<String> = []
+        for (path, info) in files.values.sorted(on: { ($0.info.sizeInBytes, $0.path) }, by: <) {
+            room -= info.sizeInBytes
+            let bytes = room < 0 ? nil : try? File.read(path, limitInBytes: Int(maxBytes))
+            let contents =
+                bytes.map { SHA256.hash($0).description } ?? "\(info.sizeInBytes) \(info.modifiedMilliseconds)"
+            digests.insert("\(File.split(Directory.resolved(path)).name) \(contents)")
+        }
+        return String(digests.reduce(0) { $0 &+ $1.fingerprint })
+    }
+}

@@ -1,0 +1,117 @@
+"""The hunt goes through the points of each operation, keeps its ledger, and groups its findings."""
+
+import json
+import re
+import shutil
+import signal
+import sys
+
+import pytest
+
+from cluster import SUPPORT
+from eventually import eventually
+from hunted import AGAIN, BROKEN, WRONG_FILE
+
+REQUESTS = 'write: {line: "ADD {value}", yes: ^OK, timeout: 15s}\nread: {line: LIST, yes: ^OK, timeout: 15s}\n'
+HUNT = "hunt", "--clusters", 2
+AT_COMPACT = "0ms kill caller for 20ms after 1 unlink data", "100ms command compact node-1", "2000ms read at node-1"
+
+
+@pytest.fixture
+def steps(store):
+    """Returns a function that makes the store's folder that of programs/steps.py."""
+
+    def prepare(*gaps, commands=("compact",), more=""):
+        shutil.copy(SUPPORT / "programs/steps.py", store.folder)
+        command = json.dumps([sys.executable, "-S", "../steps.py", *gaps])
+        store.write("cluster.yaml", f"nodes: 1\ntemplate: none\nworker: {{command: {command}}}\n")
+        requests = json.dumps({name: {"line": name.upper(), "yes": "^OK", "timeout": "15s"} for name in commands})
+        store.promises(requests=REQUESTS, settle="100ms", more=f"volume: 0\nfaults: [kill]\ncommands: {requests}\n{more}")
+        return store
+
+    return prepare
+
+
+def brief_hunt(store):
+    report = json.loads(store.run(*HUNT, "--seconds", 1, "--json", code=None).stdout)
+    assert not report["broken"], report
+    return report
+
+
+def test_a_gap_in_a_command_is_found_and_its_folders_belong_to_the_story(steps):
+    store = steps("compact")
+    [story] = store.report(*HUNT, code=BROKEN)["stories"]
+    told = "\n".join(story["steps"])
+    assert "an operator runs compact" in told and re.search("after it deletes data|before it renames compact-", told)
+    assert (store.folder / story["file"]).read_text() in (store.folder / story["folders"] / "README.txt").read_text()
+
+
+@pytest.mark.parametrize("gap", ["start", "stop"])
+def test_a_node_is_crashed_while_the_story_waits_for_it(steps, gap):
+    story = steps(gap).finding("0ms kill caller for 20ms after 1 unlink data", "200ms restart node-1 for 20ms", nodes=1)
+    assert any("killed just after it deletes data" in step for step in story["steps"])
+
+
+def test_a_held_call_is_told_although_its_fault_never_began(steps):
+    hold = "0ms kill for 20ms before 1 rename compact-* taking 4000ms"
+    story = steps("compact").finding(hold, "200ms command compact node-1", "2000ms kill for 20ms", nodes=1)
+    assert re.fullmatch(r"the disk holds node-1's call to rename compact-\w+\.new, for up to 4.* s", story["steps"][1])
+
+
+def test_the_next_hunt_goes_on_unless_something_has_changed(steps):
+    store = steps()
+    ledger = store.folder / "hunt/points.ledger"
+    with store.start(*HUNT) as hunt:
+        eventually(lambda: ledger.exists() and '"survived":1' in ledger.read_text(), "a point is tried", within=100)
+        hunt.send_signal(signal.SIGINT)
+        assert re.search(r"compact: [12] of 2 points tried", hunt.communicate()[0])
+    saved = ledger.read_text()
+    store.write("report.json", "{}")
+    report = brief_hunt(store)
+    assert "going on with the points" in "".join(report["notes"])
+    assert report["points"]["operations"][1]["tried"] > 0
+
+    store.write("steps.py", (store.folder / "steps.py").read_text() + "# changed\n")
+    for text, note in (
+        (saved, "the program has changed"),
+        (saved.replace('"survived":1', '"survived":2'), "is damaged"),
+        (saved.replace('"format":1', '"format":0'), "is of another release"),
+    ):
+        ledger.write_text(text)
+        assert note in "".join(brief_hunt(store)["notes"])
+
+
+def test_a_known_finding_is_named_and_hides_no_other(steps):
+    store = steps("compact", "move", commands=("compact", "move"), more="known: [hunt/1.story]\n")
+    store.story(*AT_COMPACT, nodes=1)
+    report = store.report(*HUNT, "--junit", "result.xml", code=BROKEN)
+    assert "an operator runs move" in "".join(report["stories"][0]["steps"])
+    assert {name: result for name, (result, _) in store.junit().items()} == {"hunt/1.story": "skipped", "hunt/2.story": "failure"}
+
+
+def test_a_known_story_has_to_exist(steps):
+    store = steps(more="known: [7]\n")
+    assert re.search(r"hunt.yaml:\d+: there is no story hunt/7.story", store.run(*HUNT, code=WRONG_FILE).stderr)
+
+
+@pytest.mark.long
+def test_a_known_finding_fails_only_hunt_again(steps):
+    store = steps("compact", more="known: [hunt/1.story]\n")
+    store.story(*AT_COMPACT, nodes=1)
+    assert store.report(*HUNT, "--seconds", 25)["known"][0]["alike"] > 0
+    store.run(*AGAIN, code=BROKEN)
+
+
+@pytest.mark.long
+def test_a_mended_story_sets_nothing_aside(steps):
+    store = steps(more="known: [hunt/1.story]\n")
+    store.story(*AT_COMPACT, nodes=1)
+    assert "hunt/1.story sets nothing aside" in "".join(brief_hunt(store)["notes"])
+
+
+@pytest.mark.long
+def test_keep_going_saves_each_bug_once(steps):
+    store = steps("compact", "move", commands=("compact", "move"))
+    stories = store.report(*HUNT, "--keep-going", "--seconds", 40, code=BROKEN)["stories"]
+    assert sorted(re.search(r"runs (\w+)", "\n".join(story["steps"]))[1] for story in stories) == ["compact", "move"]
+    assert all(story["alike"] > 0 for story in stories)

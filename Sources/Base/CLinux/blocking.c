@@ -133,12 +133,14 @@ static int is_stream_socket(int descriptor) {
     return getsockopt(descriptor, SOL_SOCKET, SO_TYPE, &type, &(socklen_t){sizeof type}) == 0 && type == SOCK_STREAM;
 }
 
+static int is_socket_or_terminal(int descriptor) { return is_stream_socket(descriptor) || isatty(descriptor); }
+
 static int is_stream(int descriptor) {
     struct stat status;
-    return (fstat(descriptor, &status) == 0 && S_ISFIFO(status.st_mode)) || is_stream_socket(descriptor);
+    return (fstat(descriptor, &status) == 0 && S_ISFIFO(status.st_mode)) || is_socket_or_terminal(descriptor);
 }
 
-static int is_full_stream_socket(int descriptor) { return is_stream_socket(descriptor) && is_full(descriptor); }
+static int is_full_socket_or_terminal(int descriptor) { return is_socket_or_terminal(descriptor) && is_full(descriptor); }
 
 static int has_more_bytes(pid_t thread, uint64_t vector, uint64_t count, uint64_t bytes) {
     uint64_t sum = 0;
@@ -157,6 +159,9 @@ static int writes_more(const struct linux_call *call, uint64_t bytes) {
     switch (call->number) {
     case __NR_write: return arguments[2] > bytes;
     case __NR_sendto: return !(arguments[3] & MSG_DONTWAIT) && arguments[2] > bytes;
+    // This call also returns early at the end of its file, but it has not waited for room then.
+    case __NR_sendfile: return arguments[3] > bytes && blocks_on(call, 0, is_full);
+    case __NR_pwritev2:
     case __NR_writev: return has_more_bytes(call->thread, arguments[1], arguments[2], bytes);
     case __NR_sendmsg:
         if (arguments[2] & MSG_DONTWAIT || linux_read_memory(call->thread, arguments[1], &message, sizeof message) < 0) return 0;
@@ -165,11 +170,21 @@ static int writes_more(const struct linux_call *call, uint64_t bytes) {
     }
 }
 
+// Returns whether a call is a read with MSG_WAITALL of more than these bytes. A signal ends it early, like a write.
+static int awaits_more(const struct linux_call *call, uint64_t bytes) {
+    const uint64_t *arguments = call->arguments;
+    struct msghdr message = {0};
+    if (call->number == __NR_recvfrom) return arguments[3] & MSG_WAITALL && arguments[2] > bytes;
+    return call->number == __NR_recvmsg && arguments[2] & MSG_WAITALL &&
+           linux_read_memory(call->thread, arguments[1], &message, sizeof message) >= 0 &&
+           has_more_bytes(call->thread, (uintptr_t)message.msg_iov, message.msg_iovlen, bytes);
+}
+
 int linux_write_ended_early(const struct linux_call *call, uint64_t written) {
-    return writes_more(call, written) && blocks_on(call, 0, is_stream);
+    return (writes_more(call, written) || awaits_more(call, written)) && blocks_on(call, 0, is_stream);
 }
 
 int linux_stop_may_shorten_write(const struct linux_call *call) {
-    // A pipe takes up to PIPE_BUF bytes whole (pipe(7)), and a socket splits so few only when it is full.
-    return linux_write_ended_early(call, PIPE_BUF) || (writes_more(call, 1) && blocks_on(call, 0, is_full_stream_socket));
+    // A pipe takes up to PIPE_BUF bytes whole (pipe(7)), and a socket or terminal splits so few only when it is full.
+    return linux_write_ended_early(call, PIPE_BUF) || (writes_more(call, 1) && blocks_on(call, 0, is_full_socket_or_terminal));
 }

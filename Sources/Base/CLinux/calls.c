@@ -130,13 +130,16 @@ int linux_lowest_duplicate(const struct linux_call *call) {
 }
 
 int64_t linux_status_number(pid_t thread, const char *label, int base) {
-    char path[32], text[8192] = {0};
+    char path[32], text[1024];
     snprintf(path, sizeof path, "/proc/%d/status", thread);
-    int file = open(path, O_RDONLY | O_CLOEXEC);
-    if (file < 0) return -1;
-    const char *line = read(file, text, sizeof text - 1) > 0 ? strstr(text, label) : NULL;
-    close(file);
-    if (line) return (int64_t)strtoull(line + strlen(label), NULL, base);
+    FILE *file = fopen(path, "re");
+    if (!file) return -1;
+    // The list of groups has no useful limit, so the file is read line by line.
+    size_t length = strlen(label);
+    int is_found = 0;
+    while (!is_found && fgets(text, sizeof text, file)) is_found = strncmp(text, label, length) == 0;
+    fclose(file);
+    if (is_found) return (int64_t)strtoull(text + length, NULL, base);
     errno = ESRCH;
     return -1;
 }
@@ -146,7 +149,7 @@ int linux_open_thread(pid_t thread) {
     int pidfd = (int)syscall(SYS_pidfd_open, thread, O_EXCL);
     if (pidfd < 0) pidfd = (int)syscall(SYS_pidfd_open, thread, 0);
     if (pidfd >= 0) return pidfd;
-    int64_t process = linux_status_number(thread, "\nTgid:", 10);
+    int64_t process = linux_status_number(thread, "Tgid:", 10);
     return process < 0 ? -1 : (int)syscall(SYS_pidfd_open, process, 0);
 }
 

@@ -85,8 +85,8 @@ static int is_in_mask(pid_t thread, const char *label, int signal) {
 }
 
 static int ignores(pid_t thread, int signal) {
-    if (signal == SIGCHLD || signal == SIGURG || signal == SIGWINCH) return !is_in_mask(thread, "\nSigCgt:", signal);
-    return signal != 0 && is_in_mask(thread, "\nSigIgn:", signal);
+    if (signal == SIGCHLD || signal == SIGURG || signal == SIGWINCH) return !is_in_mask(thread, "SigCgt:", signal);
+    return signal != 0 && is_in_mask(thread, "SigIgn:", signal);
 }
 
 // Lets such a wait fail because its process has stopped, as it does without a tracer.

@@ -154,6 +154,15 @@ def test_a_write_that_tracing_has_shortened_is_named(server):
     eventually(lambda: "blocking write return early" in str(cluster.status()["interruptions"]), "status names the write")
 
 
+def test_so_is_a_shortened_write_to_a_terminal(server):
+    cluster = server(
+        "from subprocess import PIPE, Popen; signal.signal(signal.SIGIO, print); screen, terminal = os.openpty(); "
+        "Popen(['head', '-c1'], stdin=screen, stdout=PIPE); os.write(terminal, bytes(1 << 22))"
+    )
+    cluster.do("up")
+    eventually(lambda: "blocking write return early" in str(cluster.status()["interruptions"]), "status names the write")
+
+
 def test_a_guarded_node_pauses_exits_and_outlives_its_daemon_like_any_other(server):
     cluster = server(f"{TIMER}; signal.signal(signal.SIGUSR1, lambda *_: os._exit(9)); print(os.getpid())")
     cluster.do("up")

@@ -170,6 +170,6 @@ package enum SystemCallFilters {
 
 /// Returns the number behind a label in the status of a thread (proc_pid_status(5)); nil if it cannot be read.
 func statusNumber(_ label: String, of thread: Int32) -> Int32? {
-    let number = linux_status_number(thread, "\n" + label, 10)
+    let number = linux_status_number(thread, label, 10)
     return number < 0 ? nil : Int32(exactly: number)
 }

@@ -108,8 +108,8 @@ package final class SignalGuard {
 
     /// The sentence about the ``GuardThread/shortenedWrites``.
     package static let doubtOnWrites =
-        "an ignored signal has made a blocking write return early, only because the signal guard traces the program; "
-        + "check how many bytes a write has taken, or set `signal_guard: off` in cluster.yaml"
+        "an ignored signal has made a blocking write return early, or a read with MSG_WAITALL, only because the signal guard "
+        + "traces the program; check how many bytes such a call has moved, or set `signal_guard: off` in cluster.yaml"
 
     private func start(for process: Int32) {
         if policy == .off {

@@ -93,7 +93,7 @@ struct Procfile {
         if command.prefix(while: { $0 != "'" }).replacing("${", with: "$").contains("$PORT") { return nil }
         let assignments = command.split(whereSeparator: \.isWhitespace).prefix { $0 == "env" || $0.contains("=") }
         guard let word = assignments.last(where: { $0.hasPrefix("PORT=") }),
-            let port = Int(word.dropFirst("PORT=".count))
+            let port = Int(word.dropFirst("PORT=".count).filter { !"\"'".contains($0) })
         else { return nil }
         return (1024...65535).contains(port) ? port : nil
     }

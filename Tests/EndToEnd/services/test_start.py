@@ -73,10 +73,10 @@ def test_variables_come_from_files_that_the_state_does_not_repeat(shop):
     shop.worker(env_file=".env")
     assert "env_file cannot be read" in shop.say("up", code=4)
     shop.write(".env", "A=first\nB=first\nC=first\nPORT=1\nTOKEN=hidden#{{port}}\n")
-    shop.write("web.env", "B=second\nD=${A}#$B$UNSET$$B\n")
+    shop.write("web.env", "B=second\nD=${A}#$B$UNSET$$B\\$B # costs \\$5\n")
     assert "line 4 of .env is skipped" in shop.cluster.do("up")
     values = shop.cluster.do("exec", 1, "printenv", "A", "B", "C", "D", "E", "TOKEN").split()
-    assert values == ["first", "second", "env", "first#second$UNSET$$B", "firstenv", "hidden#{{port}}"]
+    assert values == ["first", "second", "env", "first#second$UNSET$B$B", "firstenv", "hidden#{{port}}"]
     assert "hidden" not in shop.path(".supervisor/state.json").read_text()
     shop.write("web.env", "B=third\n")
     assert "restarted node-1: web.env has changed" in shop.say("up", "--update")

@@ -100,7 +100,7 @@ struct DraftTests {
 
     @Test(arguments: [
         ("PORT=3000 serve", 3000), ("env A=b PORT=3000 sh -c 'serve $PORT'", 3000), ("PORT=3000 serve $PORT", 5000),
-        ("serve PORT=3000", 5000), ("PORT=5100 serve", 5000), ("PORT=70000 serve", 5000),
+        ("PORT='3000' serve", 3000), ("serve PORT=3000", 5000), ("PORT=5100 serve", 5000), ("PORT=70000 serve", 5000),
     ])
     func aProcessKeepsThePortThatItAssigns(command: String, port: Int) throws {
         let text = try translate("web: \(command)\nworker: work", named: "Procfile").text

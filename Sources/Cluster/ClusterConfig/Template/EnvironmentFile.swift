@@ -26,15 +26,15 @@ package struct EnvironmentFile {
                 decoding: text[statement.range].drop { !"=:".utf8.contains($0) }.dropFirst(),
                 as: UTF8.self
             )
-            let isLiteral = raw.first { !$0.isWhitespace } == "'" || !written.contains("$")
+            let isLiteral = raw.first { !$0.isWhitespace } == "'"
+            let known = variables.merging(values) { _, own in own }
+            let value = isLiteral || !written.contains("$") ? written : Self.expand(raw, by: known)
             if let reason = ConfigSection.reservedVariables[key] {
                 skipped.append((statement.line, "\(key) cannot be set: \(reason)"))
-                if key == "PORT" { portsByLine[statement.line] = Int(written) }
-            } else if isLiteral || raw.contains("\\$") && statement.oddity != .variable {
-                values[key] = written
-            } else if raw.contains("\\$") {
-                skipped.append((statement.line, "it has both ${…} and \\$; write $${ for a literal ${"))
-            } else if let value = Self.expand(written, by: variables.merging(values) { _, own in own }) {
+                if key == "PORT" { portsByLine[statement.line] = value.flatMap { Int($0) } }
+            } else if isLiteral, written.hasSuffix("\\"), raw.contains("\\'#") {
+                skipped.append((statement.line, DotEnvOddity.strayQuote.rawValue))
+            } else if let value {
                 values[key] = value
             } else {
                 skipped.append((statement.line, "it uses a variable that is not set; write ${NAME:-default}"))
@@ -42,16 +42,19 @@ package struct EnvironmentFile {
         }
     }
 
-    /// `$NAME` counts only if that variable is set, because a password may contain a dollar sign.
-    private static func expand(_ text: String, by variables: [String: String]) -> String? {
+    /// Returns the value that stands behind the `=`, with its variables. `\$` and `$$` are plain dollar signs, and `$NAME`
+    /// counts only if that variable is set, because a password may contain a dollar sign.
+    private static func expand(_ raw: String, by variables: [String: String]) -> String? {
+        // Unicode reserves these two characters for private use.
+        let (dollar, backslashes) = ("\u{10FFFC}", "\u{10FFFD}")
+        let marked = raw.replacing(#"\\"#, with: backslashes).replacing("\\$", with: dollar)
+            .replacing("$$", with: dollar).replacing(backslashes, with: #"\\"#)
+        let text = Array(DotEnvParser(Array("A=\(marked)".utf8))).first?.value ?? ""
         let pieces = text.split(separator: "$", omittingEmptySubsequences: false)
-        let braced = pieces.indices.dropFirst().map { index -> String in
-            let piece = pieces[index]
-            // Braces would turn `$$NAME` into the escape `$${`, and so end up in the value.
-            if index > 1, pieces[index - 1].isEmpty { return "$\(piece)" }
+        let braced = pieces.dropFirst().map { piece -> String in
             let name = piece.prefix { $0 == "_" || $0.isLetter || $0.isNumber }
             return variables[String(name)] == nil ? "$\(piece)" : "${\(name)}\(piece[name.endIndex...])"
         }
-        return Variables.replace(in: pieces[0] + braced.joined(), by: variables)
+        return Variables.replace(in: pieces[0] + braced.joined(), by: variables)?.replacing(dollar, with: "$")
     }
 }

@@ -59,10 +59,13 @@ extension OpenAPI {
             "PowerCut": object([
                 "nodes": list(text), "notes": list(text),
                 "lost": list(
-                    object([
-                        "node": text, "file": text, "offset": count, "bytes": count, "torn": flag,
-                        "text": optional("string"),
-                    ])
+                    object(
+                        [
+                            "node": text, "file": text, "offset": count, "bytes": count, "torn": flag,
+                            "text": optional("string"), "truncation": flag,
+                        ],
+                        optional: ["truncation"]
+                    )
                 ),
             ]),
             "LogLine": object(["node": text, "time": time, "line": text]),

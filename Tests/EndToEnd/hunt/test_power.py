@@ -134,6 +134,12 @@ def test_other_syncs_count_too(cluster, call):
     assert content(cluster, "log") == "a"
 
 
+def test_an_undone_truncation_is_not_called_a_loss_of_bytes(cluster):
+    do(cluster, "f = put('log', 'abcdef'); os.fsync(f); os.ftruncate(f, 2)")
+    said = cluster.do("kill", 1, "--power", "--for", "1h")
+    assert said == "node-1/log gets back 4 bytes, because its truncation was not synchronised\n"
+
+
 def test_an_append_is_torn_and_the_rest_survives_the_next_cut(cluster):
     do(cluster, "os.fsync(put('log', 'one\\n')); put('log', 'second\\n')")
     said = cluster.do("kill", 1, "--power", "--torn", "50%", "--for", "1h")

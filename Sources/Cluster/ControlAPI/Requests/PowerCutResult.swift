@@ -38,6 +38,8 @@ package struct FileLoss: Equatable, Sendable {
     package let isTorn: Bool
     /// The first of the lost bytes; nil unless they are text.
     package let text: String?
+    /// Whether the lost change is a truncation, so that the bytes are back.
+    package var isTruncation = false
 
     package init(node: String, file: String, offset: Int, bytes: Int, isTorn: Bool, text: String?) {
         (self.node, self.file, self.offset, self.bytes, self.isTorn, self.text) = (
@@ -49,19 +51,26 @@ package struct FileLoss: Equatable, Sendable {
         (node, file) = (try fields.string("node"), try fields.string("file"))
         (offset, bytes) = (try fields.integer("offset", in: 0...Int.max), try fields.integer("bytes", in: 0...Int.max))
         (isTorn, text) = (try fields.bool("torn"), try fields.optional("text", fields.string))
+        isTruncation = try fields.optional("truncation", fields.bool) ?? false
     }
 
     package var json: JSONValue {
-        [
+        let loss: JSONValue = [
             "node": .string(node), "file": .string(file), "offset": .integer(offset), "bytes": .integer(bytes),
             "torn": .bool(isTorn), "text": .optional(text, JSONValue.string),
         ]
+        return isTruncation ? loss.adding("truncation", true) : loss
     }
 
     package var isTornInsideSector: Bool { isTorn && !offset.isMultiple(of: FileTear.sectorBytes) }
 
     /// The loss in words, as in `node-1/log loses 3 bytes that were not synchronised ("v1\n")`.
     package var sentence: String {
+        if isTruncation {
+            return ReadableText.onOneLine(
+                "\(file) gets back \(ReadableText.count(bytes, "byte")), because its truncation was not synchronised"
+            )
+        }
         let quote = text.map {
             " (\"\($0.replacing("\r\n", with: "\\r\\n").replacing("\n", with: "\\n"))\($0.utf8.count < bytes ? "…" : "")\")"
         }

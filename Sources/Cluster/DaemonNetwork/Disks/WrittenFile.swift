@@ -72,7 +72,16 @@ final class WrittenFile {
         let first = current.bytes(at: lost.offset, count: min(lost.bytes, Self.maxQuoteBytes))
         let isText = !first.isEmpty && first.allSatisfy { (0x20...0x7E).contains($0) || "\r\n\t".utf8.contains($0) }
         let text = isText ? String(decoding: first, as: UTF8.self) : nil
-        return FileLoss(node: node, file: name, offset: lost.offset, bytes: lost.bytes, isTorn: torn != nil, text: text)
+        var loss = FileLoss(
+            node: node,
+            file: name,
+            offset: lost.offset,
+            bytes: lost.bytes,
+            isTorn: torn != nil,
+            text: text
+        )
+        loss.isTruncation = lost.offset >= current.size
+        return loss
     }
 
     /// Returns whether the file has an unsynchronised append that crosses a sector boundary.

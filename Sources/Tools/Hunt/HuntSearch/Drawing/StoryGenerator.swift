@@ -112,6 +112,10 @@ package struct StoryGenerator: Sendable {
     /// Single faults come first, unless the user has named commands or an earlier hunt has tried those faults.
     private mutating func nextOfPlan(for profile: Profile, within time: Duration, beside running: [Attempt]) -> Attempt?
     {
+        // A verdict needs two faults that outlast a slow election, and a short hunt has few lives for such a program.
+        if profile.electionTime != nil, !profile.hasLeader, profile.oldVersion == nil, drawn < 2 * Self.seriesCycle {
+            return nil
+        }
         let isEager = drawn > 0 && (profile.kinds.contains(.command) || profile.points.isResumed)
         return isEager || recovery.hasBegun(within: time) ? plan.next(for: profile, within: time, beside: running) : nil
     }

@@ -79,7 +79,7 @@ struct Procfile {
         let servers = processes.prefix { $0.name != Self.release }
         var ports = servers.indices.map { first + $0 * Self.portDistance }
         for index in servers.indices {
-            // The page has `base_port`, and the job has the port that follows from its number.
+            // Two more ports are reserved: `base_port` for the web page, and the default port of the release job.
             let taken = ports + [first - 1] + (servers.count < processes.count ? [first + servers.count] : [])
             if let own = Self.assignedPort(in: servers[index].command), !taken.contains(own) { ports[index] = own }
         }

@@ -24,7 +24,7 @@ package struct ProcessThread {
         if ThreadState(of: id) != nil { _ = kill(process, SIGCONT) }
     }
 
-    /// Whether the thread has stopped in a blocking write that may now return early. /proc shows the number and the
+    /// Whether stopping the thread may have cut a blocking write short. /proc shows the number and the
     /// arguments of the call, but not its result (proc_pid_syscall(5)).
     package var mayHaveShortenedWrite: Bool {
         let line = (try? File.read("/proc/\(id)/syscall", limitInBytes: 256)) ?? []

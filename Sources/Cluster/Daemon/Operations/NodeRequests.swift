@@ -77,7 +77,8 @@ struct NodeRequests {
         let finish = {
             answer(done) {
                 if awaitsTurn() { return nil }
-                // The node has died on its way to ready, and a kill may keep it down for an hour.
+                // The node exited before it became ready. Answer now, because `kill --for` can postpone its restart far
+                // beyond this request's timeout.
                 if timeToReady != nil, node.state == .backoff { return .success(node.status().json) }
                 // The status of a blocked node says what it waits for.
                 return Self.outcome(of: operation, on: node, before)

@@ -41,7 +41,7 @@ struct InterruptedNodes {
     }
 
     /// Returns a warning for each node that may have had a call interrupted. A gap in the numbers of calls shows only
-    /// at the next call, so the log is also searched, in case the node has crashed at once.
+    /// at the next call. A node that crashes at once makes no further call, so we also search its log for EINTR.
     func sentences(among nodes: [Endpoint], log: (_ node: String) -> [String]) -> [String] {
         var found: [String] = []
         for node in nodes {

@@ -70,7 +70,8 @@ package final class TrapRequests {
         ReadableText.onOneLine([type, summary].first { !$0.allSatisfy(\.isWhitespace) } ?? "message")
     }
 
-    /// Returns the call that a trap has delayed without springing, as when the caller was killed meanwhile.
+    /// Returns the file call that a trap delayed but never reported to its client. That happens if the calling process
+    /// is killed during the delay.
     package func unreportedCall(in name: String) -> FileCallLog.Entry? {
         requests[name].flatMap { $0.waiting == nil ? nil : files.firstDelayedCall(in: $0.id) }
     }

@@ -31,7 +31,8 @@ extension HeldMessage {
 }
 
 extension Fault.Trigger {
-    /// Reads the answer to the release of this trap, and returns a sentence if the trap has delayed a call.
+    /// Parses the daemon's response to releasing this trap. If the trap delayed a file call, returns a step for the
+    /// finding that describes the delay.
     func delayedCalls(in answer: [UInt8], receivedAt now: Duration) throws(DocumentError) -> [Sentence] {
         let fields = try FieldReader(parsing: answer)
         guard let delay, fields.has("delayed") else { return [] }

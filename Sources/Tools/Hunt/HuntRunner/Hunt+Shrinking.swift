@@ -52,7 +52,7 @@ extension Hunt {
     }
 
     /// Shrinks the story and saves each improvement, so that Ctrl-C loses nothing. Once the user has seen a short story,
-    /// the file keeps that story until the hunt prints another. Returns whether any life has broken the promise again.
+    /// the file keeps that story until the hunt prints another. Returns whether shrinking reproduced the breach.
     private func shrink(_ first: Life, _ original: Evidence, in file: StoryFile, _ hunter: Hunter) throws(Failure)
         -> Bool
     {

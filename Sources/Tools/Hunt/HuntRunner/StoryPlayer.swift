@@ -241,7 +241,8 @@ final class StoryPlayer {
         advance()
     }
 
-    /// Releases a trap whose fault has not begun. A call that it has delayed may still be the cause of a breach.
+    /// Releases a trap that never triggered its fault. If the trap delayed a file call, the history records that delay,
+    /// because it may have caused a breach.
     private func disarm(_ index: Int) {
         send(APICall(.releaseTrap, on: trap(of: index))) { [unowned self] answer throws(DocumentError) in
             notes.delayedCalls += try script[index].trigger?.delayedCalls(in: answer, receivedAt: elapsed) ?? []

@@ -111,7 +111,7 @@ extension History {
             fault.kind.isLasting || fault.kind == .command || fault.active.fault.fileCall != nil
                 || fault.kind.kills && fault.active.nodes.count > 1
         }
-        // A command that a crash has interrupted gets no answer, but has done part of its work.
+        // Keep failed commands too: a command that a crash interrupted may have done part of its work.
         let effective = faults.filter { $0.hadEffect || $0.kind == .command }
         excerpt.faults =
             effective.filter(reachesFar)

@@ -17,7 +17,8 @@ package struct CrashPoint: Equatable, Sendable {
     /// The longest time and the most writes that have come before it; see ``Recording/Event``.
     package private(set) var delay: Milliseconds
     package private(set) var writes: Int
-    /// Whether only one node does this in each life. A trap then waits for any node, because it may be another next time.
+    /// Whether only one node made this call or sent this message in each recording. The trap then matches any node,
+    /// because a different node may do it in the next life.
     package let isOfOneNode: Bool
     /// Whether no node has done this earlier in the operation.
     let isFirst: Bool

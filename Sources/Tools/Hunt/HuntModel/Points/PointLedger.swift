@@ -2,7 +2,8 @@ import Basics
 import ControlAPI
 import HuntStories
 
-/// Keeps the recordings of each operation, the points that follow from them, and what has been tried at each point.
+/// Stores the recordings of each operation, the crash points derived from those recordings, and the results of the
+/// trials at each point.
 package struct PointLedger: Sendable {
     package struct Count: Equatable, Sendable {
         /// The lives that have kept the promise after a fault at the point.

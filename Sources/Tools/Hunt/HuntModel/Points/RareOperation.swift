@@ -1,7 +1,8 @@
 import Basics
 import HuntStories
 
-// The hunt watches each operation of a program, lists its steps, and then crashes the program at each of them.
+// The hunt records the file calls and messages of each operation. It then repeats the operation, and crashes a node at
+// one of those calls or messages each time.
 //
 //     RareOperation   something that makes a program do rare work, such as a command or a join
 //     Recording       the calls on files and the messages of one life with that operation

@@ -6,7 +6,8 @@ import Hashing
 import JSON
 import Posix
 
-/// Identifies a program and its description, so that a hunt does not count points that another program has survived.
+/// A fingerprint of the program and its configuration. The hunt discards a saved ledger with a different fingerprint,
+/// because its results belong to another version.
 ///
 /// It goes by the contents of files, because each checkout in CI gives them new times.
 struct ProgramDigest {

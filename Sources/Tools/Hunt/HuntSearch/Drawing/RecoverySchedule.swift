@@ -86,7 +86,8 @@ struct RecoverySchedule: Sendable {
             return Attempt(story, for: .search, by: [.volume], errand: .watch(.snapshot, from: 0))
         }
         var story: Story?
-        // Add no faults while a larger burst is still being tried, unless we have already seen a snapshot.
+        // Bursts with faults wait until the running test of a larger burst size has ended, unless we already know how
+        // many writes trigger a snapshot.
         if isBurstDue, !isProbing || !profile.points.thresholds.isEmpty {
             story = large(&draw, within: time, in: rollout)
         }

@@ -59,7 +59,7 @@ package struct StoryGenerator: Sendable {
             return usualAttempt(at: rollout, by: [], profile, within: time)
         }
         let isUsual = count.isMultiple(of: 2) && !draw.profile.kinds.isEmpty
-        // The points belong to the last part of the search, which has most of the time.
+        // Skip crash points while one version is tested alone. They run in the upgrade phase, which is the longest.
         var unplanned = profile
         unplanned.strategies.remove(.points)
         let attempt = isUsual ? next(for: unplanned, within: time, beside: running) : Attempt(rollout, for: .search)
@@ -109,7 +109,8 @@ package struct StoryGenerator: Sendable {
         return Attempt(story, for: .search, by: strategies)
     }
 
-    /// Single faults come first, unless the user has named commands or an earlier hunt has tried those faults.
+    /// Returns the plan's next attempt, if one is due. The plan starts after the first single-fault stories, or earlier
+    /// if hunt.yaml has commands or the hunt resumes a saved ledger.
     private mutating func nextOfPlan(for profile: Profile, within time: Duration, beside running: [Attempt]) -> Attempt?
     {
         // A verdict needs two faults that outlast a slow election, and a short hunt has few lives for such a program.

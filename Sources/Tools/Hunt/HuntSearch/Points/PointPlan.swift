@@ -50,7 +50,8 @@ struct PointPlan: Sendable {
         return nil
     }
 
-    /// Returns whether the hunt knows enough to play an operation: what quiet running does, and how large a burst may be.
+    /// Returns whether an operation can run yet. The hunt first needs a baseline recording of ordinary writes, and a
+    /// tested burst size.
     private static func isDue(_ operation: RareOperation, _ draw: StoryDraw, within time: Duration) -> Bool {
         let profile = draw.profile
         if operation == .writing { return true }

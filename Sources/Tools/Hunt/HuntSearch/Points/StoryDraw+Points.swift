@@ -2,7 +2,8 @@ import Basics
 import HuntModel
 import HuntStories
 
-/// Writes the stories that play an operation under load, alone or with a fault at one of its points. None is random.
+/// Builds the stories that run an operation under load, either to record it or to inject a fault at one of its crash
+/// points. These stories are deterministic.
 extension StoryDraw {
     /// The shortest and the longest time for which a call is held. Between them, it equals the program's tempo.
     private static let callDelays: ClosedRange<Milliseconds> = 100...1_000

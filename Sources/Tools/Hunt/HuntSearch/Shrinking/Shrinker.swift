@@ -104,7 +104,8 @@ package struct Shrinker: Sendable {
         return "shrinking: \(ReadableText.count(candidates[best].story.stepCount, "step")) left, \(tried) tried"
     }
 
-    /// Whether the best story has broken the promise only with shortened waits, and has kept it twice with the whole time.
+    /// Whether the best story is a false positive: it failed only with shortened timeouts, and passed at least twice
+    /// with the full `settle` time.
     package var isBestRefuted: Bool { !candidates[best].isConfirmed && candidates[best].repetitions.misses > 1 }
 
     /// The story of the finding. If the repetitions show that shrinking has spoilt the best story, that is an earlier one.

@@ -38,6 +38,8 @@ def retry(tmp_path):
         (tmp_path / "test_it.py").write_text(PYTEST_FILE + code)
         (tmp_path / "pytest.ini").write_text(f"[pytest]\npythonpath = {HARNESS}\naddopts = -p data_checks\n")
         command = [Path(__file__).with_name("retry"), ".", sys.executable, "-m", "pytest", "--numprocesses", "1"]
+        # By default, pytest deletes the folders of earlier runs when it exits, which takes minutes after an end-to-end suite.
+        command.append(f"--basetemp={tmp_path}/temporary")
         result = subprocess.run(command, cwd=tmp_path, stderr=subprocess.PIPE, text=True, check=False)
         assert "Traceback" not in result.stderr
         return result.returncode, result.stderr, (tmp_path / "unsteady").read_text()

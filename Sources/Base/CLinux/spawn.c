@@ -46,15 +46,8 @@ static int intercept(struct start *start) {
 
 static int set_up_descriptors(const struct linux_spawn *wanted) {
     int count = wanted->descriptor_count;
-    int sources[count];
-    // First duplicate the sources to numbers above all targets, so that no target overwrites a source.
     for (int index = 0; index < count; index++) {
-        sources[index] = wanted->descriptors[index];
-        if (sources[index] < count) sources[index] = fcntl(sources[index], F_DUPFD, count);
-        if (sources[index] < 0) return -1;
-    }
-    for (int index = 0; index < count; index++) {
-        if (dup2(sources[index], index) < 0) return -1;
+        if (dup2(wanted->descriptors[index], index) < 0) return -1;
     }
     closefrom(count);
     struct rlimit limit;
@@ -89,7 +82,7 @@ static int run_child(void *argument) {
     return fail(start, "execve");
 }
 
-int linux_spawn(const struct linux_spawn *wanted, struct linux_spawned *spawned, const char **step) {
+static int spawn(const struct linux_spawn *wanted, struct linux_spawned *spawned, const char **step) {
     static const size_t stack_bytes = 64 << 10;
     struct start start = {.wanted = wanted, .intercepted = -1, .parent = wanted->ends_with_parent ? getpid() : 0};
     *spawned = (struct linux_spawned){.pid = -1, .process = -1, .intercepted = -1};
@@ -115,6 +108,38 @@ int linux_spawn(const struct linux_spawn *wanted, struct linux_spawned *spawned,
     while (waitpid(pid, NULL, 0) < 0 && errno == EINTR) continue;
     close(spawned->process);
     if (start.intercepted >= 0) close(start.intercepted);
+    return code;
+}
+
+static int is_watched(int descriptor) {
+    return LINUX_FIRST_WATCHED_DESCRIPTOR <= descriptor && descriptor <= LINUX_LAST_WATCHED_DESCRIPTOR;
+}
+
+// Returns the descriptor, or a duplicate, under a number that the child can pass to dup2; -1 and errno if there is none.
+// The number lies above all targets, so that no target overwrites a source. It is not watched, because the filter would
+// suspend that dup2 until the parent answers, while the parent waits for the child's exec.
+static int safe_source(int descriptor, const struct linux_spawn *wanted) {
+    if (descriptor >= wanted->descriptor_count && !(wanted->intercepts && is_watched(descriptor))) return descriptor;
+    int copy = fcntl(descriptor, F_DUPFD_CLOEXEC, wanted->descriptor_count);
+    if (!wanted->intercepts || !is_watched(copy)) return copy;
+    close(copy);
+    copy = fcntl(descriptor, F_DUPFD_CLOEXEC, LINUX_LAST_WATCHED_DESCRIPTOR + 1);
+    // EINVAL means that the limit on open files allows no such number.
+    if (copy < 0 && errno == EINVAL) errno = EMFILE;
+    return copy;
+}
+
+int linux_spawn(const struct linux_spawn *wanted, struct linux_spawned *spawned, const char **step) {
+    int sources[wanted->descriptor_count];
+    int count = 0;
+    while (count < wanted->descriptor_count && (sources[count] = safe_source(wanted->descriptors[count], wanted)) >= 0) count++;
+    struct linux_spawn safe = *wanted;
+    safe.descriptors = sources;
+    *step = "dup2";
+    int code = count < wanted->descriptor_count ? errno : spawn(&safe, spawned, step);
+    for (int index = 0; index < count; index++) {
+        if (sources[index] != wanted->descriptors[index]) close(sources[index]);
+    }
     return code;
 }
 

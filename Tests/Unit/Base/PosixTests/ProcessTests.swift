@@ -330,6 +330,17 @@ private final class Held {
         #expect(try hasConnection(listener))
     }
 
+    /// A daemon with many open files gets such numbers. The filter must not suspend the child's own `dup2`.
+    @Test func aChildTakesADescriptorWithAWatchedNumber() throws {
+        let file = try File.open("/dev/zero", .reading)
+        let high = fcntl(file.rawValue, F_DUPFD_CLOEXEC, InterceptedCall.watchedDescriptors.lowerBound)
+        defer { close(high) }
+        var request = SpawnRequest(command: "/bin/sh", arguments: ["-c", "[ /dev/stdin -ef /dev/zero ]"])
+        request.input = high
+        let process = try request.spawn(intercepting: [.renumber]) { _, _ in }
+        #expect(try process.waitForEnd() == .ended(.code(0)))
+    }
+
     private func hasConnection(_ listener: borrowing FileDescriptor) throws -> Bool {
         if let _ = try listener.accept() { return true }
         return false

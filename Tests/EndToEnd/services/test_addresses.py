@@ -54,6 +54,8 @@ def test_a_kept_node_keeps_its_host_name_until_it_is_given_another(shop):
     shop.say("up", "--update")
     assert names() == ["rabbit1.test", "rabbit2.test", "rabbit3.test"]
     assert shop.cluster.do("exec", 1, "python3", "-c", RESOLVE, "rabbit3.test").strip() == shop.cluster.node(3)["host"]
+    # Without a search list, glibc first asks for queue-3.test.
+    assert shop.cluster.do("exec", 1, "python3", "-c", RESOLVE, "queue-3").strip() == shop.cluster.node(3)["host"]
 
 
 def test_with_shared_hosts_the_name_of_a_role_gets_a_remark(shop):

@@ -20,10 +20,13 @@ package struct NameService {
     private static let maxRemembered = 16
 
     private static let configuration = words(ofLinesIn: "/etc/resolv.conf")
+    private static let searchList = configuration.filter { $0.first == "search" || $0.first == "domain" }.flatMap {
+        $0.dropFirst()
+    }
 
     /// The domains that a resolver may append to a name before it tries the name alone (resolv.conf(5)).
     private static let searchDomains: Set<String> = {
-        var domains = configuration.filter { $0.first == "search" || $0.first == "domain" }.flatMap { $0.dropFirst() }
+        var domains = searchList
         if domains.isEmpty, let host = words(ofLinesIn: "/proc/sys/kernel/hostname").first?.first {
             domains = [host.drop { $0 != "." }]
         }
@@ -150,7 +153,11 @@ package struct NameService {
             return query.answer(name: aliases.byNode[node]?.hostName ?? NodeName.name(of: node))
         }
         let whole = query.labels.joined(separator: ".")
-        let bare = Self.searchDomains.filter { whole.hasSuffix(".\($0)") }.map { String(whole.dropLast($0.count + 1)) }
+        // Without a search list, glibc appends the domain of the host name, which is the node's own.
+        let hostName = Self.searchList.isEmpty ? asker.flatMap { aliases.byNode[$0]?.hostName } : nil
+        let ownDomain = hostName?.lowercased()[...].cut(at: ".")?.after
+        let domains = Self.searchDomains.union(ownDomain.map { [String($0)] } ?? [])
+        let bare = domains.filter { whole.hasSuffix(".\($0)") }.map { String(whole.dropLast($0.count + 1)) }
         guard let name = ([whole] + bare).first(where: { !aliases.nodes(named: $0).isEmpty }) else { return nil }
         if let hosts { return query.answer(addresses: aliases.nodes(named: name).map(hosts.address)) }
         if NodeName.number(ofName: name) == nil {

@@ -78,15 +78,10 @@ struct SystemdUnits {
     }
 
     private var notesOnVariables: [String] {
-        let names = Set(deployment.nodes.flatMap(\.variables.keys)).filter { !Self.isVariableName($0) }.sorted()
+        let names = Set(deployment.nodes.flatMap(\.variables.keys)).filter { !EnvironmentName.isValid($0) }.sorted()
         if names.isEmpty { return [] }
         let rule = "systemd takes only names of letters, digits and '_' that do not begin with a digit"
         return ["\(ReadableText.few(names)): not exported, because \(rule)"]
-    }
-
-    /// Whether systemd accepts the name of a variable. A `.env` also allows `.` and `-`, which systemd does not.
-    private static func isVariableName(_ name: String) -> Bool {
-        name.first?.isNumber == false && name.allSatisfy(ScriptVariables.isInName)
     }
 
     /// The files in the order in which they are shown. With several hosts, each host has a folder.
@@ -172,7 +167,7 @@ struct SystemdUnits {
 
     private func text(of node: ExportedNode) -> String {
         let lifecycle = node.lifecycle
-        let variables = node.sortedVariables.filter { Self.isVariableName($0.name) }
+        let variables = node.sortedVariables.filter { EnvironmentName.isValid($0.name) }
         let input = node.settings.worker.takesInput ? [unit(of: node, "socket")] : []
         let earlier = ["network-online.target"] + input + localPrerequisites(of: node).map { unit(of: $0) }
         let jobs = localPrerequisites(of: node).filter(\.isJob).map { unit(of: $0) }

@@ -46,7 +46,11 @@ struct VariableFile: Hashable, Sendable {
             value in
             place.engine == .systemd && nodes.contains { ($0.variables[name] ?? value) != value }
         }
-        return [copied, misread, local, overriding].compactMap(\.self)
+        let dropper = place.engine == .systemd ? "systemd drops" : "a shell in front of the program may drop"
+        let dropped = note("\(dropper) such a name; use only letters, digits and '_'") { name, _ in
+            !EnvironmentName.isValid(name)
+        }
+        return [copied, misread, local, overriding, dropped].compactMap(\.self)
     }
 
     private func note(_ text: String, where applies: (String, String) -> Bool) -> String? {

@@ -82,6 +82,14 @@ def test_variables_come_from_files_that_the_state_does_not_repeat(shop):
     assert "restarted node-1: web.env has changed" in shop.say("up", "--update")
 
 
+def test_a_name_that_a_shell_drops_gets_a_warning(shop):
+    shop.write(".env", "discovery.type=single\n")
+    shop.worker(env_file=".env")
+    shop.configure(roles={"web": {}})
+    assert ".env sets discovery.type; if sh starts" in shop.cluster.do("up")
+    assert "discovery.type in .env: a shell in front" in shop.say("export", "compose", "--image", "shop")
+
+
 AS_NOBODY = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
 
 

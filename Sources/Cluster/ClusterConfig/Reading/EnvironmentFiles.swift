@@ -1,3 +1,4 @@
+import Basics
 import YAML
 
 /// Reads the files that `env_file` names, and reports what is wrong with them.
@@ -9,7 +10,7 @@ struct EnvironmentFiles {
     let read: EnvironmentFile.Reader?
     let problems: ConfigProblems
 
-    /// Warns of the lines that have no effect, except for a PORT that a role with this file has anyway.
+    /// Warns of the lines that have no effect or may get lost, except for a PORT that a role with this file has anyway.
     func warnOfSkippedLines(in plan: ClusterPlan) {
         for role in plan.allRoles {
             _ = variables(of: root["roles"]?[role.name ?? ""]) { file, path, position in
@@ -21,6 +22,12 @@ struct EnvironmentFiles {
                     }
                     problems.warn("line \(line) of \(path.abridged) is skipped: \(reason)", at: position)
                 }
+                let odd = file.values.keys.filter { !EnvironmentName.isValid($0) }.sorted().map(\.abridged)
+                guard !odd.isEmpty else { return }
+                problems.warn(
+                    "\(path.abridged) sets \(ReadableText.few(odd)); if sh starts the program, it may drop such a name",
+                    at: position
+                )
             }
         }
     }

@@ -66,9 +66,9 @@ package struct DotEnv: Equatable, Sendable {
     }
 }
 
-enum EnvironmentName {
+package enum EnvironmentName {
     /// Whether the text matches `[A-Za-z_][A-Za-z0-9_]*`.
-    static func isValid(_ text: some StringProtocol) -> Bool {
+    package static func isValid(_ text: some StringProtocol) -> Bool {
         guard let first = text.unicodeScalars.first, !("0"..."9").contains(first) else { return false }
         return text.unicodeScalars.allSatisfy { scalar in
             switch scalar {

@@ -9,6 +9,7 @@ final class ProgressLine {
     private let console: Console
     private var live: LiveLine
     private var text: () -> String = { "" }
+    private var lastText = ""
     private var lastOutput = MonotonicClock.now()
 
     init(_ console: Console) {
@@ -24,13 +25,14 @@ final class ProgressLine {
     func refresh() {
         if console.isInteractive { return live.draw(text()) }
         guard MonotonicClock.now() - lastOutput >= Self.interval else { return }
-        console.note(text())
+        lastText = text()
+        console.note(lastText)
         lastOutput = MonotonicClock.now()
     }
 
     /// Shows the text now, also where that takes a line of its own.
     func announce() {
-        if console.isInteractive { refresh() } else { note(text()) }
+        if console.isInteractive { refresh() } else if text() != lastText { note(text()) }
     }
 
     func note(_ text: String) {

@@ -45,6 +45,7 @@ package final class NodeCommand {
     /// - Parameters:
     ///   - command: the program and its arguments.
     ///   - request: how the node's own process would be started.
+    ///   - timeout: nil for a command that runs until ``stop()``. If it exits earlier, its children are killed.
     ///   - splitsOutput: whether standard output is kept apart from standard error.
     ///   - spawn: starts the process.
     ///   - report: called if the command cannot be killed.
@@ -52,7 +53,7 @@ package final class NodeCommand {
     package init(
         _ command: [String],
         like request: SpawnRequest,
-        timeout: Duration,
+        timeout: Duration?,
         maxOutputBytes: Int? = nil,
         splitsOutput: Bool = false,
         loop: EventLoop,
@@ -79,6 +80,7 @@ package final class NodeCommand {
             process = try ChildExitSource(handle, loop: loop) { [weak self] status in self?.ended(status) }
             try log.watch()
             try output.watch()
+            guard let timeout else { return }
             timer = loop.schedule(timeout: timeout) { [self] in
                 finish(problem: "timed out after \(timeout.brief)")
             }
@@ -114,9 +116,17 @@ package final class NodeCommand {
         }
     }
 
+    /// Kills the command, and returns the lines that it has written.
+    package func stop() -> [String] {
+        log.read()
+        cancel()
+        return log.lines
+    }
+
     private func ended(_ status: ExitStatus?) {
         if process == nil { return }
-        process = nil
+        // A hook may leave a server behind. Only a command without a timeout has its group killed, by `cancel`.
+        if timer != nil { process = nil }
         // Do not wait for the end of the output: a background process may keep the pipe open.
         log.read()
         output.read()

@@ -22,7 +22,7 @@ extension HuntPlan {
         guard try exists(in: layout) || !status.takesTransactions else { return nil }
         do {
             let plan = try load(in: layout)
-            return plan.cluster.runsOwnPrograms && (plan.traits.isAdjustable || !status.takesTransactions) ? plan : nil
+            return plan.cluster.runsOwnPrograms && (plan.traits.isDescribed || !status.takesTransactions) ? plan : nil
         } catch {
             // Nodes with pools need neither file, so a mistake in one must not stop their verbs.
             if status.hasPools { return nil }
@@ -46,7 +46,7 @@ extension HuntPlan {
     /// Whether a read shows what writes have done. The answers to Maelstrom's transactions are not split into values.
     package var showsWrites: Bool {
         traits.canRead && keep.needs.writes != .identify
-            && (traits.isAdjustable || cluster.maelstrom?.workload != .transactions)
+            && (traits.isDescribed || cluster.maelstrom?.workload != .transactions)
     }
 
     /// - Parameter question: what the command wants to tell, such as "how values spread".

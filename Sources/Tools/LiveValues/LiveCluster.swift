@@ -60,6 +60,8 @@ package final class LiveCluster {
         loop = try HuntLoop(until: nil)
         control = try ControlClient(layout, DaemonWaiter(invocation, layout, loop.signals))
         client = WorkloadClient(plan, nodes: [], in: layout, loop.transport, enclosure: enclosure, loopback: loopback)
+        loop.watch(client, of: plan)
+        client.processes.replacesAfterFailure = true
         client.countsRepeats = false
         client.extraTime = waits.allowance / 2
         try reporting(client.follow(members: numbers))
@@ -118,7 +120,7 @@ package final class LiveCluster {
 
     /// Throws if a read shows that more reads cannot tell what each node holds.
     package func requireTelling(_ read: Call, askedAt node: Int) throws(Failure) {
-        let place = plan.places["read"].map { "\($0): " } ?? ""
+        let place = plan.prefix(forRequest: "read")
         if let other = read.answer.redirectedTo, other != node {
             let name = NodeName.name(of: node)
             throw Failure(

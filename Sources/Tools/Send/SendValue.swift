@@ -64,6 +64,7 @@ struct SendValue {
         if let obstacle = obstacle(toFinding: text) { return invocation.console.note(obstacle) }
         let wave = wave(of: value)
         guard plan.showsWrites, try report(wave) else { return }
+        cluster.client.cancelAll()
         // A page is watching. The caller must not wait for the wave, which a partition may hold up.
         try reporting(CurrentProcess.continueInBackground(exitingWith: 0))
         // An event loop hears only the signals of the process that has made it.

@@ -49,7 +49,10 @@ struct Agreement {
 extension LiveCluster {
     /// Why equal reads may not mean equal data; nil if a redirect would have been noticed.
     var doubtAboutAgreement: String? {
-        plan.dialect.valueTraits.readsByCommand
+        if plan.traits.processesPerNode != nil {
+            return "the reads agree; if the client asks other nodes than its own, the data may still differ"
+        }
+        return plan.dialect.valueTraits.readsByCommand
             ? "the reads agree; if their command asks other nodes, as `redis-cli -c` does, the data may still differ"
             : nil
     }

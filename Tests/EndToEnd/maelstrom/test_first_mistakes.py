@@ -143,7 +143,7 @@ def test_a_program_that_cannot_be_executed(tmp_path, text, mode, sentence):
     ("test --bin x --nodes n1,n3", "names that count up from n0 or n1"),
     ("test --bin x --nodes ,", "names that count up from n0 or n1"),
     ("test --bin x --node n1", "write --nodes n1,n2,n3"),
-    ("test --bin x -w txn-list-append", "txn-list-append is not supported"),
+    ("test --bin x -w txn-list-append --consistency-models causal", "causal is not checked"),
     ("test --bin x -w txn-rw-register", "strict-serializable, which Maelstrom checks by default, is not checked"),
     ("test --bin x -w txn-rw-register --consistency-models serializable", "serializable is not checked"),
     ("test --bin x --nemesis clock", "some of partition,kill,pause"),

@@ -54,6 +54,8 @@ def test_a_right_node_is_valid(tmp_path, workload):
                                         "--consistency-models", "read-uncommitted"], r"\(G0\)", None),
     ("txn-rw-register", "aborts", BUSY, r"\(G1a\)", False),
     ("txn-rw-register", "dirty", BUSY, r"\(G0\)|\(G1[bc]\)", False),
+    ("txn-list-append", "overwrites", BUSY, "contradictory reads|lost append", None),
+    ("txn-list-append", "cached", [*BUSY, "--consistency-models", "serializable,strict-serializable"], "stale read", False),
 ])
 def test_a_planted_bug_is_caught(tmp_path, workload, bug, options, reason, is_ours):
     document = report(tmp_path, workload, *options, bug=bug)

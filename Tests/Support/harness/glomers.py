@@ -12,7 +12,9 @@ from typing import Any
 from cluster import SUPERVISOR, SUPPORT
 
 NODE = SUPPORT / "programs/maelstrom.py"
-WORKLOADS = ["echo", "unique-ids", "broadcast", "g-set", "g-counter", "pn-counter", "lin-kv", "kafka", "txn-rw-register"]
+WORKLOADS = [
+    "echo", "unique-ids", "broadcast", "g-set", "g-counter", "pn-counter", "lin-kv", "kafka", "txn-rw-register", "txn-list-append",
+]
 
 #: What `program` puts before a test's own lines. Those run for each message, with `message`, `body` and `reply`.
 PRELUDE = """\

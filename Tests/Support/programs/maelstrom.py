@@ -208,9 +208,32 @@ class Transactions:
         return error(14) if BUG == "aborts" and random.random() < 0.1 else {"txn": steps}
 
 
+class Lists:
+    """All lists are one value in lin-kv."""
+
+    cache = {}
+
+    def txn(self, body):
+        is_read = all(kind == "r" for kind, _, _ in body["txn"])
+        if not (BUG == "cached" and is_read and len(body["txn"]) > 1):
+            self.cache = (yield "lin-kv", {"type": "read", "key": "root"}).get("value", {})
+        before, after, steps = self.cache, dict(self.cache), []
+        for kind, key, value in body["txn"]:
+            if kind == "append":
+                after[str(key)] = [*after.get(str(key), []), value]
+            steps.append([kind, key, value if kind == "append" else after.get(str(key))])
+        change = {"type": "cas", "from": before, "to": after, "create_if_not_exists": True}
+        if BUG == "overwrites":
+            yield 0.005
+            change = {"type": "write", "value": after}
+        if not is_read and (yield "lin-kv", change | {"key": "root"})["type"] == "error":
+            return error(30)
+        return {"txn": steps}
+
+
 NODE = {
     "echo": Echo, "unique-ids": UniqueIDs, "broadcast": Set, "g-set": Set, "g-counter": StoredCounter, "pn-counter": Counter,
-    "lin-kv": Register, "kafka": Kafka, "txn-rw-register": Transactions,
+    "lin-kv": Register, "kafka": Kafka, "txn-rw-register": Transactions, "txn-list-append": Lists,
 }[WORKLOAD]()
 
 

@@ -11,6 +11,10 @@ package struct MaelstromPlan: Equatable, Sendable {
         case linKV = "lin-kv"
         case kafka
         case transactions = "txn-rw-register"
+        case listAppend = "txn-list-append"
+
+        /// The strongest level that can be checked. A register does not show in which order it was written.
+        package var maxIsolation: IsolationLevel { self == .listAppend ? .strictSerializable : .readCommitted }
     }
 
     /// The neighbours that the workload `broadcast` suggests to each node.
@@ -23,12 +27,6 @@ package struct MaelstromPlan: Equatable, Sendable {
         case constant, uniform, exponential
     }
 
-    /// What the workload `txn-rw-register` has to keep.
-    package enum Isolation: String, CaseIterable, Sendable {
-        case readUncommitted = "read-uncommitted"
-        case readCommitted = "read-committed"
-    }
-
     package static let latencies = Duration.zero...Duration.seconds(60)
 
     package var workload: Workload
@@ -36,12 +34,14 @@ package struct MaelstromPlan: Equatable, Sendable {
     /// The mean time that a message takes between two nodes, or between a node and a service.
     package var latency = Duration.zero
     package var distribution = Distribution.constant
-    package var isolation = Isolation.readCommitted
+    /// What transactions have to keep.
+    package var isolation: IsolationLevel
     /// The number in the id of node-1, 0 or 1. Many programs rely on a node `n0`.
     package var firstID = 0
 
     package init(_ workload: Workload) {
         self.workload = workload
+        isolation = workload.maxIsolation
     }
 
     /// Returns a node's id in the protocol, such as `n0` for node-1.

@@ -7,7 +7,7 @@ extension MaelstromPlan {
         ("topology", "The neighbours that the workload broadcast suggests."),
         ("latency", "The mean time that a message takes."),
         ("latency_dist", "How latencies spread around their mean."),
-        ("consistency_model", "What the workload txn-rw-register has to keep."),
+        ("consistency_model", "The isolation level that transactions have to keep."),
         ("first_id", "The number in the id of node-1."),
     ]
 
@@ -28,6 +28,12 @@ extension MaelstromPlan {
         latency = section.value("latency", as: .duration(Self.latencies), default: latency)
         distribution = section.value("latency_dist", as: .oneOf, default: distribution)
         isolation = section.value("consistency_model", as: .oneOf, default: isolation)
+        if isolation > workload.maxIsolation {
+            file.problems.report(
+                "\(isolation.rawValue) is checked only with the workload \(Workload.listAppend.rawValue)",
+                at: section.position(of: "consistency_model")
+            )
+        }
         firstID = section.value("first_id", as: .integer(0...1), default: firstID)
     }
 

@@ -87,6 +87,7 @@ extension MaelstromPlan.Workload {
         case .linKV: ["type": "write", "key": 1, "value": value]
         case .kafka: ["type": "send", "key": "1", "msg": value]
         case .transactions: ["type": "txn", "txn": [["r", 1, nil], ["w", 1, value]]]
+        case .listAppend: ["type": "txn", "txn": [["r", 1, nil], ["append", 1, value]]]
         }
     }
 }

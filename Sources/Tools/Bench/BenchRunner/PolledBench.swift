@@ -72,7 +72,7 @@ final class PolledBench {
     static func valueBytes(for plan: HuntPlan, _ options: BenchOptions, of verb: Verb) throws(Failure) -> Int {
         let envelope = plan.dialect.valueTraits.envelopeBytes
         let size = try options.size(atLeast: minValueBytes + envelope, of: verb)
-        if size != nil, plan.traits.hasExactReads || !plan.keep.needs.writes.storesValues {
+        if size != nil, plan.traits.hasExactReads && !plan.traits.isDescribed || !plan.keep.needs.writes.storesValues {
             throw .usage("--size does not apply to these nodes, whose values are numbers", of: verb)
         }
         return size ?? (envelope > 0 ? BenchOptions.transactionBytes : minValueBytes)

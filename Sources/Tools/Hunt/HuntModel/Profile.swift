@@ -31,6 +31,8 @@ package struct Profile: FaultProfile {
     package var compares = false
     /// Whether clients also read while the faults last.
     package var reads = false
+    /// Whether bursts consist of transactions.
+    package var sendsTransactions = false
     /// The `life` of hunt.yaml.
     package var life: Duration?
     /// The operator's commands in hunt.yaml, each with the roles that take it; nil for all.
@@ -132,6 +134,9 @@ package struct Profile: FaultProfile {
     /// The kinds of fault that stories may have.
     package var kinds: [Fault.Kind] { wantedKinds.filter { reason(against: $0) == nil } }
 
+    /// Whether the user wants transactions without any fault.
+    package var isFaultless: Bool { sendsTransactions && wantedKinds.isEmpty }
+
     /// The usual length of a story. A start includes an election, if there is one, and a fault has to last as long to
     /// cause another.
     package var tempo: Milliseconds {
@@ -210,6 +215,14 @@ package struct Profile: FaultProfile {
             reason.map { "not tried: \(kinds.map(\.name).joined(separator: ", ")) (\($0))" }
         }
         return notes.sorted() + onWipes
+    }
+
+    /// Returns why the clients cannot make the requests of a written story; nil if they can.
+    package func obstacle(toRequestsOf story: Story) -> String? {
+        if !compares, story.requests.contains(where: { $0.expectation != nil }) {
+            return "has a step cas, but hunt.yaml has no request cas"
+        }
+        return story.hasTransactions && !sendsTransactions ? "has a step txn, but `keep` is no isolation level" : nil
     }
 
     /// Returns why a fault of a written story cannot happen; nil if it may.

@@ -59,6 +59,11 @@ package struct Volume: Sendable {
             (History.period(of: history.after).map { $0.upperBound - $0.lowerBound } ?? .zero) / story.volume
     }
 
+    /// Returns the size of a burst of transactions that lasts about this long. A few hundred show most anomalies.
+    package func transactions(in time: Duration) -> Int {
+        min(max(50, Self.rounded(writes(in: time))), 400, wanted.flatMap { $0 > 1 ? $0 : nil } ?? .max)
+    }
+
     package var allowsBursts: Bool { !sizes.isEmpty }
 
     package func allows(burstOf count: Int) -> Bool { sizes.contains { $0 >= count } }

@@ -22,6 +22,8 @@ struct Evidence {
     let outline: [String]
     /// Why an overloaded machine may have caused the breach; nil if it has not.
     let overload: String?
+    /// What the processes of `client` have written to standard error.
+    let clientErrors: [String]
     /// The document of the page.
     let run: [UInt8]
 
@@ -32,6 +34,7 @@ struct Evidence {
         headline = life.history.namingRoles(in: self.breach.text)
         likeness = Likeness(breach, in: life.history, of: life.story)
         overload = life.load.caveat(on: breach)
+        clientErrors = life.history.clientErrors.map(\.text)
         history = life.history.json(keep: plan.keep.name, breach: breach)
         let writes = plan.keep.needs.writes
         let end = breach.time ?? .seconds(Int.max)
@@ -44,9 +47,10 @@ struct Evidence {
         let told =
             (Self.decisiveRound(of: life, breach) ?? Self.witnessedRound(of: life.story, past, breach, steps)
             ?? all.map(\.text)).map(ReadableText.onOneLine)
-        sentences = (told + [ending]).map(past.namingRoles)
+        let proof = breach.anomaly?.sentences ?? []
+        sentences = (told + proof + [ending]).map(past.namingRoles)
         let excerpt = steps(of: past.excerpt(around: breach)).map { ReadableText.onOneLine($0.text) }
-        outline = (excerpt + [ending]).map(past.namingRoles)
+        outline = (excerpt + proof + [ending]).map(past.namingRoles)
         let shown = (past.forbidden == nil ? life.history : past).condensed(keeping: breach.witnesses, writes: writes)
         let start = Timestamp(milliseconds: life.storyStart / 1_000)
         var (run, status) = try Record.recorded(since: start, layout, setup.invocation)

@@ -14,7 +14,6 @@ struct HistoryFiles {
         value: "PROMISE",
         "with judge: what to check (as the file says, or register)"
     )
-    private static let maxBytes = 64 << 20
     private static let defaultPromise = "register"
     private static let example =
         #"{"calls": [{"kind": "write", "value": 1, "outcome": "acknowledged", "began": 0, "ended": 5}]}"#
@@ -39,7 +38,9 @@ struct HistoryFiles {
         if paths.isEmpty {
             throw .usage("`hunt judge` needs a file with a history, such as hunt/1.json", of: invocation.verb)
         }
-        if let name = invocation.arguments[Self.keep], !Checkers.all.contains(where: { $0.name == name }) {
+        if let name = invocation.arguments[Self.keep],
+            !(Checkers.ofValues + Checkers.ofLists).contains(where: { $0.name == name })
+        {
             throw .usage("--keep takes one of \(promises), not \"\(name)\"", of: invocation.verb)
         }
         let results = try paths.map(judge).joined()
@@ -68,44 +69,66 @@ struct HistoryFiles {
     private func judge(_ path: String) throws(Failure) -> [Judged] {
         let bytes: [UInt8]
         do throws(SystemCallError) {
-            bytes = TextDecoder.decode(try File.read(path, limitInBytes: Self.maxBytes))
+            bytes = TextDecoder.decode(try File.read(path, limitInBytes: HistoryText.maxBytes))
         } catch {
             // Exit code 1 would say that a promise is broken.
             throw Failure(.usage, error.code == ENOENT ? "there is no file \(path)" : "cannot read a history: \(error)")
         }
-        let lines = bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).enumerated()
-            .filter { $0.element.contains { $0 > UInt8(ascii: " ") } }
-        guard lines.count > 1, (try? FieldReader(parsing: lines[0].element)) != nil else {
-            return [try judge(bytes, at: path)]
+        let text = HistoryText(bytes)
+        let events = try reading(path, like: JepsenEvents.example) { () throws(DocumentError) in
+            try JepsenEvents.history(in: text)
         }
-        return try lines.map { index, line throws(Failure) in try judge(Array(line), at: "\(path):\(index + 1)") }
+        if let events { return [try judge(events, keeping: invocation.arguments[Self.keep], named: path, at: path)] }
+        return try text.documents.map { line, bytes throws(Failure) in
+            try judge(bytes, at: path + (line.map { ":\($0)" } ?? ""))
+        }
     }
 
-    private func judge(_ bytes: [UInt8], at place: String) throws(Failure) -> Judged {
-        func reading<Value>(_ read: () throws(DocumentError) -> Value) throws(Failure) -> Value {
-            do {
-                return try read()
-            } catch {
-                throw Failure(
-                    .configuration,
-                    "\(place): \(error)",
-                    advice: "A history looks like this: \(Self.example)"
-                )
-            }
+    private func reading<Value>(_ place: String, like example: String, _ read: () throws(DocumentError) -> Value)
+        throws(Failure) -> Value
+    {
+        do {
+            return try read()
+        } catch {
+            throw Failure(.configuration, "\(place): \(error)", advice: "A history looks like this: \(example)")
         }
-        let (name, fields, stated) = try reading { () throws(DocumentError) in
-            let outer = try FieldReader(parsing: bytes)
+    }
+
+    private func judge(_ bytes: ArraySlice<UInt8>, at place: String) throws(Failure) -> Judged {
+        let wantsLists = Checkers.ofLists.contains { $0.name == invocation.arguments[Self.keep] }
+        let example = wantsLists ? JepsenEvents.example : Self.example
+        let (name, promise, history) = try reading(place, like: example) { () throws(DocumentError) in
+            let outer = try HistoryText.fields(of: bytes)
             let fields = try outer.optional("history", outer.object) ?? outer
-            return (
-                try outer.optional("name", outer.string) ?? place, fields, try fields.optional("keep", fields.string)
-            )
+            let stated = try fields.optional("keep", fields.string)
+            let promise = invocation.arguments[Self.keep] ?? stated
+            let writes = Checkers.ofValues.first { $0.name == promise }?.needs.writes ?? .replace
+            return (try outer.optional("name", outer.string) ?? place, promise, try History(fields, writes: writes))
         }
-        let promise = invocation.arguments[Self.keep] ?? stated ?? Self.defaultPromise
-        guard let checker = Checkers.all.first(where: { $0.name == promise }) else {
-            let message = "\(place): `hunt judge` cannot check the promise \"\(promise)\""
-            throw Failure(.configuration, message, advice: "Add --keep with one of \(promises)")
-        }
-        let history = try reading { () throws(DocumentError) in try History(fields, writes: checker.needs.writes) }
+        return try judge(history, keeping: promise, named: name, at: place)
+    }
+
+    /// Returns the checker of a promise. `read-committed` has one for lists, and another for registers.
+    private func checker(of promise: String?, for history: History, at place: String) throws(Failure) -> any Checker {
+        let fitting = history.holdsLists ? Checkers.ofLists : Checkers.ofValues
+        if let checker = fitting.first(where: { $0.name == promise ?? Self.defaultPromise }) { return checker }
+        let names = Checkers.named.filter { $0.needs.transactions == history.holdsLists }.map(\.name)
+        let problem =
+            history.holdsLists
+            ? "a history of transactions needs an isolation level"
+            : "`hunt judge` cannot check the promise \"\(promise ?? "")\""
+                + (Checkers.ofLists.contains { $0.name == promise } ? " without transactions that append to lists" : "")
+        throw Failure(
+            .configuration,
+            "\(place): \(problem)",
+            advice: "Add --keep with one of \(names.joined(separator: ", "))"
+        )
+    }
+
+    private func judge(_ history: History, keeping promise: String?, named name: String, at place: String)
+        throws(Failure) -> Judged
+    {
+        let checker = try checker(of: promise, for: history, at: place)
         let observation = Observation(history)
         let (own, ofWrites) = (checker.verdict(on: observation), Checkers.afterHealing.verdict(on: observation))
         // A forbidden event ends a life before the nodes have settled, so its final reads prove nothing.
@@ -134,14 +157,24 @@ struct HistoryFiles {
 
     /// Returns a line for each witness, with the times of the file.
     private static func lines(of breach: Breach) -> [String] {
-        breach.witnesses.sorted(on: \.time.lowerBound).map { call in
-            let times = [call.time.lowerBound, call.time.upperBound].map { String($0.attoseconds / 1_000_000_000_000) }
+        func period(of call: Call) -> String {
+            [call.began, call.ended].map { String($0.attoseconds / 1_000_000_000_000) }.joined(separator: " to ")
+        }
+        if let sentences = breach.anomaly?.sentences {
+            return zip(breach.witnesses, sentences).map { "\(period(of: $0)): \($1)" }
+                + sentences.dropFirst(breach.witnesses.count)
+        }
+        return breach.witnesses.sorted(on: \.time.lowerBound).map { call in
             let values = [call.operation.expected, call.operation.value].compactMap(\.self).joined(separator: " → ")
-            let request = [call.operation.name, call.key, values].filter { !$0.isEmpty }.joined(separator: " ")
+            let request =
+                call.operation.isTransaction
+                ? call.stepList.text
+                : [call.operation.name, call.key, values].filter { !$0.isEmpty }.joined(separator: " ")
             let found =
-                call.answer.values.isEmpty ? (call.isRead ? "nothing" : nil) : ReadableText.few(call.answer.values)
+                call.answer.values.isEmpty
+                ? (call.operation == .read ? "nothing" : nil) : ReadableText.few(call.answer.values)
             let answer = call.isAcknowledged ? found ?? call.outcome.rawValue : call.outcome.rawValue
-            return "\(times[0]) to \(times[1]): \(request) at \(call.node): \(answer)"
+            return "\(period(of: call)): \(request) at \(call.node): \(answer)"
         }
     }
 
@@ -165,6 +198,7 @@ struct HistoryFiles {
             "name": .string(result.name), "verdict": .string(conclusion.rawValue),
             "promise": .string(breach?.promise ?? result.checker.name), "text": .optional(text, JSONValue.string),
             "witnesses": .array(breach?.witnesses.map { $0.json() } ?? []),
+            "anomaly": breach?.anomaly?.json ?? .null,
         ]
     }
 }

@@ -47,8 +47,8 @@ extension Hunt {
     }
 
     private func run(_ story: Story, in file: StoryFile, lives: Int) throws(Failure) {
-        if !setup.plan.traits.canCompare, story.requests.contains(where: { $0.expectation != nil }) {
-            throw Failure(.configuration, "\(file.path) has a step cas, but hunt.yaml has no request cas")
+        if let obstacle = setup.profile.obstacle(toRequestsOf: story) {
+            throw Failure(.configuration, "\(file.path) \(obstacle)")
         }
         var setup = setup
         try setup.cluster.setNodes(story.nodes, from: file.path)

@@ -55,9 +55,7 @@ extension Hunt {
     private func obstacle(to story: Story, _ profile: Profile) -> String? {
         if story.nodes != profile.size { return "it has \(ReadableText.count(story.nodes, "node"))" }
         if story.startsOld || story.mixesVersions, setup.oldVersion == nil { return "it needs the old version" }
-        if !profile.compares, story.requests.contains(where: { $0.expectation != nil }) {
-            return "it needs a request cas"
-        }
+        if let obstacle = profile.obstacle(toRequestsOf: story) { return "it \(obstacle)" }
         return story.faults.lazy.compactMap(profile.obstacle).first
     }
 

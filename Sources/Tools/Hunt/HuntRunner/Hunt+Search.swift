@@ -28,7 +28,7 @@ extension Hunt {
                 report.notes += hunter.profile.notesOnUntriedKinds + [ledger?.failure].compactMap(\.self)
             }
             if let omitted = setup.plan.omission(from: setup.kinds) { report.notes.append("not tried: \(omitted)") }
-            if hunter.profile.kinds.isEmpty {
+            if hunter.profile.kinds.isEmpty, !hunter.profile.isFaultless {
                 let lines = ["none of the faults is possible"] + report.notes + hunter.profile.notesOnUntriedKinds
                 throw Failure(.configuration, lines.joined(separator: "\n"))
             }

@@ -3,6 +3,7 @@ import CommandKit
 import EventLoop
 import Posix
 import Transport
+import Workload
 
 /// The event loop that drives all clusters of a hunt, until Ctrl-C or `--timeout` ends it.
 package final class HuntLoop {
@@ -16,6 +17,7 @@ package final class HuntLoop {
     package let signals: SignalWatch
     private let interruption = Interruption()
     private let deadline: Instant
+    private var mistakeOfClient: Failure?
 
     package init(until deadline: Instant?) throws(Failure) {
         self.deadline = deadline ?? .distantFuture
@@ -27,7 +29,16 @@ package final class HuntLoop {
     package func turn() throws(Failure) {
         try reporting(transport.loop.turn(until: deadline))
         if interruption.hasCome { throw .interrupted }
+        if let mistakeOfClient { throw mistakeOfClient }
         if transport.loop.now >= deadline { throw Failure(.timedOut, "timed out before the hunt had ended") }
+    }
+
+    /// Lets a mistake of the user's `client` end the command, so that no node is blamed for it.
+    package func watch(_ client: WorkloadClient, of plan: HuntPlan) {
+        client.processes.reportMistake = { [weak self] problem, advice in
+            guard let self, mistakeOfClient == nil else { return }
+            mistakeOfClient = Failure(.configuration, plan.prefix(forRequest: "client") + problem, advice: advice)
+        }
     }
 
     /// Runs an action once a second, for as long as the loop turns.

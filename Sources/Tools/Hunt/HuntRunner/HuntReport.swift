@@ -87,7 +87,14 @@ struct HuntReport {
             entry.evidence?.breach.leniency.map { "\(entry.file.path) breaks a rule of ours. \($0)" }
         }
         let folders = stories.compactMap { missingFolders[$0.file.path] }.distinct
-        return notes + coverage.notesOnCrashes + doubts + ownRules + folders
+        let clientErrors = stories.compactMap { entry -> String? in
+            guard let lines = entry.evidence?.clientErrors, let line = ErrorLine.last(in: lines) ?? lines.last else {
+                return nil
+            }
+            return
+                "the client's standard error is in \(entry.file.pagePath), and includes: \(ReadableText.onOneLine(line))"
+        }
+        return notes + clientErrors + coverage.notesOnCrashes + doubts + ownRules + folders
             + coverage.notesOnUnchecked(isBroken: isBroken)
     }
 
@@ -151,8 +158,11 @@ struct HuntReport {
     }
 
     static func change(from old: Story, to new: Story) -> String {
-        "\(ReadableText.count(old.faults.count, "fault")) → \(new.faults.count), "
-            + "\(ReadableText.count(old.writeCount, "write")) → \(new.writeCount)"
+        let fixed = new.requests.filter { $0.transactions?.isRandom == false }
+        let rest =
+            fixed.isEmpty ? "\(new.writeCount)" : "\(fixed.count), each sent \(ReadableText.times(fixed[0].count))"
+        return "\(ReadableText.count(old.faults.count, "fault")) → \(new.faults.count), "
+            + "\(ReadableText.count(old.writeCount, old.hasTransactions ? "transaction" : "write")) → \(rest)"
             + (new.rounds > 1 ? ", in \(new.rounds) rounds" : "")
     }
 
@@ -187,6 +197,7 @@ struct HuntReport {
             "faults": .integer(entry.story.faults.count), "writes": .integer(entry.story.writeCount),
             "promise": .optional(evidence?.breach.promise, JSONValue.string),
             "steps": .strings(evidence?.sentences ?? []),
+            "anomaly": evidence?.breach.anomaly?.json ?? .null,
             "page": evidence == nil ? .null : .string(entry.file.pagePath),
             "history": evidence == nil ? .null : .string(entry.file.historyPath),
             "folders": evidence == nil || missingFolders[entry.file.path] != nil

@@ -96,6 +96,7 @@ struct HuntSetup {
         profile.writesKeys = plan.traits.writesKeys
         profile.compares = plan.traits.canCompare
         profile.reads = plan.keep.needs.readsDuringFaults
+        profile.sendsTransactions = plan.keep.needs.transactions
         profile.life = plan.life
         profile.volume = Volume(wanted: plan.volume)
         profile.maxDown = plan.maxDown ?? members.count

@@ -99,6 +99,7 @@ final class HuntedCluster {
             enclosure: mesh.enclosure,
             loopback: mesh.loopback
         )
+        huntLoop.watch(client, of: plan)
         // Neither Ctrl-C nor --timeout may separate us from a daemon that is just starting or stopping.
         daemon = DaemonStart(mesh.layout, console, DaemonWaiter(mesh.layout, console, until: nil))
     }
@@ -113,6 +114,7 @@ final class HuntedCluster {
         client.countsRepeats = !profile.habits.contains(.repeatsValues)
         client.extraTime = profile.waits.allowance / 2
         client.missingKeyAnswer = profile.missingKeyAnswer
+        client.processes.errorLines = []
         isResting = false
         let formation = profile.formsLinks ? Self.formationTime + profile.waits.allowance : .zero
         let preparation = Preparation(for: attempt, profile)
@@ -180,7 +182,9 @@ final class HuntedCluster {
     /// Returns the keys that have to be read to see all writes of a story, and of these calls.
     func keys(of story: Story, _ calls: [Call]) -> [String] {
         let others = calls.filter { !$0.isOfBurst }.map(\.key)
-        return Set(story.keys + others).sorted() + (profile.habits.contains(.readsAllKeys) ? [] : calls.keysOfBursts)
+        let named = Set(story.keys + others)
+        return named.sorted()
+            + (profile.habits.contains(.readsAllKeys) ? [] : calls.keysOfBursts.filter { !named.contains($0) })
     }
 
     // MARK: Questions that the daemon answers at once
@@ -228,17 +232,23 @@ final class HuntedCluster {
     /// Explains a flaw with its request, its answer and the last error of the node.
     func failure(_ flaw: Flaw) -> Failure {
         let call = flaw.call
-        let place = plan.places[call.operation.name].map { "\($0): " } ?? ""
+        let place = plan.prefix(forRequest: call.operation.name)
         let error = lastError(of: call.node)
+        client.cancelAll()
+        let errors = client.processes.errorLines.map(\.text)
+        let ofClient = (ErrorLine.last(in: errors) ?? errors.last).flatMap {
+            call.answer.text.contains($0) ? nil : "the client's standard error: \(relative($0))"
+        }
         let interruption = (try? status())?.interruptions.first
         let lines: [String?] = [
             "\(place)even without faults, \(flaw.problem)", "request: \(client.text(of: call))",
-            "\(call.node): \(call.answer.text)", error, interruption,
+            "\(call.node): \(call.answer.text)", ofClient, error, interruption,
         ]
         let usual = plan.dialect.advice(on: call, afterWaiting: flaw.wait)
         let roles = call.isRead ? plan.traits.rolesOfReads : plan.traits.rolesOfWrites
-        let mayLackRole = plan.traits.isAdjustable && roles == nil && mesh.plan.memberRoles.count > 1
-        var hint = mayLackRole ? "If only some nodes take requests, name their `role` in write and read\n" : ""
+        let mayLackRole = plan.traits.isDescribed && roles == nil && mesh.plan.memberRoles.count > 1
+        let requests = plan.traits.isAdjustable ? "write and read" : "client"
+        var hint = mayLackRole ? "If only some nodes take requests, name their `role` in \(requests)\n" : ""
         if flaw.isOldData, !profile.cast.workingElsewhere.isEmpty {
             hint =
                 "Each life begins with a copy of the nodes' `directory`, including the data that `up` has left there\n"

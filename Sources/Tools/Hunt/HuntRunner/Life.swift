@@ -17,10 +17,13 @@ final class Life {
     /// How often a story is checked for what `never` forbids.
     private static let watchInterval: Duration = .milliseconds(200)
     private static let maxPauseAfterBurst: Duration = .seconds(1)
+    /// Without a burst, hardly more requests than these overlap at one node.
+    private static let usualClients = 2
 
     private(set) var attempt: Attempt
     var story: Story { attempt.story }
     private var isSuspended = false
+    private var isStartingClients = false
     let cluster: HuntedCluster
     private(set) var member: Crowd.Member
     private let began = MonotonicClock.now()
@@ -100,6 +103,7 @@ final class Life {
         (warmUp, player) = (nil, nil)
         watch = nil
         cluster.cancel()
+        observation.history.clientErrors = cluster.client.processes.errorLines
     }
 
     /// Takes the verdict back, and goes on looking at the cluster in case it is only slow.
@@ -142,8 +146,13 @@ final class Life {
     }
 
     private func awaitTurn() {
-        member.phase = .awaitingQuiet
-        if !member.needsQuiet { play() }
+        if exchange(&isStartingClients, with: true) { return }
+        cluster.client.startProcesses(story.volume > 0 ? .max : Self.usualClients) { [unowned self] in
+            isStartingClients = false
+            if isSuspended { return }
+            member.phase = .awaitingQuiet
+            if !member.needsQuiet { play() }
+        }
     }
 
     func play() {
@@ -181,6 +190,7 @@ final class Life {
         if wasBusy == nil, timeSinceHealing > Self.timeBeforeWatchingLoad {
             wasBusy = Machine.current?.watchProcessors()
         }
+        cluster.client.processes.replacesAfterFailure = true
         if settling.next == .write { write() } else { look() }
     }
 
@@ -263,6 +273,20 @@ final class Life {
         }
     }
 
+    /// Throws if a node seems unavailable only because the user's client keeps exiting.
+    private func refuseExitOfClient(in breach: Breach) throws(Failure) {
+        guard case .availability = breach.property, history.crashes.isEmpty,
+            let call = breach.witnesses.first(where: \.answer.isExitOfClient)
+        else { return }
+        throw Failure(
+            .configuration,
+            cluster.plan.prefix(forRequest: "client")
+                + "the client keeps exiting, so it is unknown whether \(call.node) works\n"
+                + "request: \(cluster.client.text(of: call))\n\(call.answer.text)",
+            advice: #"Mend the client. If the error is the server's, catch it and answer {"outcome": "unknown"}"#
+        )
+    }
+
     private func verdict() throws(Failure) -> Breach? {
         if cluster.plan.needsMessages { observation.messages = try messages() }
         observation.history.crashes = try crashes().filter { $0.at >= .zero }
@@ -274,6 +298,7 @@ final class Life {
         guard var found = breach else { return nil }
         interruption = try cluster.status().interruptions.first
         if interruption != nil { return nil }
+        try refuseExitOfClient(in: found)
         let event = history.forbidden?.at ?? sent.map { .microseconds($0 - storyStart) }
         if let event { found.precedingFault = story.latestFault(before: event, in: history) }
         // The times of exits are rounded down to milliseconds.

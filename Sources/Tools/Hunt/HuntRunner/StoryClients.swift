@@ -12,6 +12,7 @@ final class StoryClients {
     private let start: Instant
     private let answered: (ClientRequest) -> Void
     private var view: ClientView
+    private var transactions: TransactionSource
     /// The timers of the attempts that are still to come, by their numbers.
     private var retries: [Int: DeadlineTimer] = [:]
     private var retryCount = 0
@@ -28,6 +29,7 @@ final class StoryClients {
 
     /// - Parameter answered: called when a request has its last answer.
     init(
+        of story: Story,
         in cluster: HuntedCluster,
         after warmUp: WarmUp.Start,
         since start: Instant,
@@ -35,6 +37,7 @@ final class StoryClients {
     ) {
         (self.cluster, self.start, self.answered) = (cluster, start, answered)
         view = ClientView(after: warmUp, cluster.plan.keep.needs)
+        transactions = TransactionSource(for: story)
     }
 
     func ask(_ request: ClientRequest, _ roster: Roster) {
@@ -59,6 +62,8 @@ final class StoryClients {
             [unowned self] in
             burstWrites += 1
             return burstWrites
+        } nextTransaction: { [unowned self] in
+            step.transactions.map { transactions.next($0) }
         } answered: { [unowned self] in
             view.record($0, of: step)
         } done: { [unowned self] in

@@ -53,7 +53,9 @@ final class StoryPlayer {
     /// The current race. `index` and `restart` are the places in ``script`` of the race and of its latest restart.
     private var race: (index: Int, player: RacePlayer, restart: Int?)?
     private let warmUp: WarmUp.Start
-    private lazy var clients = StoryClients(in: cluster, after: warmUp, since: start) { [unowned self] in answered($0) }
+    private lazy var clients = StoryClients(of: story, in: cluster, after: warmUp, since: start) { [unowned self] in
+        answered($0)
+    }
     private var faults: FaultLedger
     private lazy var hookTimer = DeadlineTimer(cluster.loop) { [unowned self] in followHooks() }
     /// The joins and leaves that wait for an earlier one.

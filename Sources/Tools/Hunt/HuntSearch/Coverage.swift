@@ -32,6 +32,7 @@ package struct Coverage: Sendable {
 
     package private(set) var lives = 0
     private var writes: [Outcome: Int] = [:]
+    private var transactions: [Outcome: Int] = [:]
     /// The most acknowledged writes in one life.
     private var mostWrites = 0
     /// The acknowledged writes that a fault could have harmed.
@@ -93,6 +94,7 @@ package struct Coverage: Sendable {
             let isEndangered = effective.contains { $0.time.lowerBound <= call.ended || $0.kind.kills }
             if call.isAcknowledged, isEndangered { endangeredWrites += 1 }
         }
+        for call in history.calls where history.holdsLists { transactions[call.outcome, default: 0] += 1 }
         mostWrites = max(mostWrites, history.calls.count { !$0.isRead && $0.isAcknowledged })
         faultsAtFileCalls += effective.count { $0.active.fault.fileCall != nil }
         for name in effective.compactMap(\.active.fault.command) { commands[name, default: 0] += 1 }
@@ -142,6 +144,9 @@ package struct Coverage: Sendable {
             unchecked.sorted(on: \.key).map(\.value).filter { $0.lives == checkedLives }
             .map { Doubt("\($0.name) was not checked: \($0.reason)") } + [interrupted].compactMap(\.self)
         guard let profile else { return never }
+        if profile.isFaultless {
+            return never + (lives == 0 ? [Doubt("no life has ended")] : []) + [crashing].compactMap(\.self)
+        }
         let all =
             never
             + [untouched(profile) ?? unwritten, crashing, hurried(profile), unchanged(profile), overexcused].compactMap(
@@ -228,13 +233,20 @@ package struct Coverage: Sendable {
     /// The acknowledged writes and the faults that count.
     package var tried: String {
         let kinds = Fault.Kind.allCases.compactMap { kind in faults[kind].map { ReadableText.count($0, kind.noun) } }
-        return ReadableText.list([ReadableText.count(writes[.acknowledged] ?? 0, "acknowledged write")] + kinds)
+        let requests =
+            transactions[.acknowledged].map { ReadableText.count($0, "committed transaction") }
+            ?? ReadableText.count(writes[.acknowledged] ?? 0, "acknowledged write")
+        return ReadableText.list([requests] + kinds)
     }
 
     /// Returns what the faults have done to the program, and what not; a line each.
     package func lines(_ profile: Profile) -> [String] {
+        let (outcomes, noun) = profile.sendsTransactions ? (transactions, "transaction") : (writes, "write")
+        let failed =
+            "\(ReadableText.count(outcomes[.refused] ?? 0, noun)) refused, \(outcomes[.unknown] ?? 0) with an unknown outcome"
+        if profile.isFaultless { return [failed, "not tried: any fault, because `faults` in hunt.yaml is empty"] }
         let untouchedTypes = untouchedTypes(profile)
-        let runs = profile.commands.keys.sorted().map { "\($0) \(commands[$0].map(ReadableText.times) ?? "never")" }
+        let runs = profile.commands.keys.sorted().map { "\($0) \(commands[$0].map(ReadableText.times) ?? "not yet")" }
         let missingKinds = profile.kinds.distinct.filter { faults[$0] == nil }.map(\.name)
         let suggestsPower = profile.wantedKinds == Fault.Kind.usual && profile.obstacles[.disk] == nil
         let suggestsRebind = profile.wantedKinds == Fault.Kind.usual && !profile.nodesBehindNAT.isEmpty
@@ -242,7 +254,7 @@ package struct Coverage: Sendable {
             leaderChanges == 0 ? "the leader never changed" : "the leader changed \(ReadableText.times(leaderChanges))"
         let shaken = [
             profile.hasLeader ? leader : nil, ReadableText.count(restarts, "restart"),
-            "\(ReadableText.count(writes[.refused] ?? 0, "write")) refused, \(writes[.unknown] ?? 0) with an unknown outcome",
+            failed,
             faults.isEmpty ? nil : "the longest fault took \(ReadableText.span(longestFault))",
         ]
         let idle = idleFaults.values.reduce(0, +)
@@ -258,7 +270,7 @@ package struct Coverage: Sendable {
             idle == 0 ? nil : "not counted: \(ReadableText.count(idle, "fault")) that had no effect",
             missingKinds.isEmpty
                 ? nil : "kinds of fault that have had no effect yet: \(ReadableText.list(missingKinds))",
-            runs.isEmpty ? nil : "commands that ran with success: \(ReadableText.list(runs))",
+            runs.isEmpty ? nil : "commands that have succeeded during the search: \(ReadableText.list(runs))",
             untouchedTypes.isEmpty
                 ? nil : "types of message at which no fault has begun yet: \(ReadableText.few(untouchedTypes))",
             suggestsPower
@@ -312,6 +324,7 @@ package struct Coverage: Sendable {
         for name in profile?.commands.keys.sorted() ?? [] { runs[name] = .integer(commands[name] ?? 0) }
         return [
             "lives": .integer(lives), "writes": .integer(writes[.acknowledged] ?? 0), "faults": .object(counts),
+            "transactions": .integer(transactions[.acknowledged] ?? 0),
             "shaken": [
                 "leader_changes": profile?.hasLeader == true ? .integer(leaderChanges) : .null,
                 "restarts": .integer(restarts),

@@ -5,14 +5,16 @@ import HuntStories
 ///
 /// Only the program's source could tell whether two breaches have one cause, so the hunt never says more than "looks like".
 package struct Likeness: Sendable {
-    /// The promise, and the words of a forbidden line or crash that have no digits.
+    /// The promise, the name of an anomaly, and the words of a forbidden line or crash that have no digits.
     private let symptom: [String]
     private let faults: [Fault]
     private let writes: Int
+    private let isAnomaly: Bool
 
     package init(_ breach: Breach, in history: History, of story: Story) {
         let words = NodeAnswer.words(of: history.forbidden?.text ?? "").filter { !$0.contains(where: \.isNumber) }
-        symptom = [breach.promise] + words.map(String.init)
+        symptom = [breach.promise, breach.anomaly?.commonName ?? ""] + words.map(String.init)
+        isAnomaly = breach.anomaly != nil
         // Further rounds only repeat the faults of the first.
         faults =
             story.rounds > 1 ? story.faults : (breach.time.map(history.until) ?? history).faults.map(\.active.fault)
@@ -22,6 +24,8 @@ package struct Likeness: Sendable {
     /// Returns whether a breach looks like this finding, whose story should be short.
     package func covers(_ other: Likeness, _ profile: Profile) -> Bool {
         guard symptom == other.symptom else { return false }
+        // An anomaly that needs no fault shows in most lives, whatever their faults.
+        if faults.isEmpty, isAnomaly { return true }
         // Without faults, only the number of writes tells findings apart. Shrinking leaves it up to a quarter too high.
         if faults.isEmpty { return other.faults.isEmpty && 4 * other.writes >= 3 * writes }
         let isAtCall = faults.contains { $0.fileCall != nil }

@@ -12,7 +12,9 @@ import WireCalls
 //
 //     HuntPlan         hunt.yaml: the requests, and the checkers of its promises
 //     WorkloadClient   asks one node or all, and runs commands
-//     Dialects/        how a request is sent: as hunt.yaml describes it, as a TRANSACTION, or in Maelstrom's protocol
+//     Dialects/        how a request is sent: as hunt.yaml describes it, through the user's client, as a TRANSACTION, or in
+//                      Maelstrom's protocol
+//     Programs/        the processes of the user's client
 //     Maelstrom/       holds the conversations of Maelstrom's workloads, for a hunt and for the TestClients of a test
 //     Exchange         one request, with its deadline
 //     AnswerRules      decides whether an answer is an acknowledgement, a refusal, or neither
@@ -29,9 +31,9 @@ package final class WorkloadClient {
     /// The plan with the roles of the nodes that have joined.
     private var cluster: ClusterPlan
     let layout: Layout
-    private let enclosure: Enclosure?
+    let enclosure: Enclosure?
     let transport: Transport
-    private let book: SocketBook
+    let book: SocketBook
     /// Whether a value that occurs twice in an answer counts twice, unless `each` finds it.
     package var countsRepeats = true
     /// The time that each request gets beyond its `timeout`, because the node may have to ask distant peers.
@@ -42,6 +44,7 @@ package final class WorkloadClient {
     package var enclosureOfCheck: Enclosure?
     /// Takes the syncs of commands; nil unless a power cut may follow.
     package var syncObserver: CommandCalls.SyncObserver?
+    package let processes: ClientPool
     private var exchanges: [UInt64: Exchange] = [:]
 
     /// The copy's `enclosure` and `loopback` hold for the commands as for its nodes.
@@ -62,6 +65,7 @@ package final class WorkloadClient {
         members = nodes.map(\.number)
         self.layout = layout
         self.transport = transport
+        processes = ClientPool(maxProcesses: plan.traits.processesPerNode ?? 0, transport.loop)
     }
 
     var loopback: Loopback { book.loopback }
@@ -69,7 +73,7 @@ package final class WorkloadClient {
     /// What the commands have met outside the copy.
     package var remarks: [String] { book.remarks.map(\.text) }
 
-    private var memberSettings: [NodeSettings] { members.map(settings) }
+    var memberSettings: [NodeSettings] { members.map(settings) }
 
     /// The members that take writes, and those that take reads.
     package var writers: [Int] { members.filter { serves(plan.traits.rolesOfWrites, $0) } }
@@ -94,6 +98,7 @@ package final class WorkloadClient {
     /// Forgets the id of a node whose number a newcomer has taken.
     package func renew(_ number: Int) throws(SystemCallError) {
         for index in nodes.indices where nodes[index].number == number { nodes[index] = cluster.node(number) }
+        processes.end(of: number)
         try follow(members: members)
     }
 
@@ -209,6 +214,14 @@ package final class WorkloadClient {
         )
     }
 
+    /// Starts up to so many processes of `client` for each node, and waits until each has answered. Otherwise their
+    /// starts would delay the requests of a story, and keep these from overlapping.
+    package func startProcesses(_ wanted: Int, done: @escaping () -> Void) {
+        let nodes = writers.flatMap { repeatElement($0, count: min(wanted, plan.traits.processesPerNode ?? 0)) }
+        let operation = plan.traits.canRead ? ClientOperation.read : .write(OwnWrite.warmUp.value(0))
+        callEverywhere({ _ in [(operation, ClientRequest.key(1))] }, among: nodes, since: .origin) { _ in done() }
+    }
+
     /// Runs one of the operator's commands in hunt.yaml.
     package func perform(command name: String, at node: Int, done: @escaping (NodeAnswer) -> Void) {
         let request = NodeRequest(operation: .write(""), key: ClientRequest.key(1), node: settings(node))
@@ -247,9 +260,11 @@ package final class WorkloadClient {
         }
     }
 
-    /// Abandons all requests and kills their commands. No `done` follows.
+    /// Abandons all requests and kills their commands, and the processes of `client`. No `done` follows.
     package func cancelAll() {
         for exchange in exchanges.values { exchange.cancel() }
+        processes.end()
+        processes.replacesAfterFailure = false
     }
 
     private func settings(_ number: Int) -> NodeSettings {
@@ -263,71 +278,6 @@ package final class WorkloadClient {
         exchanges[id] = exchange
         exchange.atEnd { self.exchanges[id] = nil }
         exchange.after(.zero) { start(exchange) }
-    }
-
-    // MARK: Commands
-
-    func run(_ command: [String], as request: RequestPlan, at node: NodeSettings, _ exchange: Exchange) {
-        var variables: [String: String]
-        do {
-            variables = try node.filled(among: memberSettings)
-                .withVariablesOfFiles(in: layout, inheriting: CurrentProcess.environment()).environment
-        } catch {
-            return exchange.fail("\(error)")
-        }
-        variables["PORT"] = String(node.port)
-        if book.loopback.hosts != nil { variables["HOST"] = node.host }
-        for named in node.namedPorts { variables[named.variable] = String(named.port) }
-        run(command, variables, on: node.number, timeout: request.timeout, exchange) { result in
-            guard case .code(let code) = result.status else { return NodeAnswer(.unknown, result.complaint ?? "") }
-            if result.isTruncated {
-                var answer = NodeAnswer(.unknown, "the output of \(command[0]) is too long")
-                answer.isTooLarge = true
-                return answer
-            }
-            let output = AnswerText(result.lines.map { $0 + "\n" }.joined().utf8, isLines: true)
-            let quote = result.complaint ?? (output.plain.isEmpty ? "exit code 0 and no output" : output.plain)
-            return request.rules.answer(
-                output,
-                status: Int(code),
-                presuming: code == 0 ? .acknowledged : .unknown,
-                quote: quote
-            )
-        }
-    }
-
-    private func run(
-        _ command: [String],
-        _ variables: [String: String],
-        on host: Int?,
-        timeout: Duration,
-        _ exchange: Exchange,
-        meaning: @escaping (NodeCommand.Result) -> NodeAnswer
-    ) {
-        var environment = CurrentProcess.environment().merging(variables) { _, own in own }
-        // By the marker the daemon ends what a command leaves behind, also after this process was killed.
-        environment[ProcessMarker.variable] = layout.commandMarker(of: "client")
-        var request = SpawnRequest(
-            command: command[0],
-            arguments: Array(command.dropFirst()),
-            environment: environment,
-            workingDirectory: layout.directory
-        )
-        (host == nil ? enclosureOfCheck ?? enclosure : enclosure)?.enclose(&request)
-        exchange.isSent = true
-        let running = NodeCommand(
-            [request.command] + request.arguments,
-            like: request,
-            timeout: timeout,
-            maxOutputBytes: WorkloadLimits.answerBytes,
-            loop: transport.loop,
-            spawn: { request throws(SpawnError) in
-                try CommandCalls.spawn(request, on: host, book, transport.loop, syncs: syncObserver)
-            },
-            report: { [transport] in transport.report("\($0)") },
-            done: { exchange.finish(meaning($0)) }
-        )
-        exchange.atEnd(running.cancel)
     }
 }
 

@@ -3,6 +3,9 @@ enum WorkloadLimits {
     static let answerBytes = 4 << 20
     static let poolBytes = 16 << 20
     static let keys = 1...100
+    /// How many processes of `client` a node may get, and the default.
+    static let processes = 1...100
+    static let usualProcesses = 5
     /// How many redirections a request follows.
     static let redirections = 5
     /// The default of `timeout`.

@@ -1,3 +1,5 @@
+import ClusterConfig
+
 /// Checks one promise: a pure function from what a life has seen to a verdict.
 ///
 /// A checker is one file in this folder. Its ``needs`` tell the rest of the hunt what to do for it, so no other code asks
@@ -44,6 +46,8 @@ package struct CheckerNeeds: Equatable, Sendable {
     package var readsDuringFaults = false
     /// Whether the checker reads the messages between the nodes.
     package var messages = false
+    /// Whether clients send transactions that append to lists and read them.
+    package var transactions = false
     /// The command that runs in place of the final reads.
     package var command: [String]?
 
@@ -52,13 +56,17 @@ package struct CheckerNeeds: Equatable, Sendable {
 
 package enum Checkers {
     /// The checkers that `keep` in hunt.yaml selects by name. The first is the default.
-    package static let named: [any Checker] = [
-        AcknowledgedChecker(), EqualChecker(isOrdered: false), EqualChecker(isOrdered: true), LinearizabilityChecker(),
-        CounterChecker(), UniqueChecker(),
-    ]
-    /// The checkers for a saved history. Some need the bodies that only one of Maelstrom's workloads records.
-    package static let all: [any Checker] =
-        named + [EchoChecker(), LogChecker(), IsolationChecker(.readUncommitted), IsolationChecker(.readCommitted)]
+    package static let named: [any Checker] =
+        [
+            AcknowledgedChecker(), EqualChecker(isOrdered: false), EqualChecker(isOrdered: true),
+            LinearizabilityChecker(), CounterChecker(), UniqueChecker(),
+        ] + ofLists.dropFirst()
+    /// The checkers for a history of lists, the weakest first.
+    package static let ofLists: [any Checker] = IsolationLevel.allCases.map { ListAppendChecker(level: $0) }
+    /// The checkers for any other saved history. Some need the bodies that only one of Maelstrom's workloads records.
+    package static let ofValues: [any Checker] =
+        named.filter { !$0.needs.transactions }
+        + [EchoChecker(), LogChecker(), IsolationChecker(.readUncommitted), IsolationChecker(.readCommitted)]
     /// The checker for the forbidden event in a saved history.
     package static let never: any Checker = NeverChecker()
     /// The checker that every life has to pass last, whatever `keep` says.

@@ -126,6 +126,7 @@ struct LinearizationSearch {
         case (.read, .acknowledged): .see(number(call.found))
         case (.read, _), (_, .refused), (.write, .mismatch): nil
         case (.write(let value), _): .write(number(value))
+        case (.transaction, _): preconditionFailure("only a history of lists has transactions")
         case (.cas(let from, _), .mismatch): .seeOther(than: number(from))
         case (.cas(let from, let to), _): .change(from: number(from), to: number(to))
         }

@@ -35,6 +35,8 @@ package struct Breach: Equatable, Sendable {
     package let values: [String]
     /// The messages that show the breach.
     package var messages: [NodeMessage] = []
+    /// The proof, if transactions have broken their isolation.
+    package var anomaly: Anomaly?
     /// The most recent fault of the story at the time of the last of the ``messages``, or of a forbidden event.
     package var precedingFault: Fault?
     /// The time of the breach; nil if unknown. Later steps cannot have caused it.

@@ -15,6 +15,8 @@ package struct DialectTraits: Sendable {
     package var mayElect = false
     /// Whether each write starts a process.
     package var writesByCommand = false
+    /// How many requests a node gets at a time through the user's `client`; nil without one.
+    package var processesPerNode: Int?
     /// The name of the port that serves reads; nil for a node's first port.
     package var portOfReads: String?
     /// How a value of a story appears in messages; nil if that needs no explanation.
@@ -24,4 +26,7 @@ package struct DialectTraits: Sendable {
     package var rolesOfReads: Set<String>?
 
     package init() {}
+
+    /// Whether hunt.yaml says how to write and read.
+    package var isDescribed: Bool { isAdjustable || processesPerNode != nil }
 }

@@ -8,6 +8,7 @@ extension NodeAnswer {
     private static let signsOfWrongRequest =
         [400, 401, 403, 404, 405, 415, 501].map { "http \($0)" } + [
             "exit code 126", "exit code 127", "command not found", "unknown command", "syntax", "usage:",
+            "no module named", "cannot find module",
         ]
     private static let signsOfNoConnection = [
         "connect", "econn", "timed out", "timeout", "deadline exceeded", "no answer within", "unreachable",

@@ -7,6 +7,8 @@ package enum ClientOperation: Hashable, Sendable {
     case write(String)
     /// Compare-and-set: writes `to` only if the key holds `from`.
     case cas(from: String, to: String)
+    /// A transaction on lists, whose steps name their own keys.
+    case transaction([TransactionStep])
 
     /// The word for the operation in hunt.yaml, in stories and in histories.
     package var name: String {
@@ -14,15 +16,21 @@ package enum ClientOperation: Hashable, Sendable {
         case .read: "read"
         case .write: "write"
         case .cas: "cas"
+        case .transaction: "txn"
         }
     }
 
-    /// The value to be written; nil for a read.
+    /// The value to be written; nil for a read or a transaction.
     package var value: String? {
         switch self {
-        case .read: nil
+        case .read, .transaction: nil
         case .write(let value), .cas(_, let value): value
         }
+    }
+
+    /// Whether the operation changes nothing.
+    package var isRead: Bool {
+        if case .transaction(let steps) = self { steps.allSatisfy(\.isRead) } else { self == .read }
     }
 
     package var expected: String? { if case .cas(let from, _) = self { from } else { nil } }
@@ -30,6 +38,9 @@ package enum ClientOperation: Hashable, Sendable {
 
 /// A request and its answer, as the client saw them.
 package struct Call: Equatable, Sendable {
+    /// Stands in for the node if a history names none.
+    static let unnamedNode = "a node"
+
     package let operation: ClientOperation
     package let key: String
     /// The node that was asked last.
@@ -59,7 +70,7 @@ package struct Call: Equatable, Sendable {
 
     package var outcome: Outcome { answer.outcome }
     package var isAcknowledged: Bool { answer.isAcknowledged }
-    package var isRead: Bool { operation == .read }
+    package var isRead: Bool { operation.isRead }
     package var isOfBurst: Bool { step?.isBurst == true }
     package var began: Duration { time.lowerBound }
     package var ended: Duration { time.upperBound }

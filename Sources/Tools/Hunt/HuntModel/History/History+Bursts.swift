@@ -26,12 +26,15 @@ extension History {
     ///
     /// - Parameter witnesses: the first few that belong to a burst stay, with the reads of their keys.
     package func condensed(keeping witnesses: [Call] = [], writes: CheckerNeeds.Writes) -> History {
-        let kept = witnesses.filter(\.isOfBurst).prefix(Self.maxWitnessesInBursts).map { witness in
+        let count = holdsLists ? witnesses.count : Self.maxWitnessesInBursts
+        let kept = witnesses.filter(\.isOfBurst).prefix(count).map { witness in
             var single = witness
             single.step = nil
             return single
         }
-        let hidden = Set(calls.keysOfBursts).subtracting((kept + witnesses.filter(\.isRead)).map(\.key))
+        let hidden = Set(calls.keysOfBursts).subtracting(
+            (kept + witnesses.filter(\.isRead)).flatMap(\.steps).map(\.key)
+        )
         var history = self
         history.calls = calls.filter { !$0.isOfBurst } + kept + bursts.compactMap { Self.summary(of: $0, writes) }
         history.after.removeAll { hidden.contains($0.key) }
@@ -55,12 +58,16 @@ extension History {
             acknowledged.isEmpty ? .unknown : .acknowledged,
             ReadableText.few(nodes.isEmpty ? [burst[0].node] : nodes)
         )
-        answer.gist = .init(
-            asked: "\(verb) \(ReadableText.count(count, noun))",
-            told: "\(count == 0 ? "none" : told) acknowledged"
-        )
+        answer.gist =
+            burst[0].step?.transactions.map {
+                .init(asked: $0.deed(count: burst.count), told: "\(acknowledged.count) committed")
+            }
+            ?? .init(
+                asked: "\(verb) \(ReadableText.count(count, noun))",
+                told: "\(count == 0 ? "none" : told) acknowledged"
+            )
         var call = Call(
-            burst[0].operation,
+            .write(burst[0].value ?? ""),
             key: ClientRequest.key(1),
             node: nodes.first ?? burst[0].node,
             time: period,
@@ -72,6 +79,8 @@ extension History {
 }
 
 extension [Call] {
-    /// The keys that only a burst has written.
-    package var keysOfBursts: [String] { filter { $0.isOfBurst && $0.key != ClientRequest.key(1) }.map(\.key) }
+    /// The keys that bursts have used, besides the first.
+    package var keysOfBursts: [String] {
+        filter(\.isOfBurst).flatMap(\.steps).map(\.key).filter { $0 != ClientRequest.key(1) }.distinct
+    }
 }

@@ -29,6 +29,12 @@ extension History {
             "healed": .optional(healed, JSONValue.microseconds), "after": documents(after),
         ]
         members["forbidden"] = forbidden?.json
+        if holdsLists { members["lists"] = true }
+        if !clientErrors.isEmpty {
+            members["client_errors"] = .array(
+                clientErrors.map { ["node": .string($0.node), "text": .string($0.text)] }
+            )
+        }
         if !roles.isEmpty { members["roles"] = .variables(roles) }
         members["version"] = version.map { .string($0.rawValue) }
         if !excused.isEmpty { members["excused"] = .strings(excused.sorted()) }
@@ -75,6 +81,7 @@ extension History {
         func call(_ fields: FieldReader) throws(DocumentError) -> Call { try Call(fields, writes, written: written) }
         calls = try story.map(call)
         after = try end.map(call)
+        holdsLists = fields.json("lists") == true || (calls + after).contains(where: \.operation.isTransaction)
         // A write that the final reads can have seen belongs to the story.
         let lastRead = after.filter(\.isRead).map(\.ended).max() ?? .seconds(-1)
         calls += after.filter { !$0.isRead && $0.began < lastRead }
@@ -104,6 +111,7 @@ extension Call {
         members["client"] = client.map(JSONValue.integer)
         members["asked"] = answer.gist.map { .string($0.asked) }
         members["told"] = answer.gist.map { .string($0.told) }
+        if operation.isTransaction { members["steps"] = stepList.json() }
         if !answer.roundTrips.isEmpty {
             members["bodies"] = .array(answer.roundTrips.map { ["request": $0.request, "reply": $0.reply ?? .null] })
         }
@@ -114,13 +122,20 @@ extension Call {
 
     /// - Parameter written: the values of all writes. One with blanks is not split when it is read.
     fileprivate init(_ fields: FieldReader, _ writes: CheckerNeeds.Writes, written: Set<String>) throws(DocumentError) {
+        let transaction = StepList(fields.json("steps"))
         let operation: ClientOperation =
             switch try fields.string("kind") {
             case "read": .read
             case "write": .write(writes.storesValues || fields.has("value") ? try fields.value("value") : "1")
             case "cas":
                 .cas(from: fields.json("from") == .null ? "" : try fields.value("from"), to: try fields.value("value"))
-            default: throw fields.bad("kind", "read, write or cas")
+            case "txn":
+                if let transaction {
+                    .transaction(transaction.steps)
+                } else {
+                    throw fields.bad("steps", StepList.expectation)
+                }
+            default: throw fields.bad("kind", "read, write or cas, or txn")
             }
         let outcomes = Outcome.allCases.filter { $0 != .mismatch || operation.expected != nil }
         guard let outcome = Outcome(rawValue: try fields.string("outcome")), outcomes.contains(outcome) else {
@@ -141,6 +156,7 @@ extension Call {
         }
         let text = try fields.optional("answer", fields.string) ?? outcome.rawValue
         var answer = NodeAnswer(outcome, text, values: values)
+        answer.lists = transaction?.lists ?? []
         answer.isMissingKey = try fields.optional("missing", fields.bool) ?? false
         answer.roundTrips = try (fields.optional("bodies", fields.objects) ?? []).map { bodies throws(DocumentError) in
             guard let request = bodies.json("request") else { throw bodies.bad("request", "the body of a request") }
@@ -149,7 +165,7 @@ extension Call {
         self.init(
             operation,
             key: try fields.optional("key", fields.value) ?? ClientRequest.key(1),
-            node: try fields.optional("node", fields.value) ?? "a node",
+            node: try fields.optional("node", fields.value) ?? Self.unnamedNode,
             time: began...ended,
             answer
         )
@@ -176,6 +192,7 @@ extension ForbiddenEvent {
 extension Breach {
     fileprivate var json: JSONValue {
         var members: JSONObject = ["promise": .string(promise), "text": .string(text), "values": .strings(values)]
+        members["anomaly"] = anomaly?.json
         if !messages.isEmpty { members["messages"] = .array(messages.map(\.json)) }
         return .object(members)
     }
@@ -199,20 +216,29 @@ extension FieldReader {
     }
 
     fileprivate func values(_ name: String) throws(DocumentError) -> [String] {
-        guard let elements = json(name)?.array, case let texts = elements.compactMap(\.scalarText),
-            texts.count == elements.count
-        else { throw bad(name, "an array of strings or numbers") }
+        guard has(name), let texts = json(name)?.scalarTexts else { throw bad(name, "an array of strings or numbers") }
         return texts
     }
 }
 
 extension JSONValue {
-    fileprivate var scalarText: String? {
+    /// A string, or a number as a text.
+    var scalarText: String? {
+        guard let number else { return string }
+        if number.text.utf8.allSatisfy({ UInt8(ascii: "0")...UInt8(ascii: "9") ~= $0 }) { return number.text }
         // Some recorders write 1 as 1.0.
-        string
-            ?? number.map { number in
-                number.integer.map { "\($0)" } ?? number.double.flatMap(Int32.init(exactly:))?.description
-                    ?? number.text
-            }
+        return number.integer.map { "\($0)" } ?? number.double.flatMap(Int32.init(exactly:))?.description ?? number.text
+    }
+
+    /// The elements of an array of strings and numbers. Null counts as an empty array, as Go writes one.
+    var scalarTexts: [String]? {
+        guard let array else { return self == .null ? [] : nil }
+        var texts: [String] = []
+        texts.reserveCapacity(array.count)
+        for element in array {
+            guard let text = element.scalarText else { return nil }
+            texts.append(text)
+        }
+        return texts
     }
 }

@@ -22,6 +22,11 @@ extension History {
         sentences += delayedCalls
         for burst in all where burst.isOfBurst {
             guard let gist = burst.answer.gist else { continue }
+            if let shape = burst.step?.transactions, !shape.isRandom {
+                let verb = burst.step?.count == 1 ? "sends" : "repeats"
+                sentences.append((burst.began, "a client \(verb) a transaction at \(burst.node): \(shape.text)"))
+                continue
+            }
             let length = ReadableText.span(burst.ended - burst.began)
             sentences.append((burst.began, "clients \(gist.asked) at \(burst.answer.text) in \(length), \(gist.told)"))
         }
@@ -39,7 +44,7 @@ extension History {
             let occasion = healed.map { first.began > $0 } == true ? "after the story, " : ""
             let text =
                 "\(occasion)\(client) \(deed(of: calls[group], writes))"
-                + (hasKeys && first.answer.gist == nil ? " (key \(first.key))" : "")
+                + (hasKeys && first.answer.gist == nil && !first.operation.isTransaction ? " (key \(first.key))" : "")
             sentences.append((first.began, text))
         }
         return sentences.sorted(on: \.at)
@@ -160,6 +165,7 @@ extension History {
         case (.cas(let from, let to), _):
             return
                 "\(call.isAcknowledged ? "changes" : "tries to change") \(name(of: from, at: call.key)) to \(to) at \(call.node), which \(answer)"
+        case (.transaction, _): return "sends a transaction to \(call.node), which \(answer): \(call.stepList.text)"
         case (.write, .count):
             return "sends \(ReadableText.count(calls.count, "increment")) to \(call.node), which \(answer)"
         case (.write, .identify):

@@ -18,6 +18,8 @@ package struct History: Sendable {
     }
 
     package var habits: Set<Habit> = []
+    /// Whether the keys hold lists, to which writes and transactions append.
+    package var holdsLists = false
     /// The values that were written to the first key before the story, to see whether the cluster works.
     package var earlier: Set<String> = []
     /// The last of them, which every node had when the story began. The others may arrive at any time, or never. Where
@@ -42,6 +44,8 @@ package struct History: Sendable {
     /// The role of each node, by its name.
     package var roles: [String: String] = [:]
     package var crashes: [Crash] = []
+    /// The last lines that the processes of a `client` have written to standard error.
+    package var clientErrors: [(node: String, text: String)] = []
     package var forbidden: ForbiddenEvent?
     /// How often the story has started a node again.
     package var restarts = 0

@@ -42,12 +42,16 @@ package struct NodeAnswer: Equatable, Sendable {
     package var outcome: Outcome
     /// The values that the node has returned, in its order.
     package var values: [String]
+    /// What each step of a transaction has read.
+    package var lists: [[String]] = []
     /// What the node answered or what went wrong, as one short line.
     package var text: String
     /// False if the node could not be reached, or has not answered in time.
     package var isFromNode = true
     /// Whether a read has failed in the way in which this program answers for a key that nobody has written.
     package var isMissingKey = false
+    /// Whether the user's `client` has exited instead of answering.
+    package var isExitOfClient = false
     /// Whether the answer exceeded the hunt's size limit.
     package var isTooLarge = false
     /// `yes` or `each`, if that expression of hunt.yaml matches nothing in an answer that otherwise looks good.

@@ -108,7 +108,7 @@ extension History {
         let first = initial.map {
             Call(.write($0), key: ClientRequest.key(1), node: "", time: .zero ... .zero, NodeAnswer(.acknowledged, ""))
         }
-        return [first].compactMap(\.self) + calls
+        return [first].compactMap(\.self) + calls.flatMap(\.asPlainCalls)
     }
 
     fileprivate typealias Shown = (read: Call, values: Set<String>)

@@ -32,11 +32,14 @@ package struct Conversation {
             return answer(known ?? (code.map(Self.definiteErrors.contains) == true ? .refused : .unknown), text)
         }
         try ReplyShape.check(reply, to: type, has: workload.replies[type] ?? [:])
+        let lists = try workload.lists(in: reply, to: request)
         let trip = RoundTrip(request: .object(next), reply: reply)
         roundTrips.append(trip)
         values += workload.values(in: reply)
         guard roundTrips.count < Self.maxRoundTrips, let further = workload.followUp(to: request, after: trip) else {
-            return answer(.acknowledged, "\(type)_ok")
+            var answer = answer(.acknowledged, "\(type)_ok")
+            if let lists { answer.enter(lists, of: request.operation) }
+            return answer
         }
         next = further
         return nil

@@ -37,6 +37,8 @@ package protocol MaelstromWorkload: Sendable {
     func followUp(to request: Request, after trip: RoundTrip) -> JSONObject?
     /// Returns the values in a reply that is no error.
     func values(in reply: JSONValue) -> [String]
+    /// Returns what each step of a transaction on lists has read; nil for other requests.
+    func lists(in reply: JSONValue, to request: Request) throws(Mistake) -> [[String]]?
     /// Returns what an error says, if it says more than that the request has failed.
     func outcome(ofError code: Int, to request: Request) -> Outcome?
     /// Returns the gist of a reply, for a request that has a ``Request/gist``.
@@ -62,6 +64,7 @@ extension MaelstromWorkload {
 
     package func followUp(to request: Request, after trip: RoundTrip) -> JSONObject? { nil }
     package func values(in reply: JSONValue) -> [String] { [] }
+    package func lists(in reply: JSONValue, to request: Request) throws(Mistake) -> [[String]]? { nil }
     package func outcome(ofError code: Int, to request: Request) -> Outcome? { nil }
     package func gist(of reply: JSONValue) -> String { "acknowledged" }
     package func leniency(toward breach: Breach, in history: History) -> String? { breach.leniency }
@@ -142,6 +145,7 @@ extension MaelstromPlan {
         case .linKV: RegisterWorkload(notation: notation)
         case .kafka: KafkaWorkload(notation, options)
         case .transactions: TransactionWorkload(isolation, options)
+        case .listAppend: ListAppendWorkload(isolation, notation, options)
         }
     }
 }

@@ -37,7 +37,7 @@ struct RegisterWorkload: MaelstromWorkload {
         let number = { JSONValue.integer(Notation.number(in: $0)) }
         var body: JSONObject = ["type": .string(operation.name), "key": number(key)]
         switch operation {
-        case .read: break
+        case .read, .transaction: break
         case .write(let value): body["value"] = number(value)
         case .cas(let from, let to): (body["from"], body["to"]) = (number(from), number(to))
         }

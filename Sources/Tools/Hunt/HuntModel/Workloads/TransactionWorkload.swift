@@ -18,7 +18,7 @@ struct TransactionWorkload: MaelstromWorkload {
     private var keys: KeyPool
     private let maxLength: Int
 
-    init(_ isolation: MaelstromPlan.Isolation, _ options: WorkloadOptions) {
+    init(_ isolation: IsolationLevel, _ options: WorkloadOptions) {
         (checker, keys, maxLength) = (IsolationChecker(isolation), KeyPool(options), options.maxTransactionLength)
     }
 
@@ -125,10 +125,10 @@ private struct Transaction {
 ///
 /// A store that keeps nothing has none of these anomalies, so the checker also looks for written keys without a value.
 struct IsolationChecker: Checker {
-    private let isolation: MaelstromPlan.Isolation
+    private let isolation: IsolationLevel
     let needs = CheckerNeeds(distinctValues: true, readsDuringFaults: true)
 
-    init(_ isolation: MaelstromPlan.Isolation) {
+    init(_ isolation: IsolationLevel) {
         self.isolation = isolation
     }
 

@@ -88,7 +88,10 @@ struct TestReport {
     }
 
     private var proof: [String] {
-        [remarks.map { "  \($0)" }, timeline.isEmpty ? [] : [""] + timeline, excerpts].flatMap(\.self)
+        let reasoning = result.breach?.anomaly?.sentences ?? []
+        return [(reasoning + remarks).map { "  \($0)" }, timeline.isEmpty ? [] : [""] + timeline, excerpts].flatMap(
+            \.self
+        )
     }
 
     private var settling: String? {

@@ -49,7 +49,7 @@ struct TestSetup {
     private static let models = CommandOption(
         "consistency-models",
         value: "MODELS",
-        "read-uncommitted or read-committed"
+        "the isolation level (strict-serializable)"
     )
     private static let keyCount = CommandOption("key-count", value: "N", "how many keys are in use at a time (10)")
     private static let maxWrites = CommandOption("max-writes-per-key", value: "N", "how many writes a key gets (16)")
@@ -93,9 +93,6 @@ struct TestSetup {
     init(_ invocation: Invocation) throws(Failure) {
         let (arguments, verb) = (invocation.arguments, invocation.verb)
         self.invocation = invocation
-        if arguments[Self.workload] == "txn-list-append" {
-            throw .usage("Maelstrom's workload txn-list-append is not supported; txn-rw-register is", of: verb)
-        }
         plan = MaelstromPlan(try arguments.choice(Self.workload, of: verb) ?? .linKV)
         seed = UInt64(try arguments.number(Self.seed, in: 0...Int.max, of: verb) ?? .random(in: 1...999_999))
         testCount = try arguments.number(Self.testCount, in: 1...Int.max, of: verb) ?? 1
@@ -174,21 +171,23 @@ struct TestSetup {
     }
 
     private mutating func readIsolation() throws(Failure) {
-        guard plan.workload == .transactions else { return }
+        guard [.transactions, .listAppend].contains(plan.workload) else { return }
         let named = words(of: Self.models)
-        let advice = "Add --consistency-models \(MaelstromPlan.Isolation.names.joined(separator: " or "))"
-        if named.isEmpty {
+        let levels = IsolationLevel.allCases.filter { $0 <= plan.workload.maxIsolation }.map(\.rawValue)
+        let advice =
+            "Add --consistency-models \(levels.joined(separator: " or "))"
+            + (plan.workload == .listAppend ? "" : "\nStronger levels are checked with -w txn-list-append")
+        if named.isEmpty, plan.isolation < .strictSerializable {
             throw Failure(
                 .usage,
                 "strict-serializable, which Maelstrom checks by default, is not checked here",
                 advice: advice
             )
         }
-        if let model = named.first(where: { MaelstromPlan.Isolation(rawValue: $0) == nil }) {
+        if let model = named.first(where: { !levels.contains($0) }) {
             throw Failure(.usage, "the consistency model \(model) is not checked here", advice: advice)
         }
-        plan.isolation =
-            named.contains(MaelstromPlan.Isolation.readCommitted.rawValue) ? .readCommitted : .readUncommitted
+        plan.isolation = named.compactMap(IsolationLevel.init).max() ?? plan.isolation
     }
 
     /// Returns the absolute path of the program, because each node runs in a folder of its own.

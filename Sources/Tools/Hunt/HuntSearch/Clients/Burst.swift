@@ -6,21 +6,32 @@ import HuntStories
 ///
 /// A burst has to load a program without drowning it, since requests that time out in a queue prove nothing. So it
 /// begins with one client, adds another for each quick answer, and halves their number after a failure.
+///
+/// Transactions are meant to conflict, and some fail in any database. So all their clients begin at once, each attempt
+/// counts, and only a series of failures makes them pause.
 package struct Burst: Sendable {
     /// An answer within this time is quick, and so is one within three times the fastest. It is a quarter of the usual
     /// timeout.
     private static let quickAnswer: Duration = .milliseconds(500)
     /// The time limit of a burst. A handwritten story may ask for far more writes than its program can take.
     private static let maxTime: Duration = .seconds(180)
+    private static let maxFailedTransactions = 10
 
     private let maxClients: Int
     private let timeout: Duration
     private let began: Duration
     private let isAtOnce: Bool
+    private let spread: Duration
+    /// The time between two writes of a burst that is spread, and when the next is due.
+    private let interval: Duration
+    private var due: Duration
+    private let shape: TransactionShape?
+    /// The transactions that have failed since the last commit.
+    private var failures = 0
     private var clients: Int
     private var missing: Int
     /// When each unanswered write was sent, the oldest first.
-    private var open: [(number: Int, sent: Duration)] = []
+    private var open: [(number: Int, sent: Duration, node: Int)] = []
     private var fastest: Duration?
     private var lastAcknowledgement: Duration
     /// The node that is asked first.
@@ -32,7 +43,11 @@ package struct Burst: Sendable {
     package init(of step: ClientRequest, at node: Int, maxClients: Int, timeout: Duration, since now: Duration) {
         missing = step.count
         isAtOnce = step.isAtOnce
-        clients = step.isAtOnce ? step.count : 1
+        spread = .milliseconds(step.spread)
+        interval = spread / step.count
+        due = now
+        shape = step.transactions
+        clients = step.isAtOnce ? step.count : shape?.isRandom == true ? maxClients : 1
         self.node = node
         self.maxClients = maxClients
         self.timeout = timeout
@@ -51,11 +66,24 @@ package struct Burst: Sendable {
     }
 
     /// Notes that a write is sent, and returns the nodes to ask, one after the other while they refuse.
-    package mutating func send(_ number: Int, among writers: [Int], at now: Duration) -> [Int] {
-        open.append((number, now))
-        let order = Array(writers.drop { $0 < node } + writers.prefix { $0 < node })
+    ///
+    /// - Parameter mayGoAnywhere: whether every node takes this request. A random transaction then goes to the least busy.
+    package mutating func send(_ number: Int, among writers: [Int], mayGoAnywhere: Bool = false, at now: Duration)
+        -> [Int]
+    {
+        var order = Array(writers.drop { $0 < node } + writers.prefix { $0 < node })
         node = order[0]
-        return order
+        if mayGoAnywhere, shape?.isRandom == true {
+            order = order.sorted(
+                on: { node in (open.count { $0.node == node }, (node + number) % writers.count) },
+                by: <
+            )
+        }
+        open.append((number, now, order[0]))
+        due += interval
+        if interval > .zero { pauseEnd = due }
+        // A refused transaction is not repeated, or a read of its values could not be told from one of the repeat's.
+        return shape == nil ? order : [order[0]]
     }
 
     /// - Parameter first: the node that was asked first.
@@ -63,9 +91,10 @@ package struct Burst: Sendable {
         let now = call.ended
         open.removeAll { $0.number == number }
         if isAtOnce { return missing -= 1 }
+        if shape != nil { return answered(transaction: call, at: first) }
         guard call.isAcknowledged else {
             clients = max(1, clients / 2)
-            pauseEnd = now + Waits.pause(afterWaiting: now - lastAcknowledgement)
+            pauseEnd = max(due, now + Waits.pause(afterWaiting: now - lastAcknowledgement))
             if first == node { node += 1 }
             return
         }
@@ -78,7 +107,21 @@ package struct Burst: Sendable {
         clients = min(max(1, clients + (isQuick ? 1 : -1)), maxClients)
     }
 
+    private mutating func answered(transaction call: Call, at asked: Int) {
+        missing -= 1
+        if call.isAcknowledged {
+            lastAcknowledgement = call.ended
+            // A former leader still serves reads.
+            if !call.isRead { failures = 0 }
+            return
+        }
+        failures += 1
+        guard failures >= Self.maxFailedTransactions else { return }
+        pauseEnd = max(due, call.ended + Waits.pause(afterWaiting: call.ended - lastAcknowledgement))
+        if asked == node, shape?.isRandom == true { node += 1 }
+    }
+
     private func hasGivenUp(at now: Duration) -> Bool {
-        now - lastAcknowledgement > timeout || now - began > Self.maxTime
+        now - lastAcknowledgement > timeout + interval || now - began > Self.maxTime + spread
     }
 }

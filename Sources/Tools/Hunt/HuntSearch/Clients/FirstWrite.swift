@@ -36,6 +36,7 @@ package struct FirstWrite: Sendable {
 
     package init(keep: any Checker, _ traits: DialectTraits, habits: Set<Habit>, _ waits: Waits, isSettleFixed: Bool) {
         (self.keep, self.traits, self.waits, self.isSettleFixed) = (keep, traits, waits, isSettleFixed)
+        start.history.holdsLists = keep.needs.transactions
         start.history.habits = habits.union(traits.writesKeys && !traits.readsKeys ? [.readsAllKeys] : [])
     }
 

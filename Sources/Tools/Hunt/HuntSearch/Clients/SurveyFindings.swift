@@ -17,7 +17,9 @@ package struct SurveyFindings: Sendable {
         (self.profile, self.needs, self.traits) = (profile, needs, traits)
     }
 
-    package var wantsValues: Bool { needs.finalReads && needs.writes.storesValues && !traits.hasExactReads }
+    package var wantsValues: Bool {
+        needs.finalReads && needs.writes.storesValues && (!traits.hasExactReads || traits.isDescribed)
+    }
 
     package func showsNew(_ read: Call) -> Bool { !written.isDisjoint(with: read.answer.values) }
 
@@ -94,25 +96,33 @@ package struct SurveyFindings: Sendable {
     /// Learns how a read shows the values of several writes.
     package mutating func sawValues(_ reads: [Call], earlier: Set<String>) throws(Flaw) {
         if needs.writes == .replace, let read = reads.first(where: { $0.answer.values.count > 1 }) {
-            let advice =
-                "Tell read with `each` how to find the current value, or say `keep: acknowledged` if writes add up"
+            let remedy = traits.hasExactReads ? "Let the client answer with" : "Tell read with `each` how to find"
+            let advice = "\(remedy) the current value, or say `keep: acknowledged` if writes add up"
             throw Flaw(problem: "a read of one key shows several values", call: read, advice: advice)
         }
-        if let read = reads.first(where: { Set($0.answer.values).count < $0.answer.values.count }) {
+        if !traits.hasExactReads,
+            let read = reads.first(where: { Set($0.answer.values).count < $0.answer.values.count })
+        {
             profile.habits.insert(.repeatsValues)
             notes.append(
                 "a read repeats values (\(read.answer.text)), so doubled writes go unnoticed; to check that, let `each` in hunt.yaml find each value once"
             )
         }
-        if let word = reads.flatMap(\.answer.values).first(where: { !ClientRequest.isValue($0) }) {
+        if !traits.hasExactReads, let word = reads.flatMap(\.answer.values).first(where: { !ClientRequest.isValue($0) })
+        {
             profile.habits.insert(.showsOtherWords)
             let finding = "`each` also finds \(ReadableText.onOneLine(word)), so some invented values go unnoticed"
             if needs.lastingWrites { notes.append("\(finding); to check that, let it find only the values") }
         }
         let current = reads.filter(showsNew).map(\.answer.values)
-        guard needs.lastingWrites, traits.isAdjustable, !current.isEmpty,
-            current.allSatisfy(earlier.isDisjoint)
-        else { return }
+        guard traits.isDescribed, let read = reads.last(where: showsNew), current.allSatisfy(earlier.isDisjoint) else {
+            return
+        }
+        if needs.transactions {
+            let advice = "Let the client add the value to the end of the list, and read the whole list"
+            throw Flaw(problem: "an append replaces the value before it", call: read, advice: advice)
+        }
+        guard needs.lastingWrites else { return }
         profile.habits.insert(.replacesValues)
         notes.append(
             "a write replaces the value before it, so "

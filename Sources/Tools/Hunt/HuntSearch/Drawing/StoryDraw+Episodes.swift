@@ -41,12 +41,17 @@ extension StoryDraw {
         var requests = times.sorted().map { request(at: $0) }
         requests +=
             rivals(of: requests) + awaited + faults.flatMap { staleReads(during: $0) + self.requests(around: $0) }
+        if profile.sendsTransactions {
+            let count = profile.volume.transactions(in: .milliseconds(2 * span))
+            requests.append(ClientRequest(at: 0, burstOf: count, node: profile.titles[0], isAwaited: false))
+        }
         faults += faults.flatMap(otherSenders)
         add(requests, faults, to: &story, at: start)
     }
 
     /// Adds steps to a story from a time on, and gives each write a value of its own.
     func add(_ requests: [ClientRequest], _ faults: [Fault], to story: inout Story, at start: Milliseconds) {
+        var random = random
         story.requests += zip((story.requests.count + 1)..., requests).map { place, request in
             var request = request
             request.at += start
@@ -55,6 +60,9 @@ extension StoryDraw {
                 let serving = profile.titles(in: roles)
                 let isUnserved = profile.titles.contains(request.node) && !serving.contains(request.node)
                 if isUnserved { request.node = serving[place % serving.count] }
+            }
+            if profile.sendsTransactions, request.isBurst {
+                request.transactions = .random(seed: .random(in: TransactionShape.seeds, using: &random))
             }
             if profile.hasKeyForEachWrite, !request.isBurst { request.key = ClientRequest.key(place + 1) }
             return request

@@ -15,11 +15,14 @@ package struct StoryGenerator: Sendable {
     private static let livesBeforeSeries = 32
     /// Where a program elects its leader, one life in so many is a series of elections.
     private static let electionCycle = 5
+    /// Many breaches of isolation need no fault. So the first stories of transactions have none, and later one in so many.
+    private static let faultless = (first: 3, cycle: 10, time: Duration.seconds(3))
 
     private let seed: UInt64
     /// The number of usual stories so far, and of those of recovery or of the plan.
     private var drawn = 0
     private var drawnForRecovery = 0
+    private var drawnWithTransactions = 0
     /// The lengths of all stories so far.
     private var played: Milliseconds = 0
     /// The absences that are still to be tried.
@@ -73,6 +76,7 @@ package struct StoryGenerator: Sendable {
 
     /// - Parameter time: how long the search goes on.
     package mutating func next(for profile: Profile, within time: Duration, beside running: [Attempt] = []) -> Attempt {
+        if let story = nextWithoutFaults(for: profile) { return Attempt(story, for: .search) }
         if let story = nextAbsence(for: profile, within: time) {
             hasDrawnAbsence = true
             return Attempt(story, for: .search, by: [.absences])
@@ -96,6 +100,16 @@ package struct StoryGenerator: Sendable {
         // What an absence has added to the profile shapes all later stories.
         let strategies = draw.used.union(hasDrawnAbsence && profile.hasLeaderChanged ? [.absences] : [])
         return usualAttempt(at: story, by: strategies, profile, within: time)
+    }
+
+    private mutating func nextWithoutFaults(for profile: Profile) -> Story? {
+        guard profile.sendsTransactions else { return nil }
+        drawnWithTransactions += 1
+        let (first, cycle, time) = Self.faultless
+        guard profile.isFaultless || drawnWithTransactions <= first || drawnWithTransactions.isMultiple(of: cycle)
+        else { return nil }
+        let draw = StoryDraw(profile, seed: "\(seed) transactions \(drawnWithTransactions)")
+        return draw.burst(of: profile.volume.transactions(in: time))
     }
 
     private mutating func usualAttempt(

@@ -8,8 +8,8 @@ package struct Candidate: Sendable {
 
     package let story: Story
     package let strategies: Set<Strategy>
-    /// Orders stories by how hard they are to follow. A fault counts as two steps, a mix of versions as one, and details
-    /// break ties.
+    /// Orders stories by how hard they are to follow. A fault counts as two steps, a mix of versions as one, random
+    /// transactions as a long story, and details break ties.
     let size: (steps: Int, details: Int)
     /// A story is widened only once, or its variants would take all the time.
     private let isWidened: Bool
@@ -24,17 +24,22 @@ package struct Candidate: Sendable {
         self.isWidened = isWidened
         self.story = story
         self.strategies = strategies
+        let accesses = story.requests.compactMap(\.transactions).flatMap(\.accesses).count
         size = (
-            story.stepCount + story.faults.count + (story.mixesVersions ? 1 : 0),
+            story.stepCount + story.faults.count + (story.mixesVersions ? 1 : 0)
+                + (story.hasRandomTransactions ? 2 * Self.maxShortSteps : 0),
             story.faults.flatMap { $0.simpler() }.count + story.requests.reduce(0) { $0 + $1.count - 1 } * story.rounds
+                + accesses
         )
     }
 
     /// Whether the story has broken the promise in each probe, and in all repetitions but one.
     var isReliable: Bool { first != nil && probes.misses == 0 && repetitions.misses <= 1 }
 
-    var isShort: Bool { story.faults.count <= 1 && story.stepCount <= Self.maxShortSteps }
-    var isLong: Bool { story.stepCount > 2 * Self.maxShortSteps }
+    var isShort: Bool {
+        story.faults.count <= 1 && story.stepCount <= Self.maxShortSteps && !story.hasRandomTransactions
+    }
+    var isLong: Bool { story.stepCount > 2 * Self.maxShortSteps || story.hasRandomTransactions }
     var allLives: Trial {
         Trial(lives: probes.lives + repetitions.lives, breaches: probes.breaches + repetitions.breaches)
     }
@@ -64,7 +69,8 @@ package struct Candidate: Sendable {
         let ordered = derive(story.orderedGuesses(from: breach, profile), by: .ordered)
         // A fault that has begun at a message is likely to need the order.
         let needsOrder = witnesses.first?.story.faults.first?.trigger != nil
-        let isStaleRead = breach.property == .safety && breach.witnesses.last?.isRead == true
+        let isStaleRead =
+            breach.property == .safety && breach.witnesses.last?.isRead == true && breach.anomaly?.needsOverlap != true
         let widest = witnesses.max { $0.story.faults.count < $1.story.faults.count }
         let mayBeStaleLog = breach.property == .convergence && story.faults.contains(where: \.kind.isOutage)
         let untilBreach = breach.lastStep.map(story.until) ?? story
@@ -74,6 +80,7 @@ package struct Candidate: Sendable {
         }
         .prefix(1)
         let groups: [[Candidate]] = [
+            derive(story.transactionGuesses(from: breach, hasLeader: profile.hasLeader), by: .witnesses),
             derive(story.withFewerRounds, by: .rounds),
             recovery,
             boldest.flatMap { $0.derive([$0.story.inRounds], by: .rounds) },
@@ -115,7 +122,8 @@ package struct Candidate: Sendable {
 
     /// Returns the stories that are a little smaller than this one.
     func reductions(_ profile: Profile) -> [Candidate] {
-        derive(story.withFewer(\.faults), by: .fewerFaults) + derive(story.withFewer(\.requests), by: .fewerRequests)
+        derive(story.withFewer(\.faults), by: .fewerFaults)
+            + derive(story.withFewer(\.requests) + story.withShorterTransactions, by: .fewerRequests)
             + derive(story.withSmallerBursts, by: .smallerBursts)
             + derive(story.withSimplerFaults(profile), by: .simplerFaults)
     }

@@ -172,7 +172,7 @@ package struct Shrinker: Sendable {
 
     /// Returns whether a probe's breach counts. If its waits are too short, another value may only be slow to arrive.
     private func isLikeOriginal(_ breach: Breach) -> Bool {
-        breach.promise == original.promise
+        breach.promise == original.promise && breach.anomaly?.keptLevel == original.anomaly?.keptLevel
             && (!areProbesTooShort || breach.property == .safety || breach.values.first == original.values.first)
     }
 

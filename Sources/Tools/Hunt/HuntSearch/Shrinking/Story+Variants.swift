@@ -15,7 +15,7 @@ extension Story {
     /// Whether a fault waits for a call while other steps happen during a burst. Such a story may need writes in the very
     /// millisecond of that call.
     var crashesUnderLoad: Bool {
-        faults.contains { $0.fileCall != nil } && requests.contains { $0.isBurst && !$0.isAwaited && !$0.isAtOnce }
+        faults.contains { $0.fileCall != nil } && requests.contains(where: \.isBackgroundLoad)
     }
 
     func lacksSlowness(of other: Story) -> Bool {
@@ -87,7 +87,7 @@ extension Story {
     var withSmallerBursts: [Story] {
         // A burst that barely reaches its crash would repeat badly, and be no easier to read.
         (crashesUnderLoad ? [0] : [10, 50, 75, 90]).flatMap { percent in
-            requests.indices.filter { requests[$0].count > 2 }.map { index in
+            requests.indices.filter { requests[$0].count > 2 && requests[$0].transactions == nil }.map { index in
                 changed { $0.requests[index].count = max(2, Volume.rounded(requests[index].count * percent / 100)) }
             }
         }

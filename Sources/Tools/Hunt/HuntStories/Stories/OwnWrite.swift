@@ -3,8 +3,9 @@
 package enum OwnWrite: Int, Sendable {
     case warmUp = 1
     case afterHealing, leaderSearch, survey
-    /// The last range, which has no end.
+    /// These two ranges are much longer.
     case burst = 10
+    case transaction = 100
 
     package func value(_ number: Int) -> String { "v\(self.number(number))" }
 

@@ -117,13 +117,29 @@ extension Story {
         if isAtOnce, count > ClientRequest.maxAtOnce {
             throw line.mistake("at most \(ClientRequest.maxAtOnce) values can be written at once")
         }
+        let spread = isAtOnce ? 0 : try line.spread()
         var burst = ClientRequest(at: at, burstOf: count, node: node, isAwaited: try line.skipWait())
+        burst.spread = spread
         burst.isAtOnce = isAtOnce
         try line.end()
         return burst
     }
 
+    private func readTransactions(at: Milliseconds, _ line: inout StoryLine) throws(StoryError) -> ClientRequest {
+        let shape = try TransactionShape(&line)
+        var request = ClientRequest(at: at, running: 1, shape, node: try line.nodeOfRequest())
+        if line.words.first?.first?.isNumber == true {
+            request.count = try line.number(in: 1...Self.maxVolume)
+            guard line.skip("times") else { throw line.expected("\"times\"") }
+        }
+        request.spread = try line.spread()
+        request.isAwaited = try line.skipWait()
+        try line.end()
+        return request
+    }
+
     private func readRequest(at: Milliseconds, _ line: inout StoryLine) throws(StoryError) -> ClientRequest {
+        if line.skip("txn") { return try readTransactions(at: at, &line) }
         let isCAS = line.skip("cas")
         let value = isCAS || line.skip("write") ? "v\(try line.number(in: 1...Self.maxValue, prefix: "v"))" : nil
         guard value != nil || line.skip("read") else {
@@ -157,8 +173,12 @@ extension ClientRequest {
     fileprivate var words: [String] {
         var words = value.map { [expectation == nil ? "write" : "cas", $0] } ?? ["read"]
         if isBurst { words = ["write", "\(count)", "values"] }
+        if let transactions { words = ["txn"] + transactions.words }
         if case .value(let from) = expectation { words += ["from", from] }
-        return words + ["at", node.word] + (isAtOnce ? ["at", "once"] : []) + (key == Self.key(1) ? [] : ["key", key])
+        words += ["at", node.word]
+        if transactions != nil, count > 1 { words += ["\(count)", "times"] }
+        if spread > 0 { words += ["over", "\(spread)ms"] }
+        return words + (isAtOnce ? ["at", "once"] : []) + (key == Self.key(1) ? [] : ["key", key])
             + (isAwaited ? ["and", "wait"] : []) + (leaderSearch?.words ?? [])
     }
 }

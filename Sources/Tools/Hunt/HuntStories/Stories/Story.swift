@@ -20,7 +20,11 @@ package struct Story: Hashable, Sendable {
     package var startsOld: Bool { oldCommand != nil }
     package var mixesVersions: Bool { faults.contains(where: \.kind.changesVersion) }
     /// The keys of the requests, and that of the first write.
-    package var keys: [String] { Set(requests.map(\.key) + [ClientRequest.key(1)]).sorted() }
+    package var keys: [String] {
+        let ofTransactions = requests.flatMap { $0.transactions?.accesses ?? [] }.map(\.key)
+        return Set(requests.map(\.key) + (ofTransactions + [1]).map(ClientRequest.key)).sorted()
+    }
+    package var hasTransactions: Bool { requests.contains { $0.transactions != nil } }
     /// Whether a step names a node by its traffic.
     package var ranksTraffic: Bool {
         let titles: [Title] = requests.map(\.node) + faults.flatMap(\.titles) + faults.compactMap(\.trigger?.from)
@@ -132,6 +136,10 @@ package struct ClientRequest: Hashable, Sendable {
     /// Whether the writes of a burst are all sent together, and none is made up for. A node that is cut off then has a
     /// backlog, where the clients of another burst would turn away from it.
     package var isAtOnce = false
+    /// The time over which a burst spreads its requests; 0 to send them as fast as the program answers.
+    package var spread: Milliseconds = 0
+    /// Nil unless the burst consists of transactions instead of writes.
+    package var transactions: TransactionShape?
     /// What is written; nil for a read.
     package var value: String?
     /// Nil unless the write is a compare-and-set.
@@ -164,7 +172,15 @@ package struct ClientRequest: Hashable, Sendable {
         self.count = max(2, count)
     }
 
-    package var isBurst: Bool { count > 1 }
+    package init(at: Milliseconds, running count: Int, _ shape: TransactionShape, node: Title) {
+        self.init(at: at, burstOf: count, node: node, isAwaited: false)
+        self.count = count
+        transactions = shape
+    }
+
+    package var isBurst: Bool { count > 1 || transactions != nil }
+    /// Whether this is a burst during which the story goes on.
+    package var isBackgroundLoad: Bool { isBurst && !isAwaited && !isAtOnce }
 
     /// The number in the value; nil for a read or a burst.
     var number: Int? { isBurst ? nil : value.flatMap { Int($0.dropFirst()) } }

@@ -55,6 +55,11 @@ struct StoryLine {
         return node
     }
 
+    /// Reads `over` and the duration of a burst; returns 0 if they are not there.
+    mutating func spread() throws(StoryError) -> Milliseconds {
+        skip("over") ? try milliseconds(in: 1...Story.times.upperBound) : 0
+    }
+
     /// Reads `and wait`, and returns whether it was there.
     mutating func skipWait() throws(StoryError) -> Bool {
         guard skip("and") else { return false }

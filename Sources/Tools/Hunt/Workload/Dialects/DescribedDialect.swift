@@ -1,5 +1,6 @@
 import Basics
 import ClusterConfig
+import ControlAPI
 import HuntModel
 
 /// Sends the requests that hunt.yaml describes: as HTTP, as a line, over WebSocket, or through a command.
@@ -41,14 +42,12 @@ struct DescribedDialect: Dialect {
         request.timeout += client.extraTime + exchange.manner.extraTime
         exchange.limit(to: request.timeout)
         switch request.form {
-        case .command(let words):
-            let command = words.map { $0.filled(with: values) }
-            if let objection = values["id"].flatMap(PrintedID.objection),
-                PrintedID.scripts(in: command).contains(where: { words[$0].uses("id") })
-            {
-                return exchange.fail(objection)
+        case .command:
+            do {
+                client.run(try request.command(with: values), as: request, at: node, exchange)
+            } catch {
+                exchange.fail(error.message)
             }
-            client.run(command, as: request, at: node, exchange)
         case _ where !node.listeningPorts.contains(port.number):
             exchange.fail("\(node.name) is private and takes no connections")
         case .http(let method, let target, let body):
@@ -56,8 +55,12 @@ struct DescribedDialect: Dialect {
                 method: method,
                 target: target.filled(with: values),
                 body: body.filled(with: values),
-                port: port
+                port: port,
+                headers: request.headers.map { ($0.name, $0.value.filled(with: values)) }
             )
+            if let header = call.headers.first(where: { !HTTPCall.fitsInHeader($0.value) }) {
+                return exchange.fail("the header \(header.name) cannot hold a value with a control character")
+            }
             exchange.send(call, rules: rules, among: RedirectionTargets(nodes: client.nodes, loopback: client.loopback))
         case .line(let text):
             exchange.send(line: text.filled(with: values), port: port, rules: rules)
@@ -84,7 +87,9 @@ struct DescribedDialect: Dialect {
             case .line(let text), .webSocket(let text, _): [text.filled(with: values), "to \(node.host):\(port)"]
             case .command(let words): words.map { ReadableText.forShell($0.filled(with: values)) }
             }
-        return ReadableText.onOneLine(words.filter { !$0.isEmpty }.joined(separator: " "))
+        // The values of headers may be secret.
+        let headers = request.headers.isEmpty ? [] : ["(with \(ReadableText.list(request.headers.map(\.name))))"]
+        return ReadableText.onOneLine((words + headers).filter { !$0.isEmpty }.joined(separator: " "))
     }
 
     func advice(on call: Call, afterWaiting wait: Duration?) -> String {
@@ -105,6 +110,7 @@ struct DescribedDialect: Dialect {
         case .read: read
         case .write: write
         case .cas: cas
+        case .transaction: nil
         }
     }
 }

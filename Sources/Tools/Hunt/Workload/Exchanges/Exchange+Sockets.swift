@@ -80,7 +80,13 @@ extension Exchange {
         guard isUndone || port.node != request.port.node else { return giveUp("on the same node") }
         guard hops < WorkloadLimits.redirections else { return giveUp("after \(hops) redirections") }
         (isSent, redirectedTo) = (!isUndone, port.node)
-        let next = HTTPCall(method: request.method, target: target, body: request.body, port: port)
+        let next = HTTPCall(
+            method: request.method,
+            target: target,
+            body: request.body,
+            port: port,
+            headers: request.headers
+        )
         send(next, rules: rules, among: nodes, hops: hops + 1)
     }
 

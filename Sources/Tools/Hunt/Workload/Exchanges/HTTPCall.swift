@@ -9,6 +9,11 @@ struct HTTPCall {
     let target: String
     let body: String
     let port: NodePort
+    /// These replace the usual ones of the same name.
+    var headers: [(name: String, value: String)] = []
+
+    /// Returns whether a text is a valid value of a header (RFC 9110, section 5.5).
+    static func fitsInHeader(_ text: String) -> Bool { text.utf8.allSatisfy { $0 >= 0x20 && $0 != 0x7F || $0 == 0x09 } }
 
     var bytes: [UInt8] {
         var fields = HTTPFields([("Host", port.authority)])
@@ -17,6 +22,7 @@ struct HTTPCall {
             let other = body.contains("=") ? "application/x-www-form-urlencoded" : "text/plain"
             fields.add("Content-Type", "{[\"".contains(first) ? "application/json" : other)
         }
+        for (name, value) in headers { fields.set(name, value) }
         var bytes: [UInt8] = []
         HTTPRequestHead(method: method, target: target, fields: fields).serialize(into: &bytes)
         return bytes + body.utf8

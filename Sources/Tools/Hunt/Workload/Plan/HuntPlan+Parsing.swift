@@ -11,6 +11,7 @@ extension HuntPlan {
         ("write", "The request that writes {value} to a node."),
         ("read", "The request that reads the values of a node."),
         ("cas", "The request that changes a key from the value {from} to {value}."),
+        ("client", "A program that takes all requests as lines of JSON, in place of write and read."),
         ("keep", "What the nodes promise, or a command that checks it."),
         ("keys", "How many keys the clients use; \(defaultKeys) if the requests contain {key}."),
         ("settle", "How long the nodes may take to agree after healing."),
@@ -37,7 +38,7 @@ extension HuntPlan {
             "{keep: unique, write: \($0), read: \($0), cas: \($0), commands: {a: \($0)}}"
         }
         let others = "{keep: [a], one_sender: {type: a, per: a}, faults: [], from: [a], known: [a], never: [a, {}]}"
-        schema.read(samples: requests + [others]) {
+        schema.read(samples: requests + [others, "{client: [a]}", "{client: {command: [a]}}"]) {
             root,
             problems in
             var plan = HuntPlan()
@@ -107,9 +108,11 @@ extension HuntPlan {
     private mutating func read(_ root: YAMLNode, variables: [String: String], _ problems: ConfigProblems) {
         let section = ConfigSection(root, keys: Self.fileKeys, problems: problems)
         let describesRequests = section.has("write") || section.has("read")
-        if describesRequests { (keep, keys) = (Checkers.named[0], 1) }
+        if describesRequests || section.has("client") { (keep, keys) = (Checkers.named[0], 1) }
         readPromises(section)
-        if describesRequests || !traits.fixesPromise {
+        if section.has("client") {
+            readClient(section)
+        } else if describesRequests || !traits.fixesPromise {
             let described = readRequests(section)
             check(described, in: section)
             if describesRequests { dialect = described }
@@ -122,6 +125,7 @@ extension HuntPlan {
         readCommands(section)
         known = section.list("known", of: .verbatim, example: "[hunt/1.story]", default: [])
         volume = section.value("volume", as: .integer(0...Story.maxVolume / 2)) ?? volume
+        checkTransactions(section)
         maxDown = section.value("max_down", as: .integer(Story.nodeCounts)) ?? maxDown
         oldRole = section.value("from_role", as: .role(among: cluster.memberRoleNames))
         oldCommand = cluster.workerCommand(

@@ -72,6 +72,9 @@ package struct HuntPlan {
     package var rolesOfCommands: [String: Set<String>?] { commands.mapValues(\.roles) }
     package var traits: DialectTraits { dialect.traits }
 
+    /// Returns the place of a request in the file as the beginning of a message, such as `hunt.yaml:3: `.
+    package func prefix(forRequest key: String) -> String { (places[key] ?? places["client"]).map { "\($0): " } ?? "" }
+
     /// Tells how the names and values of a story appear in messages; nil if they are the same there.
     package var legend: String? {
         let parts = [nameInMessages.map { "node-1 is \($0)" }, traits.legend].compactMap(\.self)

@@ -1,4 +1,7 @@
-/// The section `write`, `read` or `cas`.
+import ClusterConfig
+import ControlAPI
+
+/// The section `write`, `read`, `cas` or `client`.
 struct RequestPlan {
     enum Form {
         case http(method: String, target: RequestText, body: RequestText)
@@ -14,16 +17,28 @@ struct RequestPlan {
     var roles: Set<String>?
     var timeout: Duration
     var rules: AnswerRules
+    var headers: [(name: String, value: RequestText)] = []
+
+    var texts: [RequestText] {
+        switch form {
+        case .http(_, let target, let body): [target, body] + headers.map(\.value)
+        case .line(let text): [text]
+        case .webSocket(let text, let path): [text, path]
+        case .command(let words): words
+        }
+    }
 
     /// Whether any text of the request contains this placeholder.
-    func uses(_ name: String) -> Bool {
-        let texts =
-            switch form {
-            case .http(_, let target, let body): [target, body]
-            case .line(let text): [text]
-            case .webSocket(let text, let path): [text, path]
-            case .command(let words): words
-            }
-        return texts.contains { $0.uses(name) }
+    func uses(_ name: String) -> Bool { texts.contains { $0.uses(name) } }
+
+    /// Returns the words of a command.
+    ///
+    /// - Throws: if a shell would run a node's id as code.
+    func command(with values: [String: String]) throws(APIError) -> [String] {
+        let command = texts.map { $0.filled(with: values) }
+        guard let objection = values["id"].flatMap(PrintedID.objection),
+            PrintedID.scripts(in: command).contains(where: { texts[$0].uses("id") })
+        else { return command }
+        throw APIError(.configuration, objection)
     }
 }

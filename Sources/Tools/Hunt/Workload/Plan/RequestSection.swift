@@ -13,6 +13,7 @@ struct RequestSection {
         ("websocket", "A message to send over WebSocket."),
         ("command", "A client and its arguments."),
         ("body", "The body of the HTTP request."),
+        ("headers", "Further headers of the HTTP request, such as a token."),
         ("path", "The path of the WebSocket."),
         ("port", "A name from worker.ports, instead of the node's first port."),
         ("role", "The role whose nodes take the request; by default that of write."),
@@ -31,7 +32,7 @@ struct RequestSection {
 
     /// Sections that lead through all branches of this parser, for the schema.
     static let samples = [
-        "{http: GET /, body: a, no: [1], missing: [1], mismatch: [1]}",
+        "{http: GET /, body: a, headers: {a: a}, no: [1], missing: [1], mismatch: [1]}",
         "{command: [a], no: [1], missing: [1], mismatch: [1]}",
         "{line: a, yes: a, no: a, missing: a, mismatch: a, each: a}", "{websocket: a}",
     ]
@@ -72,7 +73,7 @@ struct RequestSection {
         self.init(section, .write, holding: .nothing, of: cluster, at: usual)
     }
 
-    private init(
+    init(
         _ section: ConfigSection,
         _ purpose: AnswerRules.Purpose,
         holding content: AnswerRules.Content,
@@ -95,19 +96,12 @@ struct RequestSection {
 
     /// Returns nil after it has reported an error.
     func request() -> RequestPlan? {
-        for (key, needed) in [("body", "http"), ("path", "websocket"), ("decode", "each")] {
+        for (key, needed) in [("body", "http"), ("headers", "http"), ("path", "websocket"), ("decode", "each")] {
             if section.has(key), !section.has(needed) { section.report(key, "works only with '\(needed)'") }
         }
         for key in ["line", "websocket"] where section.has(key) && !section.has("yes") {
             section.report(key, "needs 'yes' to tell success from an error; add an expression, such as yes: ^OK")
         }
-        let ports = nodes.flatMap(\.worker.ports)
-        let known = ports.isEmpty ? "which has none" : "such as \(ports[0])"
-        let port = section.text(
-            "port",
-            as: .string("a name from worker.ports in cluster.yaml, \(known)") { ports.contains($0) }
-        )
-        let timeout = section.value("timeout", as: .duration(ConfigLimits.period), default: WorkloadLimits.requestTime)
         let rules = AnswerRules(
             purpose: purpose,
             content: content,
@@ -117,9 +111,30 @@ struct RequestSection {
             each: expression("each"),
             decodesBase64: section.text("decode", as: .word("base64", among: ["base64"])) != nil
         )
-        guard var request = form().map({ RequestPlan(form: $0, port: port, timeout: timeout, rules: rules) }) else {
-            return nil
+        return request(form(), rules, headers: headers())
+    }
+
+    /// Returns the request that starts a process of `client`; nil after it has reported an error.
+    func start(ofClient words: [String]?, at key: String, in section: ConfigSection) -> RequestPlan? {
+        let texts = words?.map { template($0, of: key, in: section) }
+        for name in ["key", "value"] where texts?.contains(where: { $0.uses(name) }) == true {
+            section.report(key, "cannot contain {\(name)}; the client gets each request on its standard input")
         }
+        return request(texts.map(RequestPlan.Form.command), AnswerRules(), headers: [])
+    }
+
+    private func request(_ form: RequestPlan.Form?, _ rules: AnswerRules, headers: [(String, RequestText)])
+        -> RequestPlan?
+    {
+        let ports = nodes.flatMap(\.worker.ports)
+        let known = ports.isEmpty ? "which has none" : "such as \(ports[0])"
+        let port = section.text(
+            "port",
+            as: .string("a name from worker.ports in cluster.yaml, \(known)") { ports.contains($0) }
+        )
+        let timeout = section.value("timeout", as: .duration(ConfigLimits.period), default: WorkloadLimits.requestTime)
+        guard let form else { return nil }
+        var request = RequestPlan(form: form, port: port, timeout: timeout, rules: rules, headers: headers)
         // A role that lacks a port of the request cannot be meant.
         let needed = ports.filter { $0 == port || request.uses("port.\($0)") }
         let roles = nodes.filter { needed.allSatisfy($0.worker.ports.contains) }.compactMap(\.role?.name)
@@ -159,6 +174,24 @@ struct RequestSection {
         return .http(method: words[0].uppercased(), target: template(String(words[1]), of: "http"), body: body)
     }
 
+    private func headers() -> [(String, RequestText)] {
+        let entries = section.mapping("headers", keys: "[A-Za-z0-9._-]+", example: "{X-Token: secret}") ?? []
+        return entries.compactMap { entry in
+            let name = entry.key
+            let path = "\(section.path(of: "headers")).\(name.abridged)"
+            let value = ConfigValueKind.verbatim.read(entry.value, path: path, section.problems)
+            let report = { section.problems.report("\(path) \($0)", at: entry.keyPosition) } as (String) -> Void
+            if name.isEmpty || !name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) }) {
+                report("is no name of a header; expected letters, digits and hyphens")
+            } else if ["content-length", "transfer-encoding"].contains(name.lowercased()) {
+                report("follows from the body; delete it")
+            } else if value.map(HTTPCall.fitsInHeader) == false {
+                report("has a line break or another control character; write it in one line")
+            }
+            return value.map { (name, template($0, of: "headers")) }
+        }
+    }
+
     private static func isTarget(_ text: Substring) -> Bool {
         text.hasPrefix("/") && text.utf8.allSatisfy { (0x21...0x7E).contains($0) }
     }
@@ -175,11 +208,11 @@ struct RequestSection {
         return nil
     }
 
-    private func template(_ text: String, of key: String) -> RequestText {
+    private func template(_ text: String, of key: String, in other: ConfigSection? = nil) -> RequestText {
         let template = RequestText(text, names: placeholders)
         for word in template.otherWords where word.hasPrefix("port.") || NearestName.find(word, in: placeholders) != nil
         {
-            section.report(
+            (other ?? section).report(
                 key,
                 "has the unknown placeholder {\(word.abridged)}" + NearestName.advice(word, in: placeholders)
             )

@@ -79,7 +79,7 @@ import Testing
             let next = rest.remove(at: index)
             let fits =
                 switch next.operation {
-                case .read: next.found == value
+                case .read, .transaction: next.found == value
                 case .write: true
                 case .cas(let from, _): (from == value) != (next.outcome == .mismatch)
                 }

@@ -227,6 +227,27 @@ private func probe(of count: Int) -> Story {
         #expect(burst.isOver(at: .milliseconds(3)))
     }
 
+    @Test mutating func aSpreadBurstWaitsForEachWrite() throws {
+        let text = "nodes 3\n0ms write 3 values at node-2 over 30000ms\n"
+        let story = try Story(parsing: text)
+        #expect(story.text(comments: []) == text)
+        burst = Burst(of: story.requests[0], at: 2, maxClients: 100, timeout: .seconds(5), since: .zero)
+        for time in [0, 10_000, 20_000] {
+            #expect(send(at: time) == [2])
+            burst.answered(sent, with: write(sent, at: 2, from: time, to: time + 1), firstAt: 2)
+            #expect(send(at: time + 9_999).isEmpty)
+        }
+    }
+
+    @Test mutating func randomTransactionsGoToAllNodesAndAreNotRepeated() {
+        let step = ClientRequest(at: 0, running: 3, .random(seed: 1), node: .node(1))
+        burst = Burst(of: step, at: 1, maxClients: 3, timeout: .seconds(5), since: .zero)
+        let nodes = (1...3).flatMap { burst.send($0, among: [1, 2, 3], mayGoAnywhere: true, at: .zero) }
+        #expect(nodes.sorted() == [1, 2, 3])
+        for number in 1...3 { burst.answered(number, with: write(number, .refused, at: 1, from: 0, to: 1), firstAt: 1) }
+        #expect(burst.isOver(at: .milliseconds(1)))
+    }
+
     @Test mutating func afterATimeoutTheNextNodeIsAskedUntilTheBurstGivesUp() {
         for (turn, node) in [2, 3, 1].enumerated() {
             #expect(send(at: turn * 2_300) == [node])

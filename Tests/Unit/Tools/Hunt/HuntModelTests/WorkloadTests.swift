@@ -12,7 +12,7 @@ private struct Script {
     var history = History()
     private var time = Duration.zero
 
-    init(_ kind: MaelstromPlan.Workload, _ isolation: MaelstromPlan.Isolation = .readCommitted) {
+    init(_ kind: MaelstromPlan.Workload, _ isolation: IsolationLevel = .readCommitted) {
         var plan = MaelstromPlan(kind)
         plan.isolation = isolation
         workload = plan.makeWorkload(.plain)
@@ -201,7 +201,7 @@ private struct Script {
         #expect(verdict == .unknown("no read has returned a value"))
     }
 
-    private func anomaly(_ transactions: [JSONValue], final: JSONValue? = nil, _ isolation: MaelstromPlan.Isolation)
+    private func anomaly(_ transactions: [JSONValue], final: JSONValue? = nil, _ isolation: IsolationLevel)
         throws -> String?
     {
         var script = Script(.transactions, isolation)

@@ -39,6 +39,25 @@ struct HuntPlanTests {
     }
 
     @Test(arguments: [
+        ("keep: serializable", "needs a program for transactions"),
+        ("{client: [a], write: {http: GET /}}", "write cannot go with client"),
+        ("client: [a, '{value}']", "client cannot contain {value}"),
+        ("client: {command: [a, '{prot}']}", "client.command has the unknown placeholder {prot}"),
+        ("client: {processes: 2}", "client lacks a command"),
+        ("client: {command: [a], cas: true}", "only checked with `keep: register`"),
+        ("{client: {command: [a], processes: 1}, keep: serializable}", "no transactions would overlap"),
+        ("{client: [a], keep: serializable, volume: 0}", "transactions come in bursts"),
+        ("write: {line: a, headers: {A: b}}", "works only with 'http'"),
+        ("write: {http: GET /, headers: {'A b': c}}", "is no name of a header"),
+        ("write: {http: GET /, headers: {Content-Length: 1}}", "follows from the body"),
+        (#"write: {http: GET /, headers: {A: "b\nC: d"}}"#, "has a line break"),
+    ])
+    func aWrongClientOrHeaderIsExplained(_ text: String, _ problem: String) {
+        let errors = #expect(throws: ConfigErrors.self) { try huntPlan(text) }
+        #expect(errors.map { "\($0)" }?.contains(problem) == true)
+    }
+
+    @Test(arguments: [
         (MaelstromPlan.Workload.broadcast, ", and the value v5 is 5"), (.gCounter, ""), (.echo, ""), (.uniqueIDs, ""),
         (.transactions, ", and the transaction v5 writes values from 50 to 53"),
     ])

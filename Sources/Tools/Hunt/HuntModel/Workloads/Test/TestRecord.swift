@@ -42,6 +42,7 @@ package struct TestRecord: Sendable {
     package init(_ workload: any MaelstromWorkload, seed: UInt64) {
         (self.workload, random) = (workload, SeededGenerator(seed: seed))
         if workload.checker.needs.lastingWrites { latencies = StableLatencies() }
+        history.holdsLists = workload.checker.needs.transactions
     }
 
     package var requestCount: Int { tallies.values.reduce(0) { $0 + $1.requests } }

@@ -1,0 +1,35 @@
+import ControlAPI
+import JSON
+
+/// The text of a file for `hunt judge`: one JSON document, or one in each line.
+package struct HistoryText {
+    package static let maxBytes = 512 << 20
+    static let limits = JSONLimits(bytes: maxBytes, entries: maxBytes / 2)
+
+    /// Each has the number of its line, unless it is the whole file.
+    package let documents: [(line: Int?, bytes: ArraySlice<UInt8>)]
+
+    package init(_ bytes: [UInt8]) {
+        let lines = bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).enumerated()
+            .filter { $0.element.contains { $0 > UInt8(ascii: " ") } }
+        let hasSeveral = lines.count > 1 && (try? Self.fields(of: lines[0].element)) != nil
+        documents = hasSeveral ? lines.map { ($0.offset + 1, $0.element) } : [(nil, bytes[...])]
+    }
+
+    package static func fields(of document: ArraySlice<UInt8>) throws(DocumentError) -> FieldReader {
+        var tape = JSONTape(limits: limits)
+        let entry = try tape.parse(document: document)
+        return try FieldReader(JSONValue(entry, of: tape))
+    }
+}
+
+extension JSONTape {
+    mutating func parse(document: ArraySlice<UInt8>) throws(DocumentError) -> JSONEntry {
+        let bytes = Array(document)
+        do {
+            return try parse(bytes)
+        } catch {
+            throw .notJSON(error.description(in: bytes))
+        }
+    }
+}

@@ -1,0 +1,90 @@
+import ControlAPI
+import HuntStories
+import JSON
+
+/// Reads a list-append history of Jepsen as JSON: an array of events, or an event in each line.
+///
+/// A process invokes one transaction at a time, which then ends with `ok`, `fail` or `info`. The events stand in the order
+/// of time, so their places serve as times.
+package struct JepsenEvents {
+    package static let example = #"[{"process": 0, "type": "invoke", "value": [["append", 1, 5], ["r", 2, null]]}, …]"#
+
+    private var history = History()
+    private var open: [String: (place: Int, steps: [TransactionStep])] = [:]
+    private var place = 0
+
+    /// Returns nil if the text does not begin with such an event.
+    package static func history(in text: HistoryText) throws(DocumentError) -> History? {
+        var tape = JSONTape(limits: HistoryText.limits)
+        var events = JepsenEvents()
+        for (line, bytes) in text.documents {
+            let root: JSONEntry
+            do {
+                root = try tape.parse(document: bytes)
+            } catch {
+                if let line { throw .senseless(path: "line \(line)", problem: "\(error)") }
+                return nil
+            }
+            for event in tape.elements(of: root).map(Array.init) ?? [root] {
+                var isEvent: Bool {
+                    tape.member("type", of: event) != nil
+                        && !["calls", "history"].contains { tape.member(named: $0, of: event) != nil }
+                }
+                if events.place == 0, !isEvent { return nil }
+                try events.add(event, in: tape, line: line)
+                events.place += 1
+            }
+        }
+        return events.place == 0 ? nil : events.finish()
+    }
+
+    private mutating func add(_ event: JSONEntry, in tape: JSONTape, line: Int?) throws(DocumentError) {
+        func member(_ name: StaticString) -> JSONValue? { tape.member(name, of: event).map { JSONValue($0, of: tape) } }
+        func bad(_ name: String, _ expected: String) -> DocumentError {
+            .badField(path: (line.map { "line \($0), " } ?? "[\(place)].") + name, expected: expected)
+        }
+        guard let process = member("process")?.scalarText else { throw bad("process", "a number or a string") }
+        // Faults and set-up have functions of their own, whose values are no steps.
+        let isOther = tape.member("f", of: event).map { !tape.isString($0, "txn") && StepList(member("value")) == nil }
+        if process == "nemesis" || isOther == true && open[process] == nil { return }
+        let type = member("type")?.string ?? ""
+        let outcome: Outcome? =
+            switch type {
+            case "invoke": nil
+            case "ok": .acknowledged
+            case "fail": .refused
+            case "info": .unknown
+            default: throw bad("type", "invoke, ok, fail or info")
+            }
+        let invoked = open.removeValue(forKey: process)
+        if let invoked, outcome != .acknowledged {
+            // A process that invokes again has given up on its last transaction.
+            add(invoked.steps, since: invoked.place, NodeAnswer(outcome ?? .unknown, type))
+            if outcome != nil { return }
+        }
+        guard let list = StepList(member("value")) else { throw bad("value", StepList.expectation) }
+        guard let outcome else { return open[process] = (place, list.steps) }
+        if let invoked, invoked.steps != list.steps {
+            throw bad("value", "the steps that process \(process) has invoked")
+        }
+        var answer = NodeAnswer(outcome, type)
+        answer.lists = list.lists
+        // A transaction without an invocation may have begun at any time.
+        add(list.steps, since: invoked?.place ?? 0, answer)
+    }
+
+    private mutating func add(_ steps: [TransactionStep], since start: Int, _ answer: NodeAnswer) {
+        let time = Duration.microseconds(start)...Duration.microseconds(place)
+        history.calls.append(
+            Call(.transaction(steps), key: steps.first?.key ?? "", node: Call.unnamedNode, time: time, answer)
+        )
+    }
+
+    private mutating func finish() -> History {
+        for (start, steps) in open.values.sorted(by: { $0.place < $1.place }) {
+            add(steps, since: start, NodeAnswer(.unknown, "no answer"))
+        }
+        history.holdsLists = true
+        return history
+    }
+}

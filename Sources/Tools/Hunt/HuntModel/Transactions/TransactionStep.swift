@@ -1,0 +1,104 @@
+import Basics
+import ControlAPI
+import JSON
+
+/// An append to a list, or a read of a whole list, as a client asks for it.
+package struct TransactionStep: Hashable, Sendable {
+    package let key: String
+    /// The value to append; nil for a read.
+    package let value: String?
+
+    package var isRead: Bool { value == nil }
+    /// The key as a sentence names it.
+    var listName: String { Self.listName(of: key) }
+
+    /// Returns `key 5` for the key 5, which a reader could otherwise take for a value.
+    static func listName(of key: String) -> String { Int(key) == nil ? key : "key \(key)" }
+}
+
+/// The steps of a transaction in JSON, such as `[["append", "k1", "v4"], ["r", "k2", ["v2"]]]`.
+package struct StepList: Equatable {
+    package static let expectation = #"a list of steps such as ["append", KEY, VALUE] and ["r", KEY, [VALUE, …]]"#
+
+    package private(set) var steps: [TransactionStep] = []
+    /// The values that each step has read; none for an append. Empty before the answer.
+    package private(set) var lists: [[String]] = []
+
+    package init(_ steps: [TransactionStep], lists: [[String]] = []) {
+        self.steps = steps
+        self.lists = lists
+    }
+
+    /// Returns nil unless the value has that form. A read of null has found an empty list.
+    package init?(_ json: JSONValue?) {
+        guard let elements = json?.array else { return nil }
+        steps.reserveCapacity(elements.count)
+        lists.reserveCapacity(elements.count)
+        for element in elements {
+            guard let parts = element.array, parts.count == 3, let key = parts[1].scalarText else { return nil }
+            if parts[0].string == "append", let value = parts[2].scalarText {
+                steps.append(TransactionStep(key: key, value: value))
+                lists.append([])
+            } else if parts[0].string == "r", let values = parts[2].scalarTexts {
+                steps.append(TransactionStep(key: key, value: nil))
+                lists.append(values)
+            } else {
+                return nil
+            }
+        }
+    }
+
+    /// - Parameter scalar: returns the JSON for a key or a value.
+    package func json(_ scalar: (String) -> JSONValue = JSONValue.string) -> JSONValue {
+        .array(
+            steps.enumerated().map { place, step in
+                if let value = step.value { return ["append", scalar(step.key), scalar(value)] }
+                return ["r", scalar(step.key), lists.isEmpty ? .null : .array(lists[place].map(scalar))]
+            }
+        )
+    }
+
+    /// Each step in words, such as `read k2 = [… v5 v6 v9]`.
+    var texts: [String] {
+        let maxValues = 4
+        return steps.enumerated().map { place, step in
+            if let value = step.value { return "append \(value) to \(step.listName)" }
+            if lists.isEmpty { return "read \(step.listName)" }
+            let end = lists[place].suffix(maxValues).joined(separator: " ")
+            return "read \(step.listName) = [\(lists[place].count > maxValues ? "… " : "")\(end)]"
+        }
+    }
+
+    package var text: String { texts.joined(separator: ", ") }
+}
+
+extension ClientOperation {
+    /// Returns the operation as a transaction. A plain write is one append.
+    package func steps(at key: String) -> [TransactionStep] {
+        if case .transaction(let steps) = self { steps } else { [TransactionStep(key: key, value: value)] }
+    }
+
+    package var isTransaction: Bool { if case .transaction = self { true } else { false } }
+}
+
+extension NodeAnswer {
+    /// Enters what the steps of an operation have read.
+    package mutating func enter(_ read: [[String]], of operation: ClientOperation) {
+        if operation.isTransaction { lists = read } else { values = read[0] }
+    }
+}
+
+extension Call {
+    package var steps: [TransactionStep] { operation.steps(at: key) }
+    /// The values that each of the ``steps`` has read, if the call is acknowledged.
+    var lists: [[String]] { operation.isTransaction ? answer.lists : [answer.values] }
+    package var stepList: StepList { StepList(steps, lists: isAcknowledged ? lists : []) }
+
+    /// The call itself, or a plain write for each append of a transaction.
+    var asPlainCalls: [Call] {
+        guard operation.isTransaction else { return [self] }
+        return steps.compactMap { step in
+            step.value.map { Call(.write($0), key: step.key, node: node, time: time, answer) }
+        }
+    }
+}

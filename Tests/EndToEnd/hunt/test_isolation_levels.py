@@ -1,0 +1,82 @@
+"""The hunt finds the anomalies that an isolation level forbids, explains them, and spares those that it allows."""
+
+import json
+import re
+
+import pytest
+
+from hunted import AGAIN, BROKEN, UNKNOWN, WRONG_FILE
+
+SKEW = "0ms txn read k1 append k2 at node-1 100 times", "0ms txn read k2 append k1 at node-1 100 times"
+LOST_UPDATE = "0ms txn read k1 append k1 at node-1 100 times", "0ms txn read k1 append k1 at node-1 100 times"
+
+
+@pytest.mark.parametrize("level", ["read-committed", "snapshot-isolation", "strict-serializable"])
+def test_a_server_keeps_its_own_level(lists, level):
+    lists(level).passes(*SKEW, "1ms txn random 1 at node-1 300 times", "2ms write v1 at node-1", "9ms pause node-1 for 9ms", nodes=1)
+
+
+def test_a_lost_update_is_named_and_judged_again(lists):
+    story = lists("read-committed", keep="serializable").finding(*LOST_UPDATE, nodes=1)
+    assert re.fullmatch(r"lost update \(G-single\): .* keeps only read-committed", story["steps"][-1])
+    assert story["steps"][0] == "a client repeats a transaction at node-1: read k1, append k1"
+
+
+def test_a_write_skew_without_faults_shrinks_to_its_transactions(lists):
+    store = lists("snapshot-isolation", keep="serializable", more="faults: []\n")
+    [story] = store.report("hunt", "--seed", 1, "--clusters", 2, code=BROKEN)["stories"]
+    assert (story["anomaly"]["name"], story["anomaly"]["keeps"]) == ("write skew", "snapshot-isolation")
+    steps = re.findall(r"^0ms (.*)", (store.folder / story["file"]).read_text(), re.MULTILINE)
+    assert 2 <= len(steps) <= 4 and all(re.match("txn (read|append)", step) for step in steps), steps
+    assert any(re.fullmatch(r"(\w) read k\d without v\d+, so \1 came before \w", step) for step in story["steps"])
+
+
+def test_a_search_without_faults_says_so(lists):
+    said = lists("strict-serializable", more="faults: []\n").run("hunt", "--seconds", 1, "--clusters", 1).stdout
+    assert re.search(r"no promise broken .* with \d+ committed transactions", said) and "not tried: any fault" in said
+
+
+def test_a_crash_that_takes_committed_transactions_is_found(lists):
+    store = lists("strict-serializable", settle="100ms")
+    store.story("0ms txn random 1 at node-1 20 times and wait", "1ms kill for 1ms", nodes=1)
+    assert "lost append: no node shows v" in store.run(*AGAIN, code=BROKEN).stdout
+
+
+def test_transactions_that_never_commit_leave_no_verdict(lists):
+    store = lists("strict-serializable", code="if request['steps'][1:]: answer = {'outcome': 'unknown', 'answer': 'too long'}")
+    store.story("0ms txn read k1 append k2 at node-1 5 times", nodes=1)
+    assert "(too long)" in store.run(*AGAIN, code=UNKNOWN).stderr
+
+
+def test_transactions_need_a_level(store):
+    store.story(*SKEW)
+    assert "has a step txn, but `keep` is no isolation level" in store.run(*AGAIN, code=WRONG_FILE).stderr
+
+
+def events(*rows):
+    return [{"process": process, "type": kind, "value": value} for process, kind, value in rows]
+
+
+STALE = events(
+    (0, "invoke", [["append", 1, 5]]), (0, "ok", [["append", 1, 5]]), ("nemesis", "info", "partition"),
+    (1, "invoke", [["r", 1, None]]), (1, "ok", [["r", 1, None]]),
+)
+
+
+@pytest.mark.parametrize("text", [json.dumps(STALE, indent=1), "\r\n".join(map(json.dumps, STALE))], ids=["array", "lines"])
+def test_a_history_of_jepsen_is_judged(store, text):
+    store.write("h.json", text)
+    store.run("hunt", "judge", "h.json", "--keep", "serializable")
+    said = store.run("hunt", "judge", "h.json", "--keep", "strict-serializable", code=BROKEN).stdout
+    assert "stale read (G-single-realtime)" in said and "3 to 4: transaction B commits: read key 1 = []" in said
+    assert "needs an isolation level" in store.run("hunt", "judge", "h.json", code=WRONG_FILE).stderr
+
+
+@pytest.mark.parametrize(("row", "problem"), [
+    ((0, "done", []), "[1].type: expected invoke, ok, fail or info"),
+    ((0, "ok", [["w", 1, 5]]), "[1].value: expected a list of steps"),
+    ((0, "ok", [["append", 1, 6]]), "[1].value: expected the steps that process 0 has invoked"),
+])
+def test_a_wrong_event_is_named(store, row, problem):
+    store.write("h.json", json.dumps(STALE[:1] + events(row)))
+    assert problem in store.run("hunt", "judge", "h.json", "--keep", "serializable", code=WRONG_FILE).stderr

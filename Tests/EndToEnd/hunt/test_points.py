@@ -10,7 +10,7 @@ import pytest
 
 from cluster import SUPPORT
 from eventually import eventually
-from hunted import AGAIN, BROKEN, WRONG_FILE
+from hunted import AGAIN, BROKEN, UNKNOWN, WRONG_FILE
 
 REQUESTS = 'write: {line: "ADD {value}", yes: ^OK, timeout: 15s}\nread: {line: LIST, yes: ^OK, timeout: 15s}\n'
 HUNT = "hunt", "--clusters", 2
@@ -115,3 +115,11 @@ def test_keep_going_saves_each_bug_once(steps):
     stories = store.report(*HUNT, "--keep-going", "--seconds", 40, code=BROKEN)["stories"]
     assert sorted(re.search(r"runs (\w+)", "\n".join(story["steps"]))[1] for story in stories) == ["compact", "move"]
     assert all(story["alike"] > 0 for story in stories)
+
+
+@pytest.mark.long
+@pytest.mark.timeout(300)
+def test_the_last_lives_have_a_limit(lists):
+    store = lists("acknowledged", code="if request.get('value') == 'v2': time.sleep(999)", settle="1s", timeout="10m")
+    said = store.run("hunt", "--seconds", 1, "--clusters", 1, "--faults", "pause", code=UNKNOWN).stderr
+    assert "finishing the last lives, for at most" in said and "not counted: 1 life that did not end in time" in said

@@ -50,7 +50,7 @@ package enum Strategy: String, CaseIterable, Sendable {
     case rounds
     /// Each request waits for the one before.
     case inTurn = "in-turn"
-    /// A slow disk, and then slow links, widen the moment of a crash at a call on a file.
+    /// A slow disk and slow links widen the moment of a crash at a call on a file.
     case slowDisk = "slow-disk"
     /// All times are doubled.
     case slower

@@ -8,8 +8,8 @@ import HuntStories
 /// as long as the processors are mostly idle.
 ///
 /// A race is the exception. Its node must restart before the program's timeouts expire, so it gets a quiet machine, on
-/// which no other cluster is starting. So does a finding that crashes a node under load, because its clients must not
-/// falter. A large burst can take a processor by itself, so fewer lives run beside it.
+/// which no other cluster is starting. So does a finding that crashes a node under full load, because its clients must
+/// not falter. A large burst can take a processor by itself, so fewer lives run beside it.
 package struct Crowd: Sendable {
     /// One look at the machine.
     package struct Room: Sendable {
@@ -96,10 +96,11 @@ package struct Crowd: Sendable {
     package mutating func admit(_ story: Story, isSearch: Bool) -> Member {
         hasRoom = false
         if story.volume >= Self.largeBurst { looksToSkip = Self.looksUntilBurstShows }
+        let needsSteadyClients = story.crashesUnderLoad && story.requests.allSatisfy { $0.spread == 0 }
         return Member(
             story,
             needsQuiet: isSearch
-                ? countElections(in: story) : story.crashesUnderLoad || story.faults.contains { $0.kind == .race }
+                ? countElections(in: story) : needsSteadyClients || story.faults.contains { $0.kind == .race }
         )
     }
 

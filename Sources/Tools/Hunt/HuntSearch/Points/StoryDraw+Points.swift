@@ -7,8 +7,9 @@ import HuntStories
 extension StoryDraw {
     /// The shortest and the longest time for which a call is held. Between them, it equals the program's tempo.
     private static let callDelays: ClosedRange<Milliseconds> = 100...1_000
-    /// The delay of a slow disk or link, and for how long it outlasts the expected time of the point.
-    private static let slowness = (disk: 100, link: 40, margin: 1_500)
+    /// The delay of a slow disk or link, and for how long it outlasts the expected time of the point. A round trip is
+    /// shorter than a sync, so that the messages of several steps pile up during one sync.
+    private static let slowness = (disk: 100, link: 20, margin: 1_500)
     /// An operation is watched for this time, or for twice the program's tempo.
     private static let minWatchTime: Milliseconds = 1_000
     /// A trap for a call stays set for about twice this time after the story's last step.
@@ -147,9 +148,9 @@ extension StoryDraw {
         var fault = fault(for: trial)
         let expected = (point.operation.isQuiet ? story.end : fault.at) + point.delay * 3 / 2
         if trial.manner == .slow, point.deed.call == nil {
-            story.faults.append(Self.slowing(.delay, [], until: expected))
+            story = slowed(story, diskOf: nil, until: expected)
         } else if trial.manner == .slow, trial.side == .after, canSlowDisk(at: point) {
-            story.faults.append(Self.slowing(.disk, [point.node], until: expected))
+            story = slowed(story, diskOf: point.node, until: expected)
         } else if trial.manner != .plain {
             fault.trigger?.delay = min(max(Self.callDelays.lowerBound, profile.tempo), Self.callDelays.upperBound)
         }
@@ -164,14 +165,18 @@ extension StoryDraw {
             && ![.snapshot, .catchUp].contains(point.operation.kind)
     }
 
-    private static func slowing(_ kind: Fault.Kind, _ titles: [Title], until time: Milliseconds) -> Fault {
-        Fault(
-            kind: kind,
-            at: 0,
-            length: time + slowness.margin,
-            titles: titles,
-            amount: kind == .disk ? slowness.disk : slowness.link
-        )
+    /// Adds slow links, and a slow disk at one node. The operation then takes longer, so the burst is spread over that time.
+    private func slowed(_ story: Story, diskOf node: Title?, until time: Milliseconds) -> Story {
+        let length = min(time + Self.slowness.margin, Story.times.upperBound)
+        let disk = node.map { [Fault(kind: .disk, at: 0, length: length, titles: [$0], amount: Self.slowness.disk)] }
+        let aids = (disk ?? []) + [Fault(kind: .delay, at: 0, length: length, amount: Self.slowness.link)]
+        let missing = aids.filter { profile.kinds.contains($0.kind) && !story.faults.map(\.kind).contains($0.kind) }
+        return story.changed { slower in
+            slower.faults += missing
+            for (index, burst) in story.requests.enumerated() where burst.isBackgroundLoad && !missing.isEmpty {
+                slower.requests[index].spread = max(0, length - burst.at)
+            }
+        }
     }
 
     private func fault(for trial: PointTrial) -> Fault {
@@ -193,25 +198,13 @@ extension StoryDraw {
 
     // MARK: Shrinking
 
-    /// Returns a story that crashes a node at a call with a slow disk at that node, and then with slow links too.
+    /// Returns a story that crashes a node at a call with a slow disk at that node and slow links; none if it has both.
     func slowed(_ story: Story) -> [Story] {
         guard let crash = story.faults.first(where: { $0.fileCall != nil }),
             !story.requests.contains(where: { $0.isBurst && $0.isAwaited })
         else { return [] }
         let node = ([crash] + story.faults).flatMap(\.titles).first(where: profile.titles.contains) ?? writer
-        var slower = story
-        return [Fault.Kind.disk, .delay].compactMap { kind in
-            guard profile.kinds.contains(kind), !story.faults.contains(where: { $0.kind == kind }) else { return nil }
-            slower.faults.append(Self.slowing(kind, kind == .disk ? [node] : [], until: story.end))
-            // Over slow links the operation takes longer, and the burst has to outlast it.
-            for (index, burst) in story.requests.enumerated() where burst.isBurst && !burst.isAtOnce && kind == .delay {
-                slower.requests[index].count = max(
-                    burst.count,
-                    min(3 * burst.count, profile.volume.testedSizes.max() ?? 0)
-                )
-            }
-            return slower
-        }
+        return [slowed(story, diskOf: node, until: story.end)].filter { $0 != story }
     }
 
     /// Returns stories with a crash at a point, for a story whose crash may have hit such a point by luck.

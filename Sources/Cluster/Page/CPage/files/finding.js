@@ -11,20 +11,24 @@
 //     findingtimeline.js   draws the picture
 //     findingdetails.js    shows one item in full, with the logs of its moment
 //     findingstory.js      lists the steps and the witnesses
+//     findinganomaly.js    explains a breach of isolation, and draws its cycle
 //     findingmain.js       connects the parts
 //
 // Times are microseconds from the beginning of the story. docs/reference/histories.md explains most of the members below.
 
 /**
+ * @typedef {['append', string, string] | ['r', string, string[] | null]} TransactionStep
+ *
  * @typedef {object} PastCall
  * @property {'call'} is
- * @property {'read' | 'write' | 'cas'} kind
+ * @property {'read' | 'write' | 'cas' | 'txn'} kind
  * @property {'acknowledged' | 'refused' | 'mismatch' | 'unknown'} outcome
  * @property {string} key
  * @property {string} node
  * @property {string | null} value
  * @property {string} [from]
  * @property {string[]} [values]
+ * @property {TransactionStep[]} [steps]
  * @property {string} answer
  * @property {string} [asked] the request in a few words, if it is no plain read or write
  * @property {string} [told] the same for its answer
@@ -103,9 +107,9 @@ class Finding {
     this.about = { name: run.name, start, promise, story, command, notes: run.notes };
     /** What the page calls the time in which clients ask. */
     this.occasion = command ? 'the test' : 'the story';
-    /** @type {{keep: string, habits: string[], earlier: string[], initial: string | null, healed: number | null, version?: 'old' | 'new', excused?: string[], roles?: Record<string, string>}} */
+    /** @type {{keep: string, habits: string[], earlier: string[], initial: string | null, healed: number | null, version?: 'old' | 'new', excused?: string[], roles?: Record<string, string>, lists?: boolean, client_errors?: {node: string, text: string}[]}} */
     this.history = history;
-    /** @type {{promise: string, text: string, values: string[], messages?: {cursor: number}[]}} */
+    /** @type {{promise: string, text: string, values: string[], messages?: {cursor: number}[], anomaly?: Anomaly}} */
     this.breach = history.breach;
     /** @type {string} the breach in words, with the nodes' roles */
     this.headline = headline ?? this.breach.text;
@@ -138,7 +142,7 @@ class Finding {
 
     /** @type {Witness[]} */
     this.witnesses = [...this.calls.filter((call) => call.witness), ...messages.filter(({ cursor }) => cited.has(cursor))];
-    this.witnesses.forEach((witness, index) => { witness.letter = letterOf(index); });
+    assignLetters(this.witnesses, this.breach.anomaly?.transactions ?? []);
 
     // The status lacks the nodes that have left. Jobs have ended before the story, so they get no lane.
     const movers = this.faults.filter(changesMembers).flatMap(({ nodes }) => nodes);
@@ -152,7 +156,7 @@ class Finding {
     if (movers.length) this.nodes.sort(new Intl.Collator('en', { numeric: true }).compare);
     /** @type {NodePhase[][]} in the order of the nodes */
     this.phases = this.nodes.map((node) => phasesOf(node, this));
-    this.hasKeys = new Set(this.calls.map(({ key }) => key)).size > 1;
+    this.hasKeys = this.history.lists || new Set(this.calls.map(({ key }) => key)).size > 1;
     this.steps = this.#linkSteps(run.steps.map((/** @type {any} */ step) => ({ text: step.text, at: moment(step).began })));
   }
 
@@ -169,7 +173,8 @@ class Finding {
     const breach = steps[steps.length - 1], ofCalls = steps.filter(({ item }) => item?.is === 'call').reverse();
     for (const witness of this.witnesses) {
       const step = witness.is === 'call' && !witness.isFinal ? ofCalls.find(({ at }) => at <= witness.began) : breach;
-      step?.witnesses.push(witness);
+      // Bursts of transactions overlap, so the time does not tell which of their sentences covers a witness.
+      (this.history.lists && step?.item !== witness ? breach : step)?.witnesses.push(witness);
     }
     // The hunt dates the last sentence when it saves the page. The reader needs it beside the final calls that show the
     // breach.
@@ -181,6 +186,33 @@ class Finding {
 }
 
 /**
+ * Gives each witness its letter. The transactions of an anomaly keep their labels, which follow the cycle instead of the time.
+ * @param {Witness[]} witnesses
+ * @param {CitedTransaction[]} transactions
+ */
+function assignLetters(witnesses, transactions) {
+  const identity = (/** @type {PastCall} */ call) => JSON.stringify([call.node, call.began, call.ended, stepsOf(call)]);
+  const labels = new Map(transactions.map((transaction) => [identity(transaction), transaction.label]));
+  let next = transactions.length;
+  for (const witness of witnesses) witness.letter = (witness.is === 'call' && labels.get(identity(witness))) || letterOf(next++);
+}
+
+/**
+ * Returns a call as a transaction on lists. A plain write is one append.
+ * @param {PastCall} call
+ * @returns {TransactionStep[]}
+ */
+function stepsOf({ steps, kind, key, value, values = [], outcome }) {
+  return steps ?? [kind === 'read' ? ['r', key, outcome === 'acknowledged' ? values : null] : ['append', key, value ?? '']];
+}
+
+/**
+ * Tells whether a final read has the key of a witness. A lost append concerns one list, and others may use the same values.
+ * @type {(read: PastCall, finalReads: PastCall[]) => boolean}
+ */
+const hasKeyOfWitness = (read, finalReads) => finalReads.some(({ witness, key }) => witness && key === read.key);
+
+/**
  * Returns the values of the breach that a read should have shown, and has not.
  * @param {PastCall} read
  * @param {Finding} finding
@@ -188,6 +220,7 @@ class Finding {
 function lackedValues(read, { breach, calls, finalReads, history }) {
   if (read.outcome !== 'acknowledged' && !read.missing) return [];
   const held = new Set(read.values), absent = breach.values.filter((value) => !held.has(value));
+  if (history.lists) return hasKeyOfWitness(read, finalReads) ? absent : [];
   if (breach.promise === 'equal' || breach.promise === 'ordered') {
     const elsewhere = new Set(finalReads.flatMap(({ key, values = [] }) => (key === read.key ? values : [])));
     return absent.filter((value) => elsewhere.has(value));

@@ -30,15 +30,17 @@ const FATE_MEANINGS = {
  * @param {Finding} finding
  */
 function detailsOf(item, finding) {
-  const rows = factsOf(item).flatMap(([name, text]) => (text ? [element('dt', {}, name), element('dd', {}, text)] : []));
+  const rows = factsOf(item, finding).flatMap(([name, text]) =>
+    (text ? [element('dt', {}, name), element('dd', name === 'steps' ? { class: 'lines' } : {}, text)] : []));
   return [element('dl', {}, ...rows), element('h3', {}, 'The logs at that moment'), ...logsAround(item, finding)];
 }
 
 /**
  * @param {PastItem} item
+ * @param {Finding} finding
  * @returns {[string, string | null | undefined | false][]} those without a text are left out
  */
-function factsOf(item) {
+function factsOf(item, { history }) {
   const period = `${exactTime(item.began)} to ${exactTime(item.ended)}`;
   if (item.is === 'crash') {
     const last = item.repeats.at(-1);
@@ -52,6 +54,13 @@ function factsOf(item) {
     const outcome = item.burst ? item.told : item.kind !== 'read' && OUTCOME_MEANINGS[item.outcome] + (item.outcome === 'acknowledged' ? excuse : '');
     /** @type {[string, string][]} */
     const bodies = (item.bodies ?? []).flatMap(({ request, reply }) => [['request', JSON.stringify(request)], ['reply', reply ? JSON.stringify(reply) : 'none']]);
+    // A burst of transactions has no single key, and its `answer` names its nodes.
+    if (item.burst && history.lists) return [['time', period], ['outcome', outcome], ['nodes', item.answer]];
+    if (item.steps) {
+      const answer = !bodies.length && item.answer !== item.outcome && item.answer;
+      const result = item.outcome === 'acknowledged' ? 'committed' : outcome;
+      return [['time', period], ['outcome', result], ['steps', item.steps.map(stepText).join('\n')], ['answer', answer], ...bodies];
+    }
     if (bodies.length) return [['time', period], ['outcome', outcome], ...bodies];
     return [['time', period], ['key', item.key], ['outcome', outcome], ['answer', item.answer], ['values', item.values?.join(', ')]];
   }

@@ -21,9 +21,12 @@ function holdingCards(finding) {
     const own = reads.filter((read) => read.node === node).sort((one, other) => Number(!one.witness) - Number(!other.witness))
       .filter((read, index, all) => all.findIndex(({ key }) => key === read.key) === index);
     const rows = own.slice(0, CARD_LIMITS.keys).map((read) => holdingRow(read, finding));
-    if (own.length > rows.length) rows.push(element('p', { class: 'soft' }, `and ${count(own.length - rows.length, 'more key')}`));
+    // The page lacks the final reads of most lists, so it can neither count them nor tell why a node has none.
+    const { lists } = finding.history, more = lists ? 'more keys' : count(own.length - rows.length, 'more key');
+    if (own.length > rows.length) rows.push(element('p', { class: 'soft' }, `and ${more}`));
     const isChanging = finding.faults.some((fault) => changesMembers(fault) && !fault.met && fault.nodes.includes(node));
-    if (!own.length) rows.push(element('p', { class: 'soft' }, `unknown: ${isChanging || finding.history.roles ? 'it was not read' : 'its reads were redirected'}`));
+    if (!own.length && lists) rows.push(element('p', { class: 'soft' }, 'not on this page'));
+    else if (!own.length) rows.push(element('p', { class: 'soft' }, `unknown: ${isChanging || finding.history.roles ? 'it was not read' : 'its reads were redirected'}`));
     const title = element('h3', {}, element('span', { class: 'unseen' }, `${node} `), 'at the last read');
     return element('div', { class: own.some(({ witness }) => witness) ? 'card witness' : 'card', 'data-node': node }, title, ...rows);
   });
@@ -33,13 +36,14 @@ function holdingCards(finding) {
  * @param {PastCall} read
  * @param {Finding} finding
  */
-function holdingRow(read, { breach, hasKeys, history }) {
+function holdingRow(read, { breach, hasKeys, history, finalReads }) {
   const { values = [], lacked = [] } = read, soft = (/** @type {string} */ text) => element('span', { class: 'soft' }, text);
-  const parts = hasKeys && !history.habits.includes('reads_all_keys') ? [soft(`${read.key}:`)] : [];
+  const parts = hasKeys && !history.habits.includes('reads_all_keys') ? [soft(`${history.lists ? listName(read.key) : read.key}:`)] : [];
   if (read.outcome !== 'acknowledged' && !read.missing) parts.push(soft('unknown: the read failed'));
   else if (!values.length) parts.push(soft('nothing'));
 
-  const subjects = new Set(breach.promise === 'register' && !read.witness ? [] : breach.values);
+  const isUnrelated = history.lists ? !hasKeyOfWitness(read, finalReads) : breach.promise === 'register' && !read.witness;
+  const subjects = new Set(isUnrelated ? [] : breach.values);
   const chip = (/** @type {string} */ value, place = '') =>
     element('span', { class: subjects.has(value) ? 'value subject' : 'value' }, clipped(value) + place);
   if (values.length <= CARD_LIMITS.values) parts.push(...values.map((value) => chip(value)));

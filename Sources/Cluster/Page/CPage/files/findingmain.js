@@ -15,6 +15,8 @@ class FindingPage {
     this.timeline = new LifeTimeline(finding, (item) => this.#select(item));
     this.story = new StoryInWords(finding, (item) => { this.#select(item); this.timeline.reveal([item]); }, (step) => this.#visit(step));
     this.#introduce();
+    this.#showAnomaly();
+    this.#showClientErrors();
     this.#draw();
     this.#open();
 
@@ -47,16 +49,37 @@ class FindingPage {
     for (const version of ['old', 'new']) this.#part(`key-${version}`).hidden = !phases.flat().some(({ state }) => state === version);
   }
 
+  #showAnomaly() {
+    const { finding, timeline } = this, { anomaly } = finding.breach;
+    if (!anomaly) return;
+    document.body.classList.add('with-anomaly');
+    this.#part('anomaly').hidden = false;
+    this.#part('anomaly').append(...anomalyParts(anomaly, finding, (item) => { this.#select(item); timeline.reveal([item]); }));
+  }
+
+  /** Groups the lines by node, so that the clients of other nodes do not interrupt a stack trace. */
+  #showClientErrors() {
+    const { history: { client_errors: lines = [] }, roles } = this.finding, part = this.#part('client-errors');
+    part.hidden = !lines.length;
+    for (const node of new Set(lines.map((line) => line.node))) {
+      const text = lines.filter((line) => line.node === node).map((line) => line.text).join('\n');
+      part.append(element('h3', {}, `clients of ${nodeWithRole(node, roles)}`), element('pre', { tabindex: 0 }, text));
+    }
+  }
+
   #draw() {
     const { finding, timeline } = this, arrows = chooseArrows(finding, this.wantsAll);
     const total = finding.messages.length, hidden = total - arrows.length, reads = finding.calls.length - timeline.calls.length;
     // A test has no connections, and its own notes say which messages its page has.
     const isStory = Boolean(finding.about.story), hasCut = isStory && finding.faults.some(closesConnections);
+    const { lists } = finding.history;
     const sentences = [
       !total && isStory && 'No message between nodes was recorded during the story',
       total && 'An arrow shows when a message was sent, not that it arrived',
       hidden && `${hidden} of ${count(total, 'message')} ${hidden === 1 ? 'is' : 'are'} left out${this.wantsAll ? ', near the end' : ''}`,
-      reads && `${count(reads, 'final read')} of other keys ${reads === 1 ? 'is' : 'are'} left out`,
+      lists && finding.calls.some(({ burst }) => burst) && 'A bar with a double border sums up many transactions, including any that also have a bar of their own',
+      lists && finding.finalReads.length && 'The final reads of other keys, if any, are left out',
+      !lists && reads && `${count(reads, 'final read')} of other keys ${reads === 1 ? 'is' : 'are'} left out`,
       hasCut && 'What a node writes into a cut connection has no arrow',
       ...finding.about.notes,
     ];

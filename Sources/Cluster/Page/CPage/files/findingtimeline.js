@@ -171,7 +171,8 @@ class LifeTimeline {
     const left = widths.reduce((x, width, index) => x + (index < lane ? width : 0) - width / 2, middle);
     const classes = `call ${call.outcome}${call.burst ? ' burst' : ''}${widths[lane] < LANE.legible ? ' thin' : widths[lane] < LANE.roomy ? ' snug' : ''}`;
     const look = { classes, columns: [column], span: { left: left + 1, width: Math.max(2, widths[lane] - 2) } };
-    const asked = element('span', { class: 'asked' }, ...(call.letter ? [letterMark(call.letter), ' '] : []), ...unbroken(askedText(call, this.finding)));
+    const asked = element('span', { class: this.finding.history.lists ? 'asked steps' : 'asked' },
+      ...(call.letter ? [letterMark(call.letter), ' '] : []), ...unbroken(askedText(call, this.finding)));
     return this.#button(call, 'bar', look, asked, element('span', { class: 'told' }, toldText(call)));
   }
 

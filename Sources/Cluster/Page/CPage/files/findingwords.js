@@ -37,12 +37,35 @@ const exactTime = (time) => `${(time / 1000).toFixed(1)} ms`;
 const letterMark = (letter) => element('b', { class: 'letter' }, letter);
 
 /**
+ * Returns `key 5` for the key 5, which a reader could otherwise take for a value.
+ * @param {string} key
+ */
+const listName = (key) => (/^-?\d+$/.test(key) ? `key ${key}` : key);
+
+/**
+ * Returns a step without its result.
+ * @param {TransactionStep} step
+ */
+const stepRequest = ([kind, key, value]) => (kind === 'r' ? `read ${listName(key)}` : `append ${value} to ${listName(key)}`);
+
+/**
+ * Returns a step with the whole list that it has read.
+ * @param {TransactionStep} step
+ */
+const stepText = (step) => stepRequest(step) + (Array.isArray(step[2]) ? ` = [${step[2].join(' ')}]` : '');
+
+/** @param {PastCall['outcome']} outcome */
+const transactionOutcome = (outcome) => (outcome === 'acknowledged' ? 'committed' : outcome === 'unknown' ? 'outcome unknown' : 'refused');
+
+/**
  * Returns what a client has asked.
  * @param {PastCall} call
  * @param {Finding} finding
  */
-function askedText({ kind, key, value, from, asked }, { history, hasKeys }) {
+function askedText(call, { history, hasKeys }) {
+  const { kind, key, value, from, asked } = call;
   if (asked) return asked;
+  if (history.lists) return stepsOf(call).map(stepRequest).join(', ');
   const place = hasKeys ? `${key}: ` : '';
   if (kind === 'read') return hasKeys && !history.habits.includes('reads_all_keys') ? `read ${key}` : 'read';
   if (kind === 'cas') return `${place}cas ${from || 'nothing'} → ${value}`;
@@ -73,6 +96,7 @@ function clueIn({ witness, values = [] }, { breach, finalReads }) {
  */
 function toldText({ kind, outcome, missing, values = [], lacked = [], clue, told, burst, isExcused }) {
   if (told && (burst || outcome === 'acknowledged')) return clipped(told);
+  if (kind === 'txn') return transactionOutcome(outcome);
   if (missing) return 'no such key';
   if (outcome === 'refused') return kind === 'read' ? 'failed' : 'refused';
   if (outcome === 'mismatch') return 'found another value';
@@ -139,7 +163,7 @@ function itemText(item, finding) {
  * Returns what a client had done before the story; empty if nothing.
  * @param {Finding} finding
  */
-function openingText({ history: { keep, earlier, initial }, hasKeys }) {
+function openingText({ history: { keep, earlier, initial, lists }, hasKeys }) {
   if (initial === null) return '';
   if (keep === 'unique') return `before the story, a client got the id ${clipped(initial)}`;
   const place = hasKeys ? ' to k1' : '';
@@ -148,14 +172,15 @@ function openingText({ history: { keep, earlier, initial }, hasKeys }) {
   const rest = tried.length ? `; other attempts (${names}) may or may not have taken effect` : '';
   if (keep === 'counter') return `before the story, a client added 1${place}${rest}`;
   if (keep === 'register') return `the initial value${hasKeys ? ' of k1' : ''} is ${initial}${rest}`;
-  return `before the story, a client wrote ${initial}${place}${rest}`;
+  return `before the story, a client ${lists ? 'appended' : 'wrote'} ${initial}${place}${rest}`;
 }
 
 /**
  * Returns the promise. If its usual words do not explain this breach, adds the clause that does.
  * @param {Finding} finding
  */
-function promiseText({ about, breach, witnesses }) {
+function promiseText({ about, breach, witnesses, history, finalReads }) {
+  if (history.lists && finalReads.some(({ lacked }) => lacked?.length)) return `${about.promise}, and no committed append is lost`;
   const calls = witnesses.flatMap((one) => (one.is === 'call' ? [one] : [])), reads = calls.filter(({ isFinal }) => isFinal);
   if (breach.promise === 'register' && calls.some(({ kind }) => kind === 'cas')) {
     return `${about.promise}, and every compare-and-set (cas) compares with it`;

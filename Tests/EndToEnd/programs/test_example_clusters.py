@@ -27,7 +27,7 @@ DEFAULT_BASE_PORT = 4000
 BETWEEN_NAMED_PORTS = 1000
 
 EXAMPLES = {
-    "etcd": "etcd", "nats": "nats-server", "redis-cluster": "redis-server", "serf": "serf",
+    "etcd": "etcd", "nats": "nats-server", "redis-cluster": "redis-server", "serf": "serf", "postgres": "psql",
     "node-js": "node", "python": "python3", "go": "go", "backup": "python3", "swim": "python3", "glomers": "python3",
     "ipfs": "ipfs", "bittorrent": "/usr/bin/python3", "dht": "dhtnode", "punch": "python3", "tracker": "python3",
 }  # fmt: skip

@@ -40,7 +40,7 @@ SPARSE = "mesh:\n  topology: partial\n  degree: 3\n"
 def main() -> None:
     scenes = {
         "wave": take_wave, "mesh": take_mesh, "program": take_program, "finding": take_finding, "upgrade": take_upgrade,
-        "lesson": take_lesson, "regions": take_regions, "spread": take_spread,
+        "lesson": take_lesson, "regions": take_regions, "spread": take_spread, "write-skew": take_write_skew,
     }
     if unknown := set(sys.argv[1:]) - set(scenes):
         sys.exit(f"there is no scene {unknown.pop()}; choose from {', '.join(scenes)}")
@@ -201,14 +201,23 @@ def take_upgrade(page: Tab, cluster: Cluster) -> None:
     save_finding(page, cluster, "upgrade", steps, "node-2 and node-3 lack v7", height=1000)
 
 
-def save_finding(page: Tab, cluster: Cluster, name: str, steps: str, breach: str, height: int = SIZE[1]) -> None:
+def save_finding(
+    page: Tab, cluster: Cluster, name: str, steps: str, breach: str, height: int = SIZE[1], nodes: int = 3, **cropping: str
+) -> None:
     (cluster.directory / "hunt").mkdir()
-    (cluster.directory / "hunt/1.story").write_text(f"nodes 3\n{steps}\n")
+    (cluster.directory / "hunt/1.story").write_text(f"nodes {nodes}\n{steps}\n")
     result = cluster.run("hunt", "again", 1)
     assert breach in result.stdout, result.stdout + result.stderr
     page.open((cluster.directory / "hunt/1.html").as_uri() + "?theme=light", (SIZE[0], height, SIZE[2]))
     page.rest(2)
-    save(page, name)
+    save(page, name, **cropping)
+
+
+def take_write_skew(page: Tab, cluster: Cluster) -> None:
+    """The finding of the guide on isolation."""
+    shutil.copytree(REPOSITORY / "Examples/postgres", cluster.directory, dirs_exist_ok=True)
+    steps = "0ms txn read k1 append k2 at node-1 50 times\n0ms txn read k2 append k1 at node-1 50 times"
+    save_finding(page, cluster, "write-skew", steps, "write skew", nodes=1, down_to="#anomaly")
 
 
 def take_lesson(page: Tab, cluster: Cluster) -> None:

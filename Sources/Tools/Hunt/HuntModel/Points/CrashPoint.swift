@@ -112,7 +112,9 @@ package struct CrashPoint: Equatable, Sendable {
             let usual = quietCounts.compactMap { $0.map { $0[deed]?.values.max() ?? 0 }.min() }.max() ?? 0
             // Random stories already begin their faults at the messages of ordinary writes.
             if deed.call == nil { return usual == 0 && often.count > 1 && operation != .writing }
-            return operation == .snapshot ? usual == 0 : min(often.max() ?? 0, loop.length) > usual
+            if operation == .snapshot { return usual == 0 }
+            // A single call in quiet running may be a late part of the start, and must not hide the operation's own.
+            return usual <= 1 || min(often.max() ?? 0, loop.length) > usual
         }
     }
 

@@ -108,6 +108,13 @@ extension Profile {
         return trials
     }
 
+    @Test mutating func aStrayCallInQuietRunningHidesNoPoint() {
+        let life = Recording(events: ["sync log", "sync log", "rename members.new"].map { event($0) }, writes: 2)
+        profile.watch(.writing, life, life)
+        profile.watch(Self.compact, life, life)
+        #expect(profile.points.points(of: Self.compact).map(\.deed.text) == ["rename members.new"])
+    }
+
     @Test mutating func eachPointIsTriedOnceInEachWay() throws {
         // Four operations are watched twice, and six points are tried in six ways.
         let tried = try play(8 + 36)

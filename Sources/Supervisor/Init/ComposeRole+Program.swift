@@ -16,17 +16,20 @@ extension ComposeRole {
 
     mutating func translateProgram() {
         let command = translateCommand()
-        var block: [String] = []
-        var assignments: [String] = []
-        for (name, value) in translateEnvironment() {
-            if ComposeVariables.name(beginning: name[...]) == name, !Self.overriddenNames.contains(name) {
-                block.append("\(YAMLText.scalar(name)): \(YAMLText.scalar(value))")
-            } else {
-                // The key `env` refuses a name such as `discovery.type`, but the program `env` passes it on.
-                assignments.append("\(Draft.literal(name))=\(value)")
-            }
+        let variables = translateEnvironment()
+        let plain = variables.filter { Self.fitsEnv($0.name) }
+        // The key `env` refuses a name such as `discovery.type`, but the program `env` passes it on.
+        let assignments = variables.filter { !Self.fitsEnv($0.name) }.map {
+            "\(Draft.literal($0.name))=\($0.value ?? "")"
         }
         section.set("command", list: (assignments.isEmpty ? [] : ["env"] + assignments) + command)
+        // Only a list can have a name without a value.
+        let isList = plain.contains { $0.value == nil }
+        let block = plain.map { name, value in
+            isList
+                ? "- " + YAMLText.scalar(name + (value.map { "=\($0)" } ?? ""))
+                : "\(YAMLText.scalar(name)): \(YAMLText.scalar(value ?? ""))"
+        }
         section.set("env", block: block)
         for (key, ours) in [("tty", "tty"), ("stdin_open", "stdin")] {
             if file.flag(service[key]?.value) == true { section.set(ours, "true") }
@@ -137,9 +140,13 @@ extension ComposeRole {
         return words.map { translate($0, of: entry) }
     }
 
-    /// Returns the variables of the Dockerfile and the service, without PORT.
-    private mutating func translateEnvironment() -> [(name: String, value: String)] {
-        var result: [(name: String, value: String)] = []
+    private static func fitsEnv(_ name: String) -> Bool {
+        EnvironmentName.isValid(name) && !overriddenNames.contains(name)
+    }
+
+    /// Returns the variables of the Dockerfile and the service, without PORT. One without a value comes from the shell.
+    private mutating func translateEnvironment() -> [(name: String, value: String?)] {
+        var result: [(name: String, value: String?)] = []
         let overridden = Set(service.environment.map(\.name) + ["PORT", ""]).union(variablesOfFiles.keys)
         for (name, value) in dockerfile.environment.sorted(by: { $0.key < $1.key }) where !overridden.contains(name) {
             if name == "PATH" || value.contains("$") {
@@ -155,8 +162,10 @@ extension ComposeRole {
                 addGap(variable.origin, "write it as NAME: value in `env`")
             } else if let value = variable.value ?? file.variables.values[name].map({ _ in "${\(name)}" }) {
                 result.append((name, translate(value, of: variable.origin)))
+            } else if Self.fitsEnv(name) {
+                result.append((name, nil))
             } else {
-                addComment(variable.origin, "nodes inherit the variables of your shell")
+                addGap(variable.origin, "`env` cannot take this name, so begin `command` with `env \(name)=VALUE`")
             }
         }
         return result

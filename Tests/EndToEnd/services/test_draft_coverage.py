@@ -68,6 +68,7 @@ SETTINGS = [
     ("environment: {A: '${V?a} ${V:?a}'}", '"${V?a} ${V:?a}"'),
     ("environment: {A: '${EMPTY:?a}'}", "no .env gives EMPTY a value"),
     ("environment: {A: '${V/a/b}'}", "this form of variable"),
+    ("environment: [A=1, FROM_SHELL]", "- FROM_SHELL"),
     ("environment: {A: $NESTED}", "your shell cannot override ${V} inside .env"),
     ("expose: [$NESTED]", "port: 81"),
     ("scale: $V", "never from your shell"),

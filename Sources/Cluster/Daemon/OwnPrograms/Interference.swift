@@ -47,7 +47,7 @@ enum Interference: Equatable {
         case .noNewPrivileges: "under the wire, sudo and other setuid programs gain no rights"
         case .interruptedCall:
             "under the wire, before Linux 7.4, a signal can interrupt calls such as bind, connect, sendto and fsync, "
-                + "unless `signal_guard` protects the program from that signal"
+                + "and the `signal_guard` that prevents this can interrupt waits such as epoll_wait"
         case .emptyConnection: "the supervisor's health probe had just made an empty connection"
         }
     }
@@ -57,8 +57,8 @@ enum Interference: Equatable {
         case .refusedRing: "If the program needs io_uring, \(Self.wireOff)"
         case .noNewPrivileges: "If the program needs a setuid program, \(Self.wireOff)"
         case .interruptedCall:
-            "If one of these has failed with EINTR, set `signal_guard: all` in cluster.yaml, "
-                + "or give the signal's handler SA_RESTART"
+            "If a call such as bind has failed with EINTR, set `signal_guard: all` in cluster.yaml, "
+                + "or give the signal's handler SA_RESTART. If a wait has, retry it, or set `signal_guard: off`"
         case .emptyConnection:
             "Let the program survive a client that sends nothing, as the health probe does, or set `health: {check: none}` in cluster.yaml"
         }

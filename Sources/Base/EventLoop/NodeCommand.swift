@@ -125,7 +125,7 @@ package final class NodeCommand {
 
     private func ended(_ status: ExitStatus?) {
         if process == nil { return }
-        // A hook may leave a server behind. Only a command without a timeout has its group killed, by `cancel`.
+        // `cancel` kills the group of a process that it still knows. A hook, which has a timeout, may leave a server running.
         if timer != nil { process = nil }
         // Do not wait for the end of the output: a background process may keep the pipe open.
         log.read()

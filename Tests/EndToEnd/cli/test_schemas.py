@@ -37,6 +37,9 @@ ACCEPTED = {
         "from: ['${OLD-./old}', '{{port}}', 1]",
         "keep: unique\nwrite: {line: next, yes: 200, 'no': ERR, each: '.+', decode: base64}",
         WRITE + "read: {command: [a], no: [1], missing: none}",
+        WRITE + "read: {http: GET /, headers: {X-Token: a, X-Number: 1}}",
+        "client: [a, '{port}']\nkeep: serializable",
+        "client: {command: [a], processes: 2, cas: true, timeout: 1s}\nkeep: register",
     ],
 }
 REFUSED = {
@@ -51,6 +54,7 @@ REFUSED = {
     "hunt": [
         "kept: equal", "keep: all", "keys: 0", "settle: 10", "life: ${T-1s}", "faults: kill", "faults: [flood]",
         "one_sender: [{type: A}]", "from: ./old", "from: []", "never: [[a]]", "never: {crash: 1}", "never: {a: b}",
+        "client: []", "client: {processes: 2}", "client: {command: [a], processes: 0}",
         *(WRITE + f"read: {read}" for read in [
             "", "{http: /kv}", "{http: GET /, command: [a]}", "{http: GET /, mismatch: a}", "{http: GET /, yes: [200]}",
         ]),

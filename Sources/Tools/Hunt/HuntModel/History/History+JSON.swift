@@ -225,7 +225,6 @@ extension JSONValue {
     /// A string, or a number as a text.
     var scalarText: String? {
         guard let number else { return string }
-        if number.text.utf8.allSatisfy({ UInt8(ascii: "0")...UInt8(ascii: "9") ~= $0 }) { return number.text }
         // Some recorders write 1 as 1.0.
         return number.integer.map { "\($0)" } ?? number.double.flatMap(Int32.init(exactly:))?.description ?? number.text
     }
@@ -233,12 +232,7 @@ extension JSONValue {
     /// The elements of an array of strings and numbers. Null counts as an empty array, as Go writes one.
     var scalarTexts: [String]? {
         guard let array else { return self == .null ? [] : nil }
-        var texts: [String] = []
-        texts.reserveCapacity(array.count)
-        for element in array {
-            guard let text = element.scalarText else { return nil }
-            texts.append(text)
-        }
-        return texts
+        let texts = array.compactMap(\.scalarText)
+        return texts.count == array.count ? texts : nil
     }
 }

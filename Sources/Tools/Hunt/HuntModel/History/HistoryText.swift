@@ -24,6 +24,28 @@ package struct HistoryText {
 }
 
 extension JSONTape {
+    /// Returns a string, or a number as a text.
+    func scalarText(of entry: JSONEntry) -> String? {
+        guard entry.kind == .number else { return string(of: entry) }
+        let digits = withVerbatimText(of: entry) { text in
+            text.allSatisfy { UInt8(ascii: "0")...UInt8(ascii: "9") ~= $0 }
+                ? String(decoding: text, as: UTF8.self) : nil
+        }
+        return digits ?? JSONValue(entry, of: self).scalarText
+    }
+
+    /// Returns the elements of an array of strings and numbers; none for null.
+    func scalarTexts(of entry: JSONEntry) -> [String]? {
+        guard let elements = elements(of: entry) else { return entry.kind == .null ? [] : nil }
+        var texts: [String] = []
+        texts.reserveCapacity(elements.count { _ in true })
+        for element in elements {
+            guard let text = scalarText(of: element) else { return nil }
+            texts.append(text)
+        }
+        return texts
+    }
+
     mutating func parse(document: ArraySlice<UInt8>) throws(DocumentError) -> JSONEntry {
         let bytes = Array(document)
         do {

@@ -1,5 +1,4 @@
 import ControlAPI
-import HuntStories
 import JSON
 
 /// Reads a list-append history of Jepsen as JSON: an array of events, or an event in each line.
@@ -25,7 +24,10 @@ package struct JepsenEvents {
                 if let line { throw .senseless(path: "line \(line)", problem: "\(error)") }
                 return nil
             }
-            for event in tape.elements(of: root).map(Array.init) ?? [root] {
+            let entries = tape.elements(of: root).map(Array.init) ?? [root]
+            // A transaction has two events, and a few have only one.
+            events.history.calls.reserveCapacity(max(entries.count, text.documents.count) * 2 / 3)
+            for event in entries {
                 var isEvent: Bool {
                     tape.member("type", of: event) != nil
                         && !["calls", "history"].contains { tape.member(named: $0, of: event) != nil }
@@ -39,15 +41,16 @@ package struct JepsenEvents {
     }
 
     private mutating func add(_ event: JSONEntry, in tape: JSONTape, line: Int?) throws(DocumentError) {
-        func member(_ name: StaticString) -> JSONValue? { tape.member(name, of: event).map { JSONValue($0, of: tape) } }
+        func text(_ name: StaticString) -> String? { tape.member(name, of: event).flatMap(tape.scalarText) }
         func bad(_ name: String, _ expected: String) -> DocumentError {
             .badField(path: (line.map { "line \($0), " } ?? "[\(place)].") + name, expected: expected)
         }
-        guard let process = member("process")?.scalarText else { throw bad("process", "a number or a string") }
+        guard let process = text("process") else { throw bad("process", "a number or a string") }
+        let list = StepList(tape.member("value", of: event), in: tape)
         // Faults and set-up have functions of their own, whose values are no steps.
-        let isOther = tape.member("f", of: event).map { !tape.isString($0, "txn") && StepList(member("value")) == nil }
+        let isOther = tape.member("f", of: event).map { !tape.isString($0, "txn") && list == nil }
         if process == "nemesis" || isOther == true && open[process] == nil { return }
-        let type = member("type")?.string ?? ""
+        let type = text("type") ?? ""
         let outcome: Outcome? =
             switch type {
             case "invoke": nil
@@ -62,7 +65,7 @@ package struct JepsenEvents {
             add(invoked.steps, since: invoked.place, NodeAnswer(outcome ?? .unknown, type))
             if outcome != nil { return }
         }
-        guard let list = StepList(member("value")) else { throw bad("value", StepList.expectation) }
+        guard let list else { throw bad("value", StepList.expectation) }
         guard let outcome else { return open[process] = (place, list.steps) }
         if let invoked, invoked.steps != list.steps {
             throw bad("value", "the steps that process \(process) has invoked")

@@ -1,5 +1,3 @@
-import Basics
-import ControlAPI
 import JSON
 
 /// An append to a list, or a read of a whole list, as a client asks for it.
@@ -31,15 +29,25 @@ package struct StepList: Equatable {
 
     /// Returns nil unless the value has that form. A read of null has found an empty list.
     package init?(_ json: JSONValue?) {
-        guard let elements = json?.array else { return nil }
-        steps.reserveCapacity(elements.count)
-        lists.reserveCapacity(elements.count)
+        var tape = JSONTape(limits: HistoryText.limits)
+        guard let json, let entry = try? tape.parse(json.bytes()) else { return nil }
+        self.init(entry, in: tape)
+    }
+
+    /// Reads the steps without building a tree, which would take a third of the time for judging a long history.
+    init?(_ entry: JSONEntry?, in tape: JSONTape) {
+        guard let elements = entry.flatMap(tape.elements) else { return nil }
+        let count = elements.count { _ in true }
+        steps.reserveCapacity(count)
+        lists.reserveCapacity(count)
         for element in elements {
-            guard let parts = element.array, parts.count == 3, let key = parts[1].scalarText else { return nil }
-            if parts[0].string == "append", let value = parts[2].scalarText {
+            guard var parts = tape.elements(of: element), let kind = parts.next(),
+                let key = parts.next().flatMap(tape.scalarText), let last = parts.next(), parts.next() == nil
+            else { return nil }
+            if tape.isString(kind, "append"), let value = tape.scalarText(of: last) {
                 steps.append(TransactionStep(key: key, value: value))
                 lists.append([])
-            } else if parts[0].string == "r", let values = parts[2].scalarTexts {
+            } else if tape.isString(kind, "r"), let values = tape.scalarTexts(of: last) {
                 steps.append(TransactionStep(key: key, value: nil))
                 lists.append(values)
             } else {

@@ -63,8 +63,10 @@ package struct Shrinker: Sendable {
     package init(_ story: Story, _ breach: Breach, took: Duration, lull: Duration, _ profile: Profile) {
         self.profile = profile
         original = breach
-        extraTime = story.volume == 0 ? .zero : min(took * Self.extraForBursts.lives, Self.extraForBursts.limit)
-        areLivesDear = story.volume > 0 && took > Self.dearLife
+        // The short story of an anomaly does without the burst.
+        let needsBurst = story.volume > 0 && breach.anomaly == nil
+        extraTime = needsBurst ? min(took * Self.extraForBursts.lives, Self.extraForBursts.limit) : .zero
+        areLivesDear = needsBurst && took > Self.dearLife
         areProbesTooShort = lull > profile.shortWaits.quiet
         places = [story: 0]
         candidates = [Candidate(story, by: [])]

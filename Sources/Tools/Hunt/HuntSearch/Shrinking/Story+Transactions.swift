@@ -6,7 +6,7 @@ import HuntStories
 /// Shrinks hundreds of random transactions to the few that a breach needs.
 extension Story {
     /// Whether two transactions overlap is up to chance, so a client repeats each of them so often.
-    private static let repeats = [50, 400]
+    private static let repeats = [100, 400]
 
     var hasRandomTransactions: Bool { requests.contains { $0.transactions?.isRandom == true } }
 

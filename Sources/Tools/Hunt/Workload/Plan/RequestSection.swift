@@ -180,7 +180,7 @@ struct RequestSection {
             let name = entry.key
             let path = "\(section.path(of: "headers")).\(name.abridged)"
             let value = ConfigValueKind.verbatim.read(entry.value, path: path, section.problems)
-            let report = { section.problems.report("\(path) \($0)", at: entry.keyPosition) } as (String) -> Void
+            func report(_ problem: String) { section.problems.report("\(path) \(problem)", at: entry.keyPosition) }
             if name.isEmpty || !name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) }) {
                 report("is no name of a header; expected letters, digits and hyphens")
             } else if ["content-length", "transfer-encoding"].contains(name.lowercased()) {

@@ -98,7 +98,7 @@ import Testing
         let guesses = story.transactionGuesses(from: breach, hasLeader: false)
         #expect(
             guesses[0].text(comments: [])
-                == "nodes 1\n0ms txn read k1 append k2 at node-1 50 times\n0ms txn read k2 append k1 at node-1 50 times\n"
+                == "nodes 1\n0ms txn read k1 append k2 at node-1 100 times\n0ms txn read k2 append k1 at node-1 100 times\n"
         )
         for story in guesses + [story] { #expect(try Story(parsing: story.text(comments: [])) == story) }
     }

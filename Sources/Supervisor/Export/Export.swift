@@ -4,6 +4,7 @@ import ClusterFiles
 import CommandKit
 import ControlAPI
 import Posix
+import YAML
 
 // `export` turns cluster.yaml into a Deployment, and writes that in the format of an Engine.
 //
@@ -92,7 +93,20 @@ enum Export {
             try write(units.files, invocation)
             notes = try units.notes + notesOnEarlierExports(of: units, invocation)
         }
-        for note in notes { invocation.console.note(note) }
+        for note in try notes + notesOnUnsetVariables(in: layout, files) { invocation.console.note(note) }
+    }
+
+    /// Names the variables that `env` wants from the shell, which lacks them. The plan has no trace of these.
+    private static func notesOnUnsetVariables(in layout: Layout, _ files: ProgramFiles) throws(Failure) -> [String] {
+        guard try reporting(FileInfo.ifExists(at: layout.configFile)) != nil else { return [] }
+        let bytes = try reporting(File.read(layout.configFile, limitInBytes: .max - 1))
+        // Loading the plan has reported any mistake in the file.
+        guard let root = try? YAMLNode.parse(bytes.span) else { return [] }
+        let sections = [root["worker"]] + ["roles", "overrides"].flatMap { root[$0]?.entries ?? [] }.map(\.value)
+        let names = sections.flatMap { $0?["env"]?.items ?? [] }.compactMap(\.scalarText).distinct.filter {
+            EnvironmentName.isValid($0) && files.shell[$0] == nil && !Array(files.variableFiles.values).sets($0)
+        }
+        return names.map { "\($0): not exported, because your shell does not set it; add it where the nodes run" }
     }
 
     private static func readFiles(of plan: ClusterPlan, _ layout: Layout) throws(Failure) -> ProgramFiles {

@@ -164,6 +164,11 @@ extension ComposeRole {
                 result.append((name, translate(value, of: variable.origin)))
             } else if Self.fitsEnv(name) {
                 result.append((name, nil))
+                guard variablesOfFiles[name] != nil else { continue }
+                addGap(
+                    variable.origin,
+                    "if your shell lacks \(name), Compose removes it, but here `env_file` still sets it"
+                )
             } else {
                 addGap(variable.origin, "`env` cannot take this name, so begin `command` with `env \(name)=VALUE`")
             }

@@ -189,3 +189,8 @@ def test_a_disabled_check_gets_no_advice(draft):
 def test_a_role_with_its_own_signal_keeps_the_grace_period_of_compose(draft, cluster):
     draft("services: {a: {command: serve, expose: [81], stop_signal: INT}}")
     assert json.loads(cluster.do("config", "--json"))["roles"]["a"]["stop"]["timeout"] == "10s"
+
+
+def test_a_bare_name_that_a_file_sets_too_is_a_gap(draft):
+    compose = "services: {a: {command: a, env_file: a.env, environment: [DB]}}"
+    assert "Compose removes it" in str(draft(compose, {"a.env": "DB=production"}))

@@ -76,7 +76,14 @@ def test_a_history_of_jepsen_is_judged(store, text):
     ((0, "done", []), "[1].type: expected invoke, ok, fail or info"),
     ((0, "ok", [["w", 1, 5]]), "[1].value: expected a list of steps"),
     ((0, "ok", [["append", 1, 6]]), "[1].value: expected the steps that process 0 has invoked"),
+    ((1, "ok", []), "[1].type: expected invoke, because process 1 has no open transaction"),
 ])
 def test_a_wrong_event_is_named(store, row, problem):
     store.write("h.json", json.dumps(STALE[:1] + events(row)))
     assert problem in store.run("hunt", "judge", "h.json", "--keep", "serializable", code=WRONG_FILE).stderr
+
+
+def test_a_history_without_invocations_says_nothing_about_time(store):
+    store.write("h.json", json.dumps([event for event in STALE if event["type"] == "ok"]))
+    store.run("hunt", "judge", "h.json", "--keep", "serializable")
+    assert "lacks the `invoke` events" in store.run("hunt", "judge", "h.json", "--keep", "strict-serializable", code=UNKNOWN).stdout

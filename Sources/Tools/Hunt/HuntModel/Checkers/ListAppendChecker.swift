@@ -65,6 +65,11 @@ struct ListAppendChecker: Checker {
         } catch {
             return .unknown("too many appends were never read, so their order is open; read every list in the end")
         }
+        if level == .strictSerializable, history.lacksStarts {
+            return .unknown(
+                "the history is serializable, but lacks the `invoke` events that say when transactions began"
+            )
+        }
         return Self.gap(in: orders.calls).map(Verdict.unknown) ?? .kept
     }
 

@@ -134,9 +134,14 @@ package struct Anomaly: Error, Equatable, Sendable {
                 case .unknown: "has an unknown outcome"
                 case .refused, .mismatch: "is refused"
                 }
-            return "transaction \(label(place))\(node) \(outcome): \(call.stepList.text)"
+            return "transaction \(label(place))\(node) \(outcome): \(lines(of: call).joined(separator: ", "))"
         }
         return (introductions + cycle.indices.map(sentence)).map(ReadableText.onOneLine)
+    }
+
+    /// Without a cycle, a list itself is the proof, so more of it is shown.
+    private func lines(of call: Call) -> [String] {
+        cycle.isEmpty ? call.stepList.texts(maxValues: 32) : call.stepList.texts()
     }
 
     private func sentence(_ place: Int) -> String { cycle[place].sentence(label(place), label(place + 1)) }
@@ -148,7 +153,7 @@ package struct Anomaly: Error, Equatable, Sendable {
 
     package var json: JSONValue {
         let members = transactions.enumerated().map { place, call in
-            call.json().adding("label", .string(label(place))).adding("lines", .strings(call.stepList.texts))
+            call.json().adding("label", .string(label(place))).adding("lines", .strings(lines(of: call)))
         }
         let edges = cycle.enumerated().map { place, dependency -> JSONValue in
             [

@@ -11,6 +11,7 @@ package struct JepsenEvents {
     private var history = History()
     private var open: [String: (place: Int, steps: [TransactionStep])] = [:]
     private var place = 0
+    private var hasInvocations = false
 
     /// Returns nil if the text does not begin with such an event.
     package static func history(in text: HistoryText) throws(DocumentError) -> History? {
@@ -66,7 +67,14 @@ package struct JepsenEvents {
             if outcome != nil { return }
         }
         guard let list else { throw bad("value", StepList.expectation) }
-        guard let outcome else { return open[process] = (place, list.steps) }
+        guard let outcome else {
+            hasInvocations = true
+            return open[process] = (place, list.steps)
+        }
+        if invoked == nil {
+            if hasInvocations { throw bad("type", "invoke, because process \(process) has no open transaction") }
+            history.lacksStarts = true
+        }
         if let invoked, invoked.steps != list.steps {
             throw bad("value", "the steps that process \(process) has invoked")
         }

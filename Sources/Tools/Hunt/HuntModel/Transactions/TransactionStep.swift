@@ -66,10 +66,9 @@ package struct StepList: Equatable {
         )
     }
 
-    /// Each step in words, such as `read k2 = [… v5 v6 v9]`.
-    var texts: [String] {
-        let maxValues = 4
-        return steps.enumerated().map { place, step in
+    /// Returns each step in words, such as `read k2 = [… v5 v6 v9]`.
+    func texts(maxValues: Int = 4) -> [String] {
+        steps.enumerated().map { place, step in
             if let value = step.value { return "append \(value) to \(step.listName)" }
             if lists.isEmpty { return "read \(step.listName)" }
             let end = lists[place].suffix(maxValues).joined(separator: " ")
@@ -77,7 +76,7 @@ package struct StepList: Equatable {
         }
     }
 
-    package var text: String { texts.joined(separator: ", ") }
+    package var text: String { texts().joined(separator: ", ") }
 }
 
 extension ClientOperation {

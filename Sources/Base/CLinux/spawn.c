@@ -115,7 +115,8 @@ static int is_watched(int descriptor) {
     return LINUX_FIRST_WATCHED_DESCRIPTOR <= descriptor && descriptor <= LINUX_LAST_WATCHED_DESCRIPTOR;
 }
 
-// Returns the descriptor, or a duplicate, under a number that the child can pass to dup2; -1 and errno if there is none.
+// Returns a descriptor that the child can safely pass to dup2: the given one, or else a duplicate that the caller has
+// to close. Returns -1 and sets errno if duplicating fails.
 // The number lies above all targets, so that no target overwrites a source. It is not watched, because the filter would
 // suspend that dup2 until the parent answers, while the parent waits for the child's exec.
 static int safe_source(int descriptor, const struct linux_spawn *wanted) {

@@ -125,7 +125,8 @@ package final class NodeCommand {
 
     private func ended(_ status: ExitStatus?) {
         if process == nil { return }
-        // `cancel` kills the group of a process that it still knows. A hook, which has a timeout, may leave a server running.
+        // `finish` kills the whole process group unless `process` is nil. Spare the group of a command with a timeout,
+        // because a hook may start a server that has to outlive the hook.
         if timer != nil { process = nil }
         // Do not wait for the end of the output: a background process may keep the pipe open.
         log.read()

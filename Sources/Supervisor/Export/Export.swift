@@ -96,7 +96,8 @@ enum Export {
         for note in try notes + notesOnUnsetVariables(in: layout, files) { invocation.console.note(note) }
     }
 
-    /// Names the variables that `env` wants from the shell, which lacks them. The plan has no trace of these.
+    /// Returns a note for each bare name in `env` that the user's shell has not set. The parser drops such names from
+    /// the plan, so we read cluster.yaml again.
     private static func notesOnUnsetVariables(in layout: Layout, _ files: ProgramFiles) throws(Failure) -> [String] {
         guard try reporting(FileInfo.ifExists(at: layout.configFile)) != nil else { return [] }
         let bytes = try reporting(File.read(layout.configFile, limitInBytes: .max - 1))

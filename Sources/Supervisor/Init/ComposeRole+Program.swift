@@ -18,7 +18,8 @@ extension ComposeRole {
         let command = translateCommand()
         let variables = translateEnvironment()
         let plain = variables.filter { Self.fitsEnv($0.name) }
-        // The key `env` refuses a name such as `discovery.type`, but the program `env` passes it on.
+        // cluster.yaml's `env` rejects variable names such as `discovery.type`. The draft sets those variables by
+        // prefixing the command with env(1).
         let assignments = variables.filter { !Self.fitsEnv($0.name) }.map {
             "\(Draft.literal($0.name))=\($0.value ?? "")"
         }

@@ -58,7 +58,7 @@ enum Interference: Equatable {
         case .noNewPrivileges: "If the program needs a setuid program, \(Self.wireOff)"
         case .interruptedCall:
             "If a call such as bind has failed with EINTR, set `signal_guard: all` in cluster.yaml, "
-                + "or give the signal's handler SA_RESTART. If a wait has, retry it, or set `signal_guard: off`"
+                + "or give the signal's handler SA_RESTART. If a wait has failed, retry it, or set `signal_guard: off`"
         case .emptyConnection:
             "Let the program survive a client that sends nothing, as the health probe does, or set `health: {check: none}` in cluster.yaml"
         }

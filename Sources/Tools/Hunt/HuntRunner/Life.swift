@@ -283,7 +283,8 @@ final class Life {
             cluster.plan.prefix(forRequest: "client")
                 + "the client keeps exiting, so it is unknown whether \(call.node) works\n"
                 + "request: \(cluster.client.text(of: call))\n\(call.answer.text)",
-            advice: #"Mend the client. If the error is the server's, catch it and answer {"outcome": "unknown"}"#
+            advice:
+                #"Fix the client. If the server causes this error, let the client catch it and answer {"outcome": "unknown"}"#
         )
     }
 

@@ -173,7 +173,8 @@ class Finding {
     const breach = steps[steps.length - 1], ofCalls = steps.filter(({ item }) => item?.is === 'call').reverse();
     for (const witness of this.witnesses) {
       const step = witness.is === 'call' && !witness.isFinal ? ofCalls.find(({ at }) => at <= witness.began) : breach;
-      // Bursts of transactions overlap, so the time does not tell which of their sentences covers a witness.
+      // Several bursts can run at once, so a transaction's start time does not identify its burst. List it under the
+      // breach.
       (this.history.lists && step?.item !== witness ? breach : step)?.witnesses.push(witness);
     }
     // The hunt dates the last sentence when it saves the page. The reader needs it beside the final calls that show the

@@ -139,7 +139,7 @@ function transactionCard(transaction, cycle, finding, select) {
     const fits = Array.isArray(values) && values.length <= MAX_CARD_LIST;
     return element('li', {}, row(needsList && fits ? stepText(steps[index]) : line, own));
   });
-  // A write from before the story is not among the calls, and has no time.
+  // The hunt's warm-up write is missing from `finding.calls`, and its timestamps are 0.
   const call = finding.calls.find(({ letter }) => letter === label);
   const period = ended > 0 ? `${exactTime(began)} to ${exactTime(ended)}` : `before ${finding.occasion}`;
   const place = finding.nodes.includes(node) ? ` at ${nodeWithRole(node, finding.roles)}` : '';

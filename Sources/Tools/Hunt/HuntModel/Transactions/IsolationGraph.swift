@@ -101,7 +101,8 @@ struct IsolationGraph {
         for reader in readers where isWriter(reader) { add(.conflict, from: reader, to: first) }
     }
 
-    /// Orders each transaction after those that had ended before it began, through a chain of junctions. A transaction
+    /// Adds the real-time order: if A ended before B began, A comes before B. Direct edges would be quadratic in
+    /// number, so the graph gets a chain of auxiliary vertices, one for each commit. A transaction
     /// with an unknown outcome never ends, because it may commit at any later time.
     private mutating func addRealTime(of orders: ListOrders) {
         let times = orders.calls.indices.map { orders.calls[$0].time }

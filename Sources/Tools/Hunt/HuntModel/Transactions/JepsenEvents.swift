@@ -3,8 +3,9 @@ import JSON
 
 /// Reads a list-append history of Jepsen as JSON: an array of events, or an event in each line.
 ///
-/// A process invokes one transaction at a time, which then ends with `ok`, `fail` or `info`. The events stand in the order
-/// of time, so their places serve as times.
+/// Jepsen calls each client a process. A process logs `invoke` when it sends a transaction, and then `ok` (committed),
+/// `fail` (aborted) or `info` (unknown).
+/// The file is in chronological order, so we use an event's index as its timestamp.
 package struct JepsenEvents {
     package static let example = #"[{"process": 0, "type": "invoke", "value": [["append", 1, 5], ["r", 2, null]]}, …]"#
 

@@ -5,7 +5,8 @@ struct ListOrders {
     struct Append {
         let transaction: Int
         let value: String
-        /// Where the reads show the value; nil if none does. Such an append is later than all that were read.
+        /// The value's index in the list, or nil if no read has returned the value. Lists only grow, so an unread value
+        /// must come after all values that were read.
         fileprivate(set) var place: Int?
     }
 
@@ -81,7 +82,7 @@ struct ListOrders {
         return lists.count - 1
     }
 
-    /// - Throws: the first read that is wrong whatever the order of the transactions.
+    /// - Throws: an anomaly for the first read that no order of the transactions can explain, such as a dirty read.
     mutating func inferFromReads(allowingDirtyReads: Bool) throws(Anomaly) {
         for transaction in calls.indices where calls[transaction].isAcknowledged {
             let (steps, found) = (calls[transaction].steps, calls[transaction].lists)
@@ -131,7 +132,8 @@ struct ListOrders {
         }
     }
 
-    /// Returns the append of a value that no earlier read has shown in this place.
+    /// Returns the index of the append that wrote a value. Throws if the value is invented, aborted, duplicated, or out
+    /// of order within its transaction.
     private func source(of value: String, at place: Int, in read: Read) throws(Anomaly) -> Int {
         let list = lists[read.list]
         guard let index = list.byValue[value] else {

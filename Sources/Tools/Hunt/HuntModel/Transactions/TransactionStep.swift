@@ -1,6 +1,6 @@
 import JSON
 
-/// An append to a list, or a read of a whole list, as a client asks for it.
+/// One operation in a transaction: it appends a value to a list, or reads a whole list. It does not hold the result.
 package struct TransactionStep: Hashable, Sendable {
     package let key: String
     /// The value to append; nil for a read.
@@ -27,7 +27,8 @@ package struct StepList: Equatable {
         self.lists = lists
     }
 
-    /// Returns nil unless the value has that form. A read of null has found an empty list.
+    /// Parses a JSON array of steps, and returns nil if it is malformed. A read whose result is null counts as an empty
+    /// list.
     package init?(_ json: JSONValue?) {
         var tape = JSONTape(limits: HistoryText.limits)
         guard let json, let entry = try? tape.parse(json.bytes()) else { return nil }

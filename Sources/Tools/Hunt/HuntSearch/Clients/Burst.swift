@@ -67,7 +67,8 @@ package struct Burst: Sendable {
 
     /// Notes that a write is sent, and returns the nodes to ask, one after the other while they refuse.
     ///
-    /// - Parameter mayGoAnywhere: whether every node takes this request. A random transaction then goes to the least busy.
+    /// - Parameter mayGoAnywhere: true if this request needs no leader. The burst then sends a random transaction to
+    ///   the node with the fewest unanswered requests.
     package mutating func send(_ number: Int, among writers: [Int], mayGoAnywhere: Bool = false, at now: Duration)
         -> [Int]
     {

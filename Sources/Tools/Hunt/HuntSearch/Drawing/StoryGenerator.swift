@@ -15,7 +15,8 @@ package struct StoryGenerator: Sendable {
     private static let livesBeforeSeries = 32
     /// Where a program elects its leader, one life in so many is a series of elections.
     private static let electionCycle = 5
-    /// Many breaches of isolation need no fault. So the first stories of transactions have none, and later one in so many.
+    /// Many isolation anomalies occur without any fault. So a search with transactions injects no fault in its `first`
+    /// stories, and then in one story of each `cycle`. Such a story sends transactions for up to about `time`.
     private static let faultless = (first: 3, cycle: 10, time: Duration.seconds(3))
 
     private let seed: UInt64

@@ -11,7 +11,7 @@ extension HuntPlan {
         ("write", "The request that writes {value} to a node."),
         ("read", "The request that reads the values of a node."),
         ("cas", "The request that changes a key from the value {from} to {value}."),
-        ("client", "A program that takes all requests as lines of JSON, in place of write and read."),
+        ("client", "Your client program, which gets each request as a line of JSON. Replaces write and read."),
         ("keep", "What the nodes promise, or a command that checks it."),
         ("keys", "How many keys the clients use; \(defaultKeys) if the requests contain {key}."),
         ("settle", "How long the nodes may take to agree after healing."),

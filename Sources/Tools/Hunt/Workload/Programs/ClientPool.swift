@@ -33,7 +33,8 @@ package final class ClientPool {
         }
     }
 
-    /// A new process gets ten times the fastest start so far beyond its timeout, because several may start together.
+    /// The first request to a process gets a longer timeout, to cover the program's start-up. We add ten times the
+    /// fastest start-up so far, because processes that start together slow each other down.
     private static let startAllowance = (factor: 10, limit: Duration.seconds(20))
     private static let maxErrorLines = 200
     private static let maxLineLength = 500

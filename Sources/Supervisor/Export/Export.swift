@@ -93,21 +93,31 @@ enum Export {
             try write(units.files, invocation)
             notes = try units.notes + notesOnEarlierExports(of: units, invocation)
         }
-        for note in try notes + notesOnUnsetVariables(in: layout, files) { invocation.console.note(note) }
+        for note in try notes + notesOnUnsetVariables(of: plan, layout, files) { invocation.console.note(note) }
     }
 
     /// Returns a note for each bare name in `env` that the user's shell has not set. The parser drops such names from
     /// the plan, so we read cluster.yaml again.
-    private static func notesOnUnsetVariables(in layout: Layout, _ files: ProgramFiles) throws(Failure) -> [String] {
+    private static func notesOnUnsetVariables(of plan: ClusterPlan, _ layout: Layout, _ files: ProgramFiles)
+        throws(Failure) -> [String]
+    {
         guard try reporting(FileInfo.ifExists(at: layout.configFile)) != nil else { return [] }
         let bytes = try reporting(File.read(layout.configFile, limitInBytes: .max - 1))
         // Loading the plan has reported any mistake in the file.
         guard let root = try? YAMLNode.parse(bytes.span) else { return [] }
-        let sections = [root["worker"]] + ["roles", "overrides"].flatMap { root[$0]?.entries ?? [] }.map(\.value)
-        let names = sections.flatMap { $0?["env"]?.items ?? [] }.compactMap(\.scalarText).distinct.filter {
-            EnvironmentName.isValid($0) && files.shell[$0] == nil && !Array(files.variableFiles.values).sets($0)
+        let names = plan.allRoles.flatMap { role in
+            let overrides = root["overrides"]?.entries?.filter {
+                NodeName.number(in: $0.key).flatMap(plan.role(of:))?.name == role.name
+            }
+            let sections = [root["worker"], root["roles"]?[role.name ?? ""]] + (overrides ?? []).map(\.value)
+            let ownFiles = role.worker.environmentFiles.compactMap { files.variableFiles[$0] }
+            return sections.flatMap { $0?["env"]?.items ?? [] }.compactMap(\.scalarText).filter {
+                EnvironmentName.isValid($0) && files.shell[$0] == nil && !ownFiles.sets($0)
+            }
         }
-        return names.map { "\($0): not exported, because your shell does not set it; add it where the nodes run" }
+        return names.distinct.map {
+            "\($0): not exported, because your shell does not set it; add it where the nodes run"
+        }
     }
 
     private static func readFiles(of plan: ClusterPlan, _ layout: Layout) throws(Failure) -> ProgramFiles {

@@ -148,6 +148,11 @@ class TestVariableFiles:
         result = export(engine, SHOP.replace("celery worker", "[celery, '${PASSWORD}']"))
         assert "hunter2" in result.stdout and "PASSWORD in .env: cluster.yaml uses the value" in result.stderr
 
+    def test_a_bare_name_gets_a_note_unless_a_file_of_its_own_role_sets_it(self, export):
+        config = SHOP.replace(", env_file: .env", "").replace("hostname: store", "env_file: .env, env: [SHOP_A]")
+        notes = export("compose", config.replace("job: true", "job: true, env: [SHOP_B]"), "SHOP_A=1\nSHOP_B=2\n").stderr
+        assert "SHOP_B: not exported" in notes and "SHOP_A" not in notes
+
     def test_env_overrides_a_file_and_a_file_overrides_the_defaults(self, export):
         config, variables = SHOP.replace("env_file", "env: {A: own}, env_file"), "A=file\nHOST=0.0.0.0\n"
         environment = services(export("compose", config, variables))["db-1"]["environment"]

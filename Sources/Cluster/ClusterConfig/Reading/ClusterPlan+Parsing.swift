@@ -45,7 +45,7 @@ extension ClusterPlan {
         try problems.check()
         var plan = ClusterPlan(filled, defaults: defaults, problems)
         try problems.check()
-        files.warnOfSkippedLines(in: plan)
+        files.warnOfLostVariables(in: plan)
         RoleHostCheck(plan: plan, files: files).run()
         plan.warnings = problems.warnings
         return plan

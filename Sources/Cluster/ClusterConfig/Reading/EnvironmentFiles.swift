@@ -11,7 +11,7 @@ struct EnvironmentFiles {
     let problems: ConfigProblems
 
     /// Warns of the lines that have no effect or may get lost, except for a PORT that a role with this file has anyway.
-    func warnOfSkippedLines(in plan: ClusterPlan) {
+    func warnOfLostVariables(in plan: ClusterPlan) {
         for role in plan.allRoles {
             _ = variables(of: root["roles"]?[role.name ?? ""]) { file, path, position in
                 for (line, reason) in file.skipped {

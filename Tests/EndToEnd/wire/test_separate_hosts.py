@@ -159,6 +159,41 @@ def test_sockets_of_one_node_that_share_a_port_all_send_from_it(hosts, fault, po
     assert two.take(2) == [["hello", one.host, port]] * 2
 
 
+@pytest.fixture
+def few_ports(hosts):
+    """Makes the kernel choose among so few ports that it often chooses the same one."""
+    setting = Path("/proc/sys/net/ipv4/ip_local_port_range")
+    usual = setting.read_text()
+    setting.write_text("50000 50039")
+    yield
+    setting.write_text(usual)
+
+
+def test_the_newest_socket_on_a_shared_port_gets_a_datagram_after_many_have_closed(hosts, few_ports):
+    one, two, _ = hosts
+    for port in range(7200, 7240):
+        two(f"sharers = [udp(port={port}, options=[socket.SO_REUSEADDR]) for _ in range(3)]")
+        one(f"inbox.sendto(b'hello', {(two.host, port)})")
+        assert two.rest_from(one) == []
+        assert two("[waiting(each) for each in sharers]") == [[], [], ["hello"]]
+        two("[each.close() for each in sharers]")
+
+
+@pytest.mark.parametrize(("option", "first"), [("SO_REUSEADDR", 7240), ("SO_REUSEPORT", 7270)])
+def test_a_socket_on_a_shared_port_gets_no_datagram_for_another_port(hosts, few_ports, option, first):
+    if option == "SO_REUSEPORT" and [int(part) for part in os.uname().release.split(".")[:2]] < [6, 3]:
+        pytest.skip("a socket can name its range of ports only since Linux 6.3")
+    one, two, _ = hosts
+    ports = range(first, first + 25)
+    two(f"pairs = [[udp(port=port, options=[socket.{option}]) for _ in range(2)] for port in {ports}]")
+    two("[old.close() for old, _ in pairs]")
+    one(f"for port in {ports}: inbox.sendto(b'%d' % port, ({two.host!r}, port))")
+    assert two.rest_from(one) == []
+    received = two("[waiting(new) for _, new in pairs]")
+    two("[new.close() for _, new in pairs]")
+    assert received == [[str(port)] for port in ports]
+
+
 def test_a_socket_on_a_group_gets_its_multicasts_beside_one_on_all_addresses(hosts):
     """Responders of mDNS and SSDP share their port like this."""
     one, two, _ = hosts

@@ -228,6 +228,15 @@ def anywhere_a_shared_port_loses_a_socket(closed):
     greet([client], servers, port)
 
 
+@for_each([S.SO_REUSEADDR, S.SO_REUSEPORT])
+def anywhere_a_second_reload_is_rolled_back(option):
+    port = next(ports)
+    first, second = (sharing(option, "0.0.0.0", port) for _ in range(2))
+    first.close()
+    sharing(option, "0.0.0.0", port).close()
+    greet([bound(1, UDP, "0.0.0.0")[0]], [second], port)
+
+
 @for_each(["255.255.255.255", SUBNET, "239.1.2.3"], [None, ("any", False), ("any", True)], [True, False], [1, 0])
 def anywhere_a_datagram_to_a_group(group, source, connects, may_broadcast):
     server, port = bound(2, UDP, "0.0.0.0")

@@ -57,6 +57,9 @@ package struct Detour: Equatable, Sendable {
 
 /// Something that users have to know about the traffic of some nodes.
 package struct Remark: Hashable, Sendable {
+    /// The end of a remark that keeps a hunt from running several copies at once.
+    package static let sharedSocket = "which other copies and your own cluster may share; give it a relative path"
+
     package let text: String
     /// The remark ends with a process of these nodes.
     let nodes: [Int]

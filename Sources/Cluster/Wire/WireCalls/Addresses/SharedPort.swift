@@ -14,13 +14,13 @@ struct SharedPort {
 
     /// Returns nil if the socket simply gets all that is sent to its port, which is the usual case.
     init?(of socket: Binding, _ book: SocketBook) {
-        guard book.loopback.hosts != nil, socket.origin == .program,
-            socket.peer != nil || socket.actual.port != socket.asked.port, !socket.asked.isGroup
-        else { return nil }
+        guard book.loopback.hosts != nil, socket.origin == .program, !socket.asked.isGroup else { return nil }
+        let isAlone = socket.peer == nil && !book.hasSharers(socket)
+        if isAlone, socket.actual.port == socket.asked.port { return nil }
         let published = book.loopback.published(socket.asked, by: socket.node)
         // A copy does not translate a port that the kernel has chosen.
         home = socket.actual == published ? published : book.loopback.actual(published)
-        if socket.peer == nil && socket.actual == home || book.loopback.node(at: home) != socket.node { return nil }
+        if isAlone && socket.actual == home || book.loopback.node(at: home) != socket.node { return nil }
         latest = socket
         self.book = book
     }

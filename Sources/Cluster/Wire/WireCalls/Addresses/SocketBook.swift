@@ -30,6 +30,8 @@ package final class SocketBook {
         var sockets: [Key: Binding] = [:]
         /// The keys of ``sockets``, oldest first.
         var order: [Key] = []
+        /// The UDP ports on which the program has had several sockets; see ``SharedPort``.
+        var sharedPorts: Set<UInt16> = []
         var outsideServers: Set<SocketAddress> = []
     }
 
@@ -60,6 +62,8 @@ package final class SocketBook {
     /// The port of a copy that each actual one has last stood for.
     private var askedPorts: [UInt16: UInt16] = [:]
     private var unixSockets: [String: Int] = [:]
+    /// The Unix sockets of each node's previous process. A name that returns is neither random nor made from a pid.
+    private var formerUnixSockets: [Int: Set<String>] = [:]
     private var services = MachineServices()
     var detours = Detours()
     var sinks = DatagramSinks()
@@ -91,6 +95,11 @@ package final class SocketBook {
         Self.find(address) { index[Key(transport: transport, address: $0)] }
     }
 
+    /// Returns whether a socket's node has bound its UDP port more than once.
+    func hasSharers(_ socket: Binding) -> Bool {
+        members[socket.node]?.sharedPorts.contains(socket.asked.port ?? 0) == true
+    }
+
     /// Returns whether the kernel has chosen this port for a socket of a node.
     func isChosenByKernel(_ port: UInt16) -> Bool {
         index.values.contains { $0.actual.port == port && $0.asked.port == port }
@@ -105,6 +114,10 @@ package final class SocketBook {
     }
 
     func node(atUnixSocket path: String) -> Int? { unixSockets[path] }
+
+    func hasFixedName(unixSocket path: String) -> Bool {
+        unixSockets[path].flatMap { formerUnixSockets[$0] }?.contains(path) == true
+    }
 
     /// Returns the node that listens at an actual address, or that is expected there.
     package func node(listeningAt address: SocketAddress) -> Int? {
@@ -289,8 +302,18 @@ package final class SocketBook {
         if binding.origin == .reserved, let known = members[binding.node]?.sockets[actual], known.origin != .reserved {
             return
         }
+        if binding.transport == .udp, binding.origin == .program, let other = index[published],
+            (other.node, other.asked) == (binding.node, binding.asked), other.actual != binding.actual
+        {
+            members[binding.node]?.sharedPorts.insert(binding.asked.port ?? 0)
+        }
         if let replaced = members[binding.node]?.sockets.updateValue(binding, forKey: actual) {
             removeFromIndex(replaced)
+            // The kernel reuses the ports of closed sockets, and `SharedPort` has to know which socket is the newest.
+            if binding.transport == .udp, binding.origin == .program, replaced.inode != binding.inode {
+                members[binding.node]?.order.removeAll { $0 == actual }
+                members[binding.node]?.order.append(actual)
+            }
         } else {
             members[binding.node]?.order.append(actual)
         }
@@ -353,6 +376,9 @@ package final class SocketBook {
             if binding.origin == .program { apply(.expected(node: node, keys(of: binding).published.address)) }
         }
         members[node] = members[node].map { Member(ports: $0.ports) }
+        if case let own = unixSockets.filter({ $0.value == node }), !own.isEmpty {
+            formerUnixSockets[node] = Set(own.keys)
+        }
         unixSockets = unixSockets.filter { $0.value != node }
         // A copy restarts its nodes all the time, and never with another program.
         if loopback.copy == nil { remarks.removeAll { $0.nodes.contains(node) } }

@@ -23,7 +23,12 @@ extension SocketCalls {
         do throws(SystemCallError) {
             let actual = try actualAddress(for: socket, transport, asked, of: call)
             if loopback.hosts != nil, actual.ipFamily == .ipv4 || actual.port == 0 { socket.allowMappedAddresses() }
-            try bind(socket, to: actual == asked ? given : actual.mapped(like: given), transport)
+            let address = actual == asked ? given : actual.mapped(like: given)
+            if transport == .udp, actual.port == 0, socket.sharesPort {
+                try bindToFreePort(socket, of: address, insteadOf: asked)
+            } else {
+                try bind(socket, to: address, transport)
+            }
             let origin: Binding.Origin = transport == .tcp ? .reserved : asked.port == 0 ? .kernel : .program
             _ = try enter(socket, transport, asked: asked, origin: origin)
             calls.end(call.id, .success)
@@ -130,6 +135,33 @@ extension SocketCalls {
         {
             // The relay may still hold this port. SO_REUSEADDR skips its socket, but not the program's, which lack the option.
             try socket.bind(to: address, reusingAddress: true)
+        }
+    }
+
+    /// Binds a UDP socket that allows sharing to a port that no other socket has.
+    ///
+    /// For such a socket, the kernel may choose the port of another one that allows sharing, and one would then get the
+    /// other's datagrams. SO_REUSEPORT has to stay on during `bind`, or the program could not attach a filter later.
+    /// So a plain socket finds a free port first.
+    private func bindToFreePort(
+        _ socket: borrowing FileDescriptor,
+        of address: SocketAddress,
+        insteadOf asked: SocketAddress
+    ) throws(SystemCallError) {
+        func freePort() throws(SystemCallError) -> UInt16? {
+            // A program that leaves the choice to the kernel may have set a range of its own.
+            if asked.port == 0 { return nil }
+            let probe = try Datagram.socket(for: address.unmapped)
+            try probe.bind(to: address.unmapped)
+            return try probe.localAddress().port
+        }
+        do throws(SystemCallError) {
+            try socket.preferring(port: try freePort()) { () throws(SystemCallError) in
+                try socket.bind(to: address, reusingAddress: false)
+            }
+        } catch {
+            // The port has just been taken, or the address is wrong. The program gets the kernel's own answer.
+            try socket.bind(to: address)
         }
     }
 

@@ -238,11 +238,15 @@ extension SocketCalls {
         if loopback.hosts != nil, NameService.rivals.contains(path) { return .refused }
         guard let node else { return nil }
         let absolute = call.absolute(unixPath: path)
+        let isShared = loopback.copy.map { !absolute.hasPrefix($0.directory + "/") } ?? false
+        if isShared, book.hasFixedName(unixSocket: absolute) {
+            let text = "the nodes use their Unix socket \(ReadableText.harmless(absolute)), \(Remark.sharedSocket)"
+            book.remark(text, on: [], limitsFaults: false)
+        }
         if let other = book.node(atUnixSocket: absolute), other != node {
             let place = ReadableText.harmless(File.split(absolute).name)
             let text =
                 "\(name) talks to \(NodeName.name(of: other)) over the Unix socket \(place), which faults do not reach"
-            let isShared = loopback.copy.map { !absolute.hasPrefix($0.directory + "/") } ?? false
             book.remark(
                 text + (isShared ? ", and whose name the copy shares with your own cluster" : ""),
                 on: [node, other]

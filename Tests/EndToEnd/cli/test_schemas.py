@@ -31,7 +31,7 @@ ACCEPTED = {
         "never:",
         "never: panic",
         "never: {crash: true}",
-        "never: [500, 'a.*b', {crash: true}]",
+        "never: [500, 'a.*b', {crash: true}, {alike: 'E[0-9]+'}]",
         "faults: [usual, loss, drop, power]",
         "one_sender: {type: A, per: term}\nkeep: [./check, 1]",
         "from: ['${OLD-./old}', '{{port}}', 1]",

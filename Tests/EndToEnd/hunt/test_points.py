@@ -1,8 +1,8 @@
 """The hunt goes through the points of each operation, keeps its ledger, and groups its findings."""
 
 import json
+import os
 import re
-import shutil
 import signal
 import sys
 
@@ -21,8 +21,9 @@ AT_COMPACT = "0ms kill caller for 20ms after 1 unlink data", "100ms command comp
 def steps(store):
     """Returns a function that makes the store's folder that of programs/steps.py."""
 
-    def prepare(*gaps, commands=("compact",), more=""):
-        shutil.copy(SUPPORT / "programs/steps.py", store.folder)
+    def prepare(*gaps, commands=("compact",), more="", at_start=""):
+        source = (SUPPORT / "programs/steps.py").read_text()
+        store.write("steps.py", source.replace('rewrite("start")', f'{at_start}\nrewrite("start")'))
         command = json.dumps([sys.executable, "-S", "../steps.py", *gaps])
         store.write("cluster.yaml", f"nodes: 1\ntemplate: none\nworker: {{command: {command}}}\n")
         requests = json.dumps({name: {"line": name.upper(), "yes": "^OK", "timeout": "15s"} for name in commands})
@@ -39,11 +40,13 @@ def brief_hunt(store):
 
 
 def test_a_gap_in_a_command_is_found_and_its_folders_belong_to_the_story(steps):
-    store = steps("compact")
+    store = steps("compact", at_start="Path('../index').write_text('shared')")
     [story] = store.report(*HUNT, code=BROKEN)["stories"]
     told = "\n".join(story["steps"])
     assert "an operator runs compact" in told and re.search("after it deletes data|before it renames compact-", told)
     assert (store.folder / story["file"]).read_text() in (store.folder / story["folders"] / "README.txt").read_text()
+    beside = store.folder / story["folders"] / "beside-nodes"
+    assert {file.name: file.read_text() for file in beside.iterdir()} == {"index": "shared"}
 
 
 @pytest.mark.parametrize("gap", ["start", "stop"])
@@ -87,6 +90,42 @@ def test_a_known_finding_is_named_and_hides_no_other(steps):
     report = store.report(*HUNT, "--junit", "result.xml", code=BROKEN)
     assert "an operator runs move" in "".join(report["stories"][0]["steps"])
     assert {name: result for name, (result, _) in store.junit().items()} == {"hunt/1.story": "skipped", "hunt/2.story": "failure"}
+
+
+def test_a_known_finding_hides_no_bug_at_a_later_call(steps):
+    store = steps("compact", "aside", more="known: [hunt/1.story]\n")
+    store.story(*AT_COMPACT, nodes=1)
+    [story] = store.report(*HUNT, code=BROKEN)["stories"]
+    assert re.search("after it renames data|before it renames aside", "".join(story["steps"]))
+
+
+def panicking(steps, few, many, never="panic"):
+    """Returns a store whose panic at a restart is known with few values, and has another word with many."""
+    panic = f"if DATA.exists(): print('panic', {many!r} if len(values) > 2 else {few!r}, flush=True)"
+    store = steps(more=f"known: [hunt/1.story]\nnever: {never}\n", at_start=panic)
+    store.story("0ms kill node-1 for 20ms", nodes=1)
+    return store
+
+
+@pytest.mark.parametrize(("few", "many", "never"), [("empty", "full", "panic"), ("E1", "E2", r"[panic, {alike: 'E\d+'}]")])
+def test_a_new_finding_is_not_shrunk_into_a_known_one(steps, few, many, never):
+    [story] = panicking(steps, few, many, never).report(*HUNT, code=BROKEN)["stories"]
+    assert story["steps"][-1].endswith(f"panic {many}")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("few", "many", "never"), [("E1", "E2", "panic"), ("empty", "full", "[panic, {alike: panic}]")])
+def test_the_summary_shows_a_different_line_that_was_set_aside(steps, few, many, never):
+    summary = panicking(steps, few, many, never).run(*HUNT, "--seconds", 15).stdout
+    assert f"in one of these, node-1 has logged: panic {many}" in summary
+
+
+@pytest.mark.parametrize(("name", "is_shared"), [("fixed", True), ("{os.getpid()}", False)])
+def test_copies_that_would_share_a_unix_socket_run_one_at_a_time(steps, name, is_shared):
+    address = f"f'\\0steps-{os.getpid()}-{name}'"
+    code = f"own, user = (socket.socket(socket.AF_UNIX) for _ in 'ab'); own.bind({address}); own.listen(); user.connect({address})"
+    said = steps(at_start=code).run("hunt", "--seconds", 2, code=None).stderr
+    assert ("one cluster at a time" in said) == is_shared and "starting a life again" not in said
 
 
 def test_a_known_story_has_to_exist(steps):

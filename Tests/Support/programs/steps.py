@@ -4,6 +4,7 @@
 
 It answers `ADD v1`, `LIST`, `COMPACT`, `MOVE` and `STATUS`. It rewrites its file at `COMPACT`, at `MOVE`, at its start and at
 its stop. Each of the gaps `compact`, `move`, `start` and `stop` makes it delete the old file too early there.
+With the gap `aside`, `COMPACT` then also renames the file away and back.
 """
 
 import os
@@ -24,6 +25,9 @@ def rewrite(occasion):
     if occasion in sys.argv:
         DATA.unlink(missing_ok=True)
     os.rename(name, DATA)
+    if occasion == "compact" and "aside" in sys.argv:
+        os.rename(DATA, "aside")
+        os.rename("aside", DATA)
 
 
 def stop(*_):

@@ -66,9 +66,10 @@ extension Hunt {
                 $0.evidence?.likeness.covers(likeness, hunter.profile) == true
             }
             guard let place else { continue }
-            report[keyPath: list][place].alike += 1
+            report[keyPath: list][place].countAlike(life.history.forbidden == nil ? nil : life.breach?.text)
             if case .trial(let trial) = life.attempt.errand {
-                hunter.profile.points.noteBreach(at: trial.point)
+                hunter.profile.points.noteBreach(in: trial, isKnown: list == \.known)
+                report[keyPath: list][place].alikeTrials.append((trial, likeness))
             }
             // The crashes belong to the finding, and must not make the verdict unknown.
             var history = life.history
@@ -77,6 +78,32 @@ extension Hunt {
             return report[keyPath: list][place].file
         }
         return nil
+    }
+
+    /// Reopens the trials whose breaches no longer look like their finding. That happens when the program survives a
+    /// crash between the two calls.
+    func reviewGroups(_ hunter: Hunter) {
+        for list in [\HuntReport.known, \.stories] {
+            for (place, entry) in report[keyPath: list].enumerated() {
+                for (trial, likeness) in entry.alikeTrials
+                where entry.evidence?.likeness.covers(likeness, hunter.profile) == false {
+                    hunter.profile.points.reopen(trial)
+                    report[keyPath: list][place].alike -= 1
+                    report[keyPath: list][place].alikeTrials.removeAll { $0.trial == trial }
+                }
+            }
+        }
+    }
+
+    /// Returns whether a shorter story has the symptom of an earlier finding, and not the one that is being shrunk.
+    /// Accepting such a story would lose the new finding.
+    func showsEarlierFinding(_ life: Life, insteadOf original: Likeness, _ hunter: Hunter) -> Bool {
+        guard let breach = life.breach else { return false }
+        let likeness = Likeness(breach, in: life.history, of: life.story)
+        return !likeness.hasSymptom(of: original)
+            && (report.known + report.stories.dropLast()).contains {
+                $0.evidence?.likeness.covers(likeness, hunter.profile) == true
+            }
     }
 
     /// Shrinks a breach, and returns whether it is a new finding. Its short story may turn out to look like an earlier one.
@@ -90,7 +117,7 @@ extension Hunt {
         guard let earlier = group((entry.evidence ?? evidence).likeness, of: life, hunter) else {
             report.stories.append(entry)
             if case .trial(let trial) = life.attempt.errand {
-                hunter.profile.points.noteBreach(at: trial.point)
+                hunter.profile.points.noteBreach(in: trial)
             }
             return true
         }

@@ -105,6 +105,7 @@ extension Hunt {
                 return hunter.giveSecondChance(to: life, accusedOf: breach)
             }
             report.coverage.count(life.history)
+            if life.attempt.errand != nil { reviewGroups(hunter) }
             guard hunter.profile.tempo != tempo, let time = hunter.profile.slowFailover else { return }
             tempo = hunter.profile.tempo
             tell("a new leader has taken over only after \(ReadableText.span(time)), so faults last longer from now on")

@@ -56,6 +56,7 @@ extension Hunt {
     private func shrink(_ first: Life, _ original: Evidence, in file: StoryFile, _ hunter: Hunter) throws(Failure)
         -> Bool
     {
+        try hunter.finishSecondChanceIfAlone()
         let start = MonotonicClock.now()
         let lull = first.settling.longestLull
         var shrinker = Shrinker(first.story, original.breach, took: first.duration, lull: lull, hunter.profile)
@@ -107,7 +108,8 @@ extension Hunt {
             }
             return shrinker.wants(attempt)
         } ended: { life throws(Failure) in
-            if let place = shrinker.count(life.attempt, life.breach, took: life.duration), let breach = life.breach {
+            let breach = showsEarlierFinding(life, insteadOf: original.likeness, hunter) ? nil : life.breach
+            if let place = shrinker.count(life.attempt, breach, took: life.duration), let breach {
                 let latest = try Evidence(of: breach, in: life, setup)
                 evidence[place] = latest
                 folders.add(life, latest, as: place, in: shrinker)

@@ -17,6 +17,8 @@ enum Conclusion: String {
 /// What a hunt has tried and found.
 struct HuntReport {
     struct Entry {
+        private static let maxOtherLines = 3
+
         let file: StoryFile
         let story: Story
         var trial = Trial()
@@ -24,6 +26,16 @@ struct HuntReport {
         var evidence: Evidence?
         /// The further breaches of the search that look like this one.
         var alike = 0
+        /// Those of them that came from a crash point.
+        var alikeTrials: [(trial: PointTrial, likeness: Likeness)] = []
+        /// The first few of their forbidden lines that differ from this one. They may have another error code.
+        var otherLines: [String] = []
+
+        mutating func countAlike(_ line: String?) {
+            alike += 1
+            guard let line, line != evidence?.breach.text else { return }
+            otherLines = Array((otherLines + [line]).distinct.prefix(Self.maxOtherLines))
+        }
     }
 
     /// Nil unless a search has begun. It is set when the search ends.
@@ -132,7 +144,9 @@ struct HuntReport {
                 "\(noVerdict): the program starts and takes a write in \(start), but no life with faults had ended"
         }
         let head = conclusion != .unknown ? prelude : "\(noVerdict) after \(extent)"
-        let lines = coverage.lines(profile) + PointSummary(profile, after: duration).lines
+        let lines =
+            coverage.lines(profile, kindsInFindings: stories.flatMap(\.story.faults).map(\.kind))
+            + PointSummary(profile, after: duration).lines
         return ([head] + lines.map { "  " + ReadableText.onOneLine($0) }).joined(separator: "\n")
     }
 
@@ -145,6 +159,7 @@ struct HuntReport {
             entry.evidence.map {
                 "\(label)\(entry.file.path), and \(ReadableText.lives(entry.alike)) that looked like it\n  "
                     + ReadableText.onOneLine($0.headline)
+                    + entry.otherLines.map { "\n  in one of these, " + ReadableText.onOneLine($0) }.joined()
             }
         }
     }

@@ -4,6 +4,7 @@ import HuntModel
 import HuntSearch
 import HuntStories
 import Posix
+import WireCalls
 import Workload
 
 /// Runs lives in several clusters side by side, and learns from them how the program behaves.
@@ -21,6 +22,8 @@ final class Hunter {
     private let loop: HuntLoop
     private let pool: ClusterPool
     private var hasNotedCopy = false
+    /// Whether only one cluster may run, because the nodes of two would reach each other.
+    private var runsAlone = false
 
     /// Calls `body` with a hunter, whose clusters are gone afterwards in any case.
     static func with(_ setup: HuntSetup, _ line: ProgressLine, _ body: (Hunter) throws(Failure) -> Void)
@@ -88,6 +91,10 @@ final class Hunter {
         let notes = survey.findings.notes + [cluster.noteOnUnreachedFiles(by: setup.kinds)].compactMap(\.self)
         remarks = notes
         for note in try notes + newRemarks() { line.note(note) }
+        runsAlone = !setup.isClusterCountFixed && remarks.contains { $0.hasSuffix(Remark.sharedSocket) }
+        guard runsAlone else { return }
+        pool.crowd = Crowd(width: 1, grows: false)
+        line.note("because of that socket, the hunt runs one cluster at a time; --clusters overrides this")
     }
 
     /// Returns what the copies have noticed since the last call: traffic that faults do not reach, and services of the
@@ -137,6 +144,7 @@ final class Hunter {
                 }
                 try learn(from: life)
                 try ended(life)
+                if life.attempt.purpose != .search { try finishSecondChanceIfAlone() }
             } else if !spares.isEmpty
                 || pool.crowd.admits(beside: running.map(\.member), areSlow: profile.isSlow),
                 let attempt = postponed.popLast() ?? next(running.map(\.attempt))
@@ -250,6 +258,14 @@ final class Hunter {
         guard breach.property != .safety, !setup.plan.isSettleFixed, suspect == nil else { return }
         suspect = life
         life.giveSecondChance()
+    }
+
+    /// Waits for the suspect and kills its nodes, if no other cluster may run beside it.
+    func finishSecondChanceIfAlone() throws(Failure) {
+        guard runsAlone, isSuspectPending else { return }
+        line.note("  watching the first cluster for up to a minute, in case it is only slow")
+        while isSuspectPending { try loop.turn() }
+        suspect?.cluster.rest()
     }
 
     var hasSuspect: Bool { suspect != nil }

@@ -13,6 +13,7 @@ struct KeptFolders {
     private static let blockBytes: Int64 = 64 << 10
     /// This file marks a folder as ours, and says what it holds.
     private static let readme = "README.txt"
+    private static let besideNodes = "beside-nodes"
 
     /// A file of the copy, and its name among the kept ones.
     private typealias Entry = (source: String, name: String, bytes: Int64)
@@ -77,12 +78,15 @@ struct KeptFolders {
             _ = try File.remove("\(path)/\(name)")
             omitted.append("\(name) (\(reason))")
         }
-        let legend =
-            written.isEmpty
-            ? []
-            : [
+        var legend = ["Only regular files are kept: no links, sockets or empty folders."]
+        if written.contains(where: { $0.name.hasPrefix(Self.besideNodes) }) {
+            legend.append("\(Self.besideNodes) has the new and changed files beside the nodes' folders, as in ../data.")
+        }
+        if written.contains(where: { !$0.name.hasPrefix(Self.besideNodes) }) {
+            legend.append(
                 "node-N.directory has the new and changed files in that node's `directory`, which other nodes may share."
-            ]
+            )
+        }
         let gap = omitted.isEmpty ? [] : ["", "Left out:"] + omitted
         let lines =
             ["The folders of the nodes, when the hunt gave its verdict on this story:", "", story] + legend + gap
@@ -98,25 +102,27 @@ struct KeptFolders {
         return true
     }
 
-    /// Returns the new and changed files in each `directory`. The other files there are the user's project.
+    /// Returns the new and changed files in each `directory`, and beside the nodes' folders. The other files there are
+    /// the user's project.
     private static func writtenInWorkingDirectories(of mesh: TemporaryMesh) -> [Entry] {
         let (layout, enclosure) = (mesh.layout, mesh.enclosure)
         var owners: [String: String] = [:]
         for node in (1...mesh.plan.nodes).map(mesh.node).sorted(on: { $0.isJob ? Int.max : $0.number }) {
             let folder = mesh.workingPath(of: node)
             guard folder.isWithin(enclosure.mirror), !layout.isInNodeFolder(folder) else { continue }
-            owners[folder] = owners[folder] ?? node.name
+            owners[folder] = owners[folder] ?? "\(node.name).directory"
         }
+        owners[layout.directory] = owners[layout.directory] ?? besideNodes
         var entries: [String: Entry] = [:]
         // If one working directory contains another, a file belongs to the inner one, which comes later.
-        for (folder, node) in owners.sorted(on: \.key) {
+        for (folder, name) in owners.sorted(on: \.key) {
             for (source, info) in mesh.files(in: folder) {
                 let isOurs =
                     layout.isInNodeFolder(source) || source.isBelow(layout.stateFolder) || source == layout.configFile
                 if isOurs || source[...].has("/__pycache__/") { continue }
                 let original = try? FileInfo(at: enclosure.snapshot + source.dropFirst(enclosure.mirror.count))
                 if original?.modifiedMilliseconds == info.modifiedMilliseconds { continue }
-                entries[source] = (source, "\(node).directory\(source.dropFirst(folder.count))", info.sizeInBytes)
+                entries[source] = (source, name + source.dropFirst(folder.count), info.sizeInBytes)
             }
         }
         return Array(entries.values)

@@ -85,7 +85,12 @@ package struct Coverage: Sendable {
         lives += 1
         let effective = history.faults.filter(\.hadEffect)
         for fault in effective { faults[fault.kind, default: 0] += 1 }
-        for kind in history.faults.filter({ !$0.hadEffect }).map(\.kind) + history.omittedFaults {
+        // A command that a crash has interrupted fails, but was not idle.
+        let crashes = effective.filter { $0.kind.kills && $0.active.fault.trigger != nil }.map(\.time.lowerBound)
+        let idle = history.faults.filter { fault in
+            !fault.hadEffect && !(fault.kind == .command && crashes.contains { $0 >= fault.time.lowerBound })
+        }
+        for kind in idle.map(\.kind) + history.omittedFaults {
             idleFaults[kind, default: 0] += 1
         }
         for call in history.calls where !call.isRead {
@@ -240,14 +245,18 @@ package struct Coverage: Sendable {
     }
 
     /// Returns what the faults have done to the program, and what not; a line each.
-    package func lines(_ profile: Profile) -> [String] {
+    ///
+    /// - Parameter kindsInFindings: the faults of new findings, whose lives are not counted here.
+    package func lines(_ profile: Profile, kindsInFindings: [Fault.Kind] = []) -> [String] {
         let (outcomes, noun) = profile.sendsTransactions ? (transactions, "transaction") : (writes, "write")
         let failed =
             "\(ReadableText.count(outcomes[.refused] ?? 0, noun)) refused, \(outcomes[.unknown] ?? 0) with an unknown outcome"
         if profile.isFaultless { return [failed, "not tried: any fault, because `faults` in hunt.yaml is empty"] }
         let untouchedTypes = untouchedTypes(profile)
         let runs = profile.commands.keys.sorted().map { "\($0) \(commands[$0].map(ReadableText.times) ?? "not yet")" }
-        let missingKinds = profile.kinds.distinct.filter { faults[$0] == nil }.map(\.name)
+        let missingKinds = profile.kinds.distinct.filter { faults[$0] == nil && !kindsInFindings.contains($0) }.map(
+            \.name
+        )
         let suggestsPower = profile.wantedKinds == Fault.Kind.usual && profile.obstacles[.disk] == nil
         let suggestsRebind = profile.wantedKinds == Fault.Kind.usual && !profile.nodesBehindNAT.isEmpty
         let leader =
@@ -270,7 +279,8 @@ package struct Coverage: Sendable {
             idle == 0 ? nil : "not counted: \(ReadableText.count(idle, "fault")) that had no effect",
             missingKinds.isEmpty
                 ? nil : "kinds of fault that have had no effect yet: \(ReadableText.list(missingKinds))",
-            runs.isEmpty ? nil : "commands that have succeeded during the search: \(ReadableText.list(runs))",
+            runs.isEmpty || !profile.kinds.contains(.command)
+                ? nil : "commands that have succeeded during the search: \(ReadableText.list(runs))",
             untouchedTypes.isEmpty
                 ? nil : "types of message at which no fault has begun yet: \(ReadableText.few(untouchedTypes))",
             suggestsPower

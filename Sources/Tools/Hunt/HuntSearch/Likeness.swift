@@ -5,7 +5,7 @@ import HuntStories
 ///
 /// Only the program's source could tell whether two breaches have one cause, so the hunt never says more than "looks like".
 package struct Likeness: Sendable {
-    /// The promise, the name of an anomaly, and the words of a forbidden line or crash that have no digits.
+    /// The promise, the name of an anomaly, and the marks of a forbidden line or crash, or else its words without digits.
     private let symptom: [String]
     private let faults: [Fault]
     private let writes: Int
@@ -13,7 +13,8 @@ package struct Likeness: Sendable {
 
     package init(_ breach: Breach, in history: History, of story: Story) {
         let words = NodeAnswer.words(of: history.forbidden?.text ?? "").filter { !$0.contains(where: \.isNumber) }
-        symptom = [breach.promise, breach.anomaly?.commonName ?? ""] + words.map(String.init)
+        let marks = history.forbidden?.marks ?? []
+        symptom = [breach.promise, breach.anomaly?.commonName ?? ""] + (marks.isEmpty ? words.map(String.init) : marks)
         isAnomaly = breach.anomaly != nil
         // Further rounds only repeat the faults of the first.
         faults =
@@ -21,9 +22,11 @@ package struct Likeness: Sendable {
         writes = history.calls.count { !$0.isRead && $0.outcome != .refused }
     }
 
+    package func hasSymptom(of other: Likeness) -> Bool { symptom == other.symptom }
+
     /// Returns whether a breach looks like this finding, whose story should be short.
     package func covers(_ other: Likeness, _ profile: Profile) -> Bool {
-        guard symptom == other.symptom else { return false }
+        guard hasSymptom(of: other) else { return false }
         // An anomaly that needs no fault shows in most lives, whatever their faults.
         if faults.isEmpty, isAnomaly { return true }
         // Without faults, only the number of writes tells findings apart. Shrinking leaves it up to a quarter too high.

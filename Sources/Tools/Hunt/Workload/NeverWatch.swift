@@ -20,7 +20,7 @@ package final class NeverWatch {
     private let layout: Layout
     private let loop: EventLoop
     private var logs: [LogFile] = []
-    private var found: (node: String, line: String, time: Instant)?
+    private var found: (node: String, line: String, marks: [String], time: Instant)?
     private var ending: (deadline: Instant, done: () -> Void)?
     private lazy var timer = DeadlineTimer(loop) { [unowned self] in read() }
     /// A node whose log was not searched in full.
@@ -39,9 +39,17 @@ package final class NeverWatch {
     package func event<Failure>(since origin: Instant, crashes: () throws(Failure) -> [History.Crash]) throws(Failure)
         -> ForbiddenEvent?
     {
-        if let found { return ForbiddenEvent(.line, of: found.node, at: found.time - origin, text: found.line) }
+        if let found {
+            return ForbiddenEvent(.line, of: found.node, at: found.time - origin, text: found.line, marks: found.marks)
+        }
         guard rules.forbidsCrashes, let crash = try crashes().first else { return nil }
-        return ForbiddenEvent(.crash, of: crash.node, at: crash.at, text: crash.reason)
+        return ForbiddenEvent(
+            .crash,
+            of: crash.node,
+            at: crash.at,
+            text: crash.reason,
+            marks: rules.marks(in: crash.reason)
+        )
     }
 
     /// Reads the logs to their ends, including incomplete last lines, and then stops.
@@ -84,7 +92,7 @@ package final class NeverWatch {
             // The path of the copy is ours, so a word in it must not accuse the program.
             guard let text = rules.match(plain.replacing(layout.directory, with: ".")) else { continue }
             let quote = text.count > Self.maxQuoteLength ? "\(text.prefix(Self.maxQuoteLength))…" : text
-            found = (line.node, ReadableText.onOneLine(quote), MonotonicClock.now())
+            found = (line.node, ReadableText.onOneLine(quote), rules.marks(in: text), MonotonicClock.now())
             return
         }
     }

@@ -8,12 +8,15 @@ package struct ForbiddenEvent: Equatable, Sendable {
     package let at: Duration
     /// The line, or the reason for the crash.
     package let text: String
+    /// What `alike` has found in the text, to tell findings apart.
+    package let marks: [String]
 
-    package init(_ kind: Kind, of node: String, at: Duration, text: String) {
+    package init(_ kind: Kind, of node: String, at: Duration, text: String, marks: [String] = []) {
         self.kind = kind
         self.node = node
         self.at = at
         self.text = text
+        self.marks = marks
     }
 }
 

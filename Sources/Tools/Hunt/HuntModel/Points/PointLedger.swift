@@ -22,8 +22,12 @@ package struct PointLedger: Sendable {
     /// These are by the keys of operations, points and trials.
     var recordings: [String: [Recording]] = [:]
     var counts: [String: [String: Count]] = [:]
-    /// The points that have broken the promise in this hunt.
-    var broken: Set<String> = []
+    /// The trials that have broken the promise, by the keys of their points.
+    var broken: [String: Set<String>] = [:]
+    /// The points with a breach that hunt.yaml does not set aside.
+    private(set) var failing: Set<String> = []
+    /// The points whose breaches an earlier hunt has set aside.
+    var setAsideEarlier: Set<String> = []
     private var points: [RareOperation: [CrashPoint]] = [:]
     /// The lives that this hunt has added.
     package private(set) var lives = 0
@@ -81,10 +85,20 @@ package struct PointLedger: Sendable {
         let fault = history.faults.first { $0.active.fault.trigger != nil && ($0.hadEffect || !$0.kind.kills) }
         if hasVerdict, history.omittedFaults.isEmpty, let fault, isAtPoint(fault.active, trial.point) {
             count.survived += 1
+            if count.survived == 1, trial.separatesBugs { reopenEarlierBreaches(around: trial) }
         } else {
             count.missed += 1
         }
         counts[trial.point.key, default: [:]][trial.key] = count
+    }
+
+    /// If the program survives a crash between two breaches, they are two findings, of which only one may be known.
+    private mutating func reopenEarlierBreaches(around trial: PointTrial) {
+        let keys = points(of: trial.point.operation).map(\.key)
+        guard let place = keys.firstIndex(of: trial.point.key) else { return }
+        let border = place + (trial.side == .after ? 1 : 0)
+        guard [keys[..<border], keys[border...]].allSatisfy({ $0.contains { broken[$0] != nil } }) else { return }
+        for key in keys where setAsideEarlier.remove(key) != nil { broken[key] = nil }
     }
 
     /// A wide pattern such as `*.tmp` may have caught a file of another kind, such as `index.tmp`.
@@ -95,14 +109,20 @@ package struct PointLedger: Sendable {
         }
     }
 
-    /// Notes that a fault at a point has broken the promise. The point then needs no further trials.
-    package mutating func noteBreach(at point: CrashPoint) {
+    package mutating func noteBreach(in trial: PointTrial, isKnown: Bool = false) {
+        if !isKnown { failing.insert(trial.point.key) }
         lives += 1
-        broken.insert(point.key)
+        broken[trial.point.key, default: []].insert(trial.key)
+    }
+
+    /// Forgets the breaches at a trial's point, so that the plan tries it again.
+    package mutating func reopen(_ trial: PointTrial) {
+        broken[trial.point.key] = nil
+        counts[trial.point.key]?[trial.key] = nil
     }
 
     package func count(of trial: PointTrial) -> Count { counts[trial.point.key]?[trial.key] ?? Count() }
-    package func isBroken(_ point: CrashPoint) -> Bool { broken.contains(point.key) }
+    package func isBroken(_ point: CrashPoint) -> Bool { broken[point.key] != nil }
 
     package func isTried(_ point: CrashPoint) -> Bool {
         isBroken(point) || counts[point.key]?.values.contains { $0.survived > 0 } == true
@@ -113,14 +133,15 @@ package struct PointLedger: Sendable {
         !isTried(point) && counts[point.key]?.values.reduce(0) { $0 + $1.missed } ?? 0 >= Self.maxMisses
     }
 
+    /// A point that has broken the promise needs no further trials, except those that tell two bugs apart.
     package func isOpen(_ trial: PointTrial) -> Bool {
+        if let ways = broken[trial.point.key], !trial.separatesBugs || ways.contains(trial.key) { return false }
         let count = count(of: trial)
-        return count.survived == 0 && count.missed < Self.maxMisses && !isBroken(trial.point)
-            && !isUnreached(trial.point)
+        return count.survived == 0 && count.missed < Self.maxMisses && !isUnreached(trial.point)
     }
 
     /// Returns whether two crashes seem to hit the same gap in a program's work: an operation makes both calls, and the
-    /// program has survived no plain kill between them.
+    /// program has survived no plain crash between them.
     package func areInOneGap(_ one: Fault.Trigger, _ other: Fault.Trigger, _ profile: Profile) -> Bool {
         points.values.flatMap { Dictionary(grouping: $0, by: \.node).values }.contains { steps in
             let moments = steps.flatMap { [(point: $0, side: PointTrial.Side.before), (point: $0, side: .after)] }
@@ -132,7 +153,7 @@ package struct PointLedger: Sendable {
             guard ends.count == 2 else { return false }
             return !moments[ends[0]..<ends[1]].dropFirst().contains { point, side in
                 PointTrial.all(at: [point], profile).contains {
-                    ($0.kind, $0.side, $0.manner) == (.kill, side, .plain) && count(of: $0).survived > 0
+                    $0.separatesBugs && $0.side == side && count(of: $0).survived > 0
                 }
             }
         }

@@ -33,6 +33,8 @@ package struct PointTrial: Equatable, Sendable {
     package let manner: Manner
     /// Lower ranks come first.
     package let rank: Int
+    /// Whether this is the mildest crash at a call. If the program survives it, breaches before and after it are two findings.
+    let separatesBugs: Bool
 
     /// The name in the ledger, among the trials of the point.
     var key: String { "\(kind.name) \(side.rawValue) \(manner.rawValue)" }
@@ -46,7 +48,14 @@ package struct PointTrial: Equatable, Sendable {
                 // Few lives with a snapshot fit into a hunt, so the worst case comes first.
                 let isUrgent = way.manner == .together && point.operation == .snapshot
                 let rank = point.rank + way.rank - (isUrgent ? 3 : 0)
-                return PointTrial(point: point, kind: way.kind, side: way.side, manner: way.manner, rank: rank)
+                return PointTrial(
+                    point: point,
+                    kind: way.kind,
+                    side: way.side,
+                    manner: way.manner,
+                    rank: rank,
+                    separatesBugs: point.deed.call != nil && way.manner == .plain && way.kind == profile.kindOfCrash
+                )
             }
         }
     }

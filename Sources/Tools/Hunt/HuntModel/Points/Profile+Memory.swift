@@ -11,8 +11,8 @@ extension Profile {
         let recordings = points.recordings.sorted(on: \.key).flatMap { key, all in
             all.map { $0.json.adding("operation", .string(key)) }
         }
-        // The next hunt has to try a broken point again, or it would pass by skipping the bug.
-        let trials = points.counts.filter { !points.broken.contains($0.key) }.sorted(on: \.key).flatMap {
+        // The next hunt has to try the point of a new finding again, or it would pass by skipping the bug.
+        let trials = points.counts.filter { !points.failing.contains($0.key) }.sorted(on: \.key).flatMap {
             point,
             counts in
             counts.sorted(on: \.key).map { way, count -> JSONValue in
@@ -22,10 +22,13 @@ extension Profile {
                 ]
             }
         }
+        let known = points.broken.filter { !points.failing.contains($0.key) }.sorted(on: \.key).flatMap { point, ways in
+            ways.sorted().map { way -> JSONValue in ["point": .string(point), "way": .string(way)] }
+        }
         return [
             "volume": volume.json, "leader_changes": .bool(hasLeaderChanged),
             "failover": .integer(Int((slowFailover ?? .zero) / .milliseconds(1))),
-            "recordings": .array(recordings), "trials": .array(trials),
+            "recordings": .array(recordings), "trials": .array(trials), "known": .array(known),
         ]
     }
 
@@ -49,6 +52,10 @@ extension Profile {
                 missed: try fields.integer("missed")
             )
         }
+        for fields in try memory.optional("known", memory.objects) ?? [] {
+            ledger.broken[try fields.string("point"), default: []].insert(try fields.string("way"))
+        }
+        ledger.setAsideEarlier = Set(ledger.broken.keys)
         // The isolation is possible only once this hunt has seen messages.
         ledger.listPoints(of: RareOperation.all(in: profile) + [RareOperation(.isolation, at: .busiest)], profile)
         profile.points = ledger

@@ -24,19 +24,21 @@ struct ProgramDigest {
         let files = Self.files(of: setup).union(executables).filter {
             !own.contains($0) && !$0.isWithin(layout.path(of: "hunt")) && !$0.isWithin(layout.stateFolder)
         }
-        parts = [
-            ("cluster.yaml or the number of nodes", String(setup.cluster.json.text().stableHash)),
-            ("hunt.yaml", Self.digest(of: [own[1]])),
-            ("the old version", String((setup.oldVersion?.command ?? []).joined(separator: "\n").stableHash)),
-            ("the program", Self.digest(of: files)),
-        ]
+        let known = setup.plan.known.map { StoryFile(namedInPlan: $0, in: layout).path }
+        parts =
+            [
+                ("cluster.yaml or the number of nodes", String(setup.cluster.json.text().stableHash)),
+                ("hunt.yaml", Self.digest(of: [own[1]])),
+                ("the old version", String((setup.oldVersion?.command ?? []).joined(separator: "\n").stableHash)),
+                ("the program", Self.digest(of: files)),
+            ] + (known.isEmpty ? [] : [("a story in `known`", Self.digest(of: Set(known)))])
     }
 
     var json: JSONValue { parts.reduce([:]) { $0.adding($1.name, .string($1.digest)) } }
 
     /// Returns the name of a part that differs from the ``json`` of an earlier digest.
     func change(since earlier: FieldReader) throws(DocumentError) -> String? {
-        for (name, digest) in parts where try earlier.string(name) != digest { return name }
+        for (name, digest) in parts where try earlier.optional(name, earlier.string) != digest { return name }
         return nil
     }
 

@@ -65,7 +65,9 @@ package struct PointSummary {
         }
         guard remainingLives > 0 else { return lines }
         let time = remainingTime.map { ", or about \(ReadableText.duration(seconds: max(1, $0.seconds.rounded())))" }
-        return lines + ["the rest of the known points would take \(ReadableText.lives(remainingLives))\(time ?? "")"]
+        return lines + [
+            "the remaining ways at these points would take \(ReadableText.lives(remainingLives))\(time ?? "")"
+        ]
     }
 
     private func line(for row: Row) -> String {

@@ -3,12 +3,16 @@ import ClusterConfig
 import Posix
 import YAML
 
-/// The key `never`: expressions for forbidden lines, and `{crash: true}`.
+/// The key `never`: expressions for forbidden lines, `{crash: true}` and `{alike: …}`.
 package struct NeverRules {
-    private static let keys: ConfigKeys = [("crash", "Forbids any exit of a node that the hunt has not asked for.")]
+    private static let keys: ConfigKeys = [
+        ("crash", "Forbids any exit of a node that the hunt has not asked for."),
+        ("alike", "An expression. Two forbidden lines belong to one finding if it finds the same text in both."),
+    ]
 
     private(set) var expressions: [(text: String, compiled: RegularExpression)] = []
     private(set) var forbidsCrashes = false
+    private var alike: [RegularExpression] = []
 
     /// Returns nil if the file forbids nothing.
     init?(in file: ConfigSection) {
@@ -17,13 +21,15 @@ package struct NeverRules {
                 addExpression(item, file.problems)
                 continue
             }
-            guard entries.allSatisfy({ NearestName.find($0.key, in: ["crash", "crashes"]) != nil }) else {
+            guard entries.allSatisfy({ NearestName.find($0.key, in: ["crash", "crashes", "alike"]) != nil }) else {
                 let expected = "expected {crash: true}, or an expression; put one with ':' in single quotes"
                 file.problems.report("never has a mapping; \(expected)", at: item.position)
                 continue
             }
             let section = ConfigSection(item, path: "never", keys: Self.keys, problems: file.problems)
             forbidsCrashes = section.value("crash", as: .boolean, default: forbidsCrashes)
+            guard let text = section.value("alike", as: .verbatim) else { continue }
+            if let expression = Self.compile(text, in: item, file.problems) { alike.append(expression) }
         }
         if expressions.isEmpty, !forbidsCrashes { return nil }
         if !forbidsCrashes, let word = expressions.map(\.text).first(where: ["crash", "crashes"].contains) {
@@ -40,16 +46,24 @@ package struct NeverRules {
             )
         }
         guard let text = ConfigValueKind.verbatim.read(item, path: "never", problems) else { return }
+        if let expression = Self.compile(text, in: item, problems) { expressions.append((text, expression)) }
+    }
+
+    private static func compile(_ text: String, in item: YAMLNode, _ problems: ConfigProblems) -> RegularExpression? {
         let report = { problems.report("'\(text.abridged)' in never \($0 as String)", at: item.position) }
         do {
             let expression = try RegularExpression(perlStyle: text)
             if expression.matches("") { report("matches even an empty line; name some text of the line") }
             if text.utf8.contains(0x0A) { report("has a line break, but each line is matched alone; write a list") }
-            expressions.append((text, expression))
+            return expression
         } catch {
             report("is not a regular expression: \(error.reason)")
+            return nil
         }
     }
+
+    /// Returns what `alike` finds in a forbidden line, or in the reason for a crash.
+    func marks(in text: String) -> [String] { alike.flatMap(AnswerText(text.utf8).captures) }
 
     /// Returns the line without its colours if it is forbidden, otherwise nil.
     func match(_ line: String) -> String? {

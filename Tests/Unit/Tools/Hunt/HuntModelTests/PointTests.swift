@@ -87,6 +87,10 @@ extension Profile {
     private var summary: [String] { PointSummary(profile, after: .seconds(profile.points.lives)).lines }
     private var trials: [PointTrial] { PointTrial.all(at: profile.points.points(of: Self.compact), profile) }
 
+    private func trial(_ way: String, at call: String) throws -> PointTrial {
+        try #require(trials.first { $0.key == way && $0.point.deed.text == call })
+    }
+
     /// Plays lives of the plan, and returns their trials at the command's points.
     @discardableResult
     private mutating func play(_ lives: Int, missing: String = "") throws -> [PointTrial] {
@@ -142,7 +146,7 @@ extension Profile {
         #expect(
             summary.suffix(2) == [
                 "not yet watched for points to crash at: restart",
-                "the rest of the known points would take 34 lives, or about 34 s",
+                "the remaining ways at these points would take 34 lives, or about 34 s",
             ]
         )
     }
@@ -173,7 +177,7 @@ extension Profile {
     mutating func theNextHuntGoesOnButSkipsNoBreach(isBroken: Bool) throws {
         let fresh = profile
         try play(7)
-        if isBroken { profile.points.noteBreach(at: profile.points.points(of: Self.compact)[1]) }
+        if isBroken { profile.points.noteBreach(in: try trial("kill before plain", at: "truncate log")) }
         profile = try fresh.remembering(try FieldReader(parsing: profile.memory.bytes()))
         #expect(try play(1).map(\.point.deed.text) == [isBroken ? "truncate log" : "rename data.new"])
     }
@@ -185,6 +189,28 @@ extension Profile {
             return Likeness(Breach(of: "acknowledged", .convergence, ""), in: played(story), of: story)
         }
         #expect(both[0].covers(both[0], profile) && !both[0].covers(both[1], profile))
+    }
+
+    @Test mutating func aBrokenPointStillGetsTheCrashThatTellsTwoBugsApart() throws {
+        try play(6)
+        let broken = try trial("kill after plain", at: "rename data.new")
+        profile.points.noteBreach(in: broken)
+        #expect(
+            trials.filter { $0.point == broken.point && profile.points.isOpen($0) }.map(\.key) == ["kill before plain"]
+        )
+        profile.points.reopen(broken)
+        #expect(profile.points.isOpen(broken))
+    }
+
+    @Test mutating func theNextHuntSkipsKnownBreachesUntilACrashBetweenThemIsSurvived() throws {
+        let fresh = profile
+        try play(6)
+        let known = try ["truncate log", "unlink old"].map { try trial("kill after plain", at: $0) }
+        for trial in known { profile.points.noteBreach(in: trial, isKnown: true) }
+        profile = try fresh.remembering(try FieldReader(parsing: profile.memory.bytes()))
+        #expect(known.map(profile.points.isOpen) == [false, false])
+        #expect(try play(1).map(\.point.deed.text) == ["rename data.new"])
+        #expect(known.map(profile.points.isOpen) == [true, true])
     }
 
     @Test func nodesThatDoTheSameCountOnce() {

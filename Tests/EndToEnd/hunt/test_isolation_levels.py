@@ -83,6 +83,19 @@ def test_a_wrong_event_is_named(store, row, problem):
     assert problem in store.run("hunt", "judge", "h.json", "--keep", "serializable", code=WRONG_FILE).stderr
 
 
+def test_times_that_contradict_the_order_of_the_events_accuse_nobody(store):
+    store.write("h.json", json.dumps([event | {"time": time} for event, time in zip(STALE, [10, 40, 0, 20, 30], strict=True)]))
+    said = store.run("hunt", "judge", "h.json", "--keep", "strict-serializable", code=UNKNOWN).stdout
+    assert "`time` goes backwards at event 3" in said
+
+
+@pytest.mark.parametrize(("found", "code", "words"), [([5], BROKEN, "is refused (timeout)"), ([], UNKNOWN, "no append is known")])
+def test_a_history_whose_only_append_has_failed(store, found, code, words):
+    failure, answer = STALE[1] | {"type": "fail", "error": "timeout"}, STALE[4] | {"value": [["r", 1, found]]}
+    store.write("h.json", json.dumps([STALE[0], failure, STALE[3], answer]))
+    assert words in store.run("hunt", "judge", "h.json", "--keep", "serializable", code=code).stdout
+
+
 def test_a_history_without_invocations_says_nothing_about_time(store):
     store.write("h.json", json.dumps([event for event in STALE if event["type"] == "ok"]))
     store.run("hunt", "judge", "h.json", "--keep", "serializable")

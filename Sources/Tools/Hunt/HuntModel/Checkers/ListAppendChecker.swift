@@ -49,6 +49,11 @@ struct ListAppendChecker: Checker {
         if history.calls.contains(where: { $0.operation.expected != nil }) {
             return .unknown("a list has no compare-and-set")
         }
+        if level == .strictSerializable, let flaw = history.flawOfTimes {
+            let weaker = ListAppendChecker(level: .serializable).verdict(on: history)
+            if let anomaly = weaker.breach?.anomaly { return .broken(anomaly.breach(of: level)) }
+            return weaker == .kept ? .unknown("the history is serializable, but \(flaw)") : weaker
+        }
         let others = Self.warmUp(of: history) + history.after
         var orders = ListOrders(of: others.isEmpty ? history.calls : history.calls + others)
         if let (key, value) = orders.repeatedAppend { return .ambiguous(value: value, key: key) }
@@ -65,22 +70,20 @@ struct ListAppendChecker: Checker {
         } catch {
             return .unknown("too many appends were never read, so their order is open; read every list in the end")
         }
-        if level == .strictSerializable, history.lacksStarts {
-            return .unknown(
-                "the history is serializable, but lacks the `invoke` events that say when transactions began"
-            )
-        }
-        return Self.gap(in: orders.calls).map(Verdict.unknown) ?? .kept
+        return Self.gap(in: orders).map(Verdict.unknown) ?? .kept
     }
 
     /// Returns why these transactions could not have shown an anomaly; nil if they could.
-    private static func gap(in calls: [Call]) -> String? {
+    private static func gap(in orders: ListOrders) -> String? {
+        let calls = orders.calls
         let isTelling = { (call: Call) in call.isOfBurst && call.steps.count > 1 && !call.isRead }
         if let failed = calls.first(where: isTelling), !calls.contains(where: { $0.isAcknowledged && isTelling($0) }) {
             return "no transaction with an append and a further step was acknowledged (\(failed.answer.text))"
         }
         let hasRead = calls.contains { $0.isAcknowledged && $0.steps.contains(where: \.isRead) }
-        return hasRead ? nil : "no committed transaction has read a list"
+        guard hasRead else { return "no committed transaction has read a list" }
+        let hasAppend = calls.indices.contains { orders.isCommitted[$0] && !calls[$0].isRead }
+        return hasAppend ? nil : "no append is known to have committed"
     }
 
     /// Returns a call for each write from before the story.

@@ -20,8 +20,8 @@ package struct History: Sendable {
     package var habits: Set<Habit> = []
     /// Whether the keys hold lists, to which writes and transactions append.
     package var holdsLists = false
-    /// Whether a recorded history does not say when some of its calls began.
-    var lacksStarts = false
+    /// Why the times of the calls cannot be trusted, such as `lacks the invoke events`; nil if they can.
+    var flawOfTimes: String?
     /// The values that were written to the first key before the story, to see whether the cluster works.
     package var earlier: Set<String> = []
     /// The last of them, which every node had when the story began. The others may arrive at any time, or never. Where

@@ -16,6 +16,22 @@ package struct HistoryText {
         documents = hasSeveral ? lines.map { ($0.offset + 1, $0.element) } : [(nil, bytes[...])]
     }
 
+    /// The elements of a file that is one array; nil if it is none, or has a huge element. Parsing them one by one saves
+    /// the memory for a tape of the whole file.
+    var elements: [(line: Int?, bytes: ArraySlice<UInt8>)]? {
+        guard documents.count == 1 else { return nil }
+        var reader = JSONArrayReader()
+        reader.append(Array(documents[0].bytes), isLast: true)
+        var elements: [(line: Int?, bytes: ArraySlice<UInt8>)] = []
+        do {
+            while let element = try reader.next() { elements.append((nil, element)) }
+            return elements
+        } catch {
+            // The parser reports any mistake when it gets the whole file.
+            return nil
+        }
+    }
+
     package static func fields(of document: ArraySlice<UInt8>) throws(DocumentError) -> FieldReader {
         var tape = JSONTape(limits: limits)
         let entry = try tape.parse(document: document)

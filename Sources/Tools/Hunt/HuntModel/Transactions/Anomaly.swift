@@ -134,7 +134,10 @@ package struct Anomaly: Error, Equatable, Sendable {
                 case .unknown: "has an unknown outcome"
                 case .refused, .mismatch: "is refused"
                 }
-            return "transaction \(label(place))\(node) \(outcome): \(lines(of: call).joined(separator: ", "))"
+            // The client's own words may show that it has taken a timeout for a refusal.
+            let isTelling = !call.isAcknowledged && !call.answer.text.isEmpty
+            let reason = isTelling ? " (\(call.answer.text))" : ""
+            return "transaction \(label(place))\(node) \(outcome)\(reason): \(lines(of: call).joined(separator: ", "))"
         }
         return (introductions + cycle.indices.map(sentence)).map(ReadableText.onOneLine)
     }

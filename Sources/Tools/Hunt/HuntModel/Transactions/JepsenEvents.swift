@@ -13,12 +13,16 @@ package struct JepsenEvents {
     private var open: [String: (place: Int, steps: [TransactionStep])] = [:]
     private var place = 0
     private var hasInvocations = false
+    private var latestTime = -Double.infinity
 
     /// Returns nil if the text does not begin with such an event.
     package static func history(in text: HistoryText) throws(DocumentError) -> History? {
         var tape = JSONTape(limits: HistoryText.limits)
         var events = JepsenEvents()
-        for (line, bytes) in text.documents {
+        let pieces = text.elements ?? text.documents
+        // A transaction has two events, and a few have only one.
+        events.history.calls.reserveCapacity(pieces.count * 2 / 3)
+        for (line, bytes) in pieces {
             let root: JSONEntry
             do {
                 root = try tape.parse(document: bytes)
@@ -26,10 +30,7 @@ package struct JepsenEvents {
                 if let line { throw .senseless(path: "line \(line)", problem: "\(error)") }
                 return nil
             }
-            let entries = tape.elements(of: root).map(Array.init) ?? [root]
-            // A transaction has two events, and a few have only one.
-            events.history.calls.reserveCapacity(max(entries.count, text.documents.count) * 2 / 3)
-            for event in entries {
+            for event in tape.elements(of: root).map(Array.init) ?? [root] {
                 var isEvent: Bool {
                     tape.member("type", of: event) != nil
                         && !["calls", "history"].contains { tape.member(named: $0, of: event) != nil }
@@ -52,6 +53,12 @@ package struct JepsenEvents {
         // Faults and set-up have functions of their own, whose values are no steps.
         let isOther = tape.member("f", of: event).map { !tape.isString($0, "txn") && list == nil }
         if process == "nemesis" || isOther == true && open[process] == nil { return }
+        if let time = tape.member("time", of: event).flatMap(tape.double) {
+            if time < latestTime, history.flawOfTimes == nil {
+                history.flawOfTimes = "`time` goes backwards at event \(place); sort the events by their times"
+            }
+            latestTime = time
+        }
         let type = text("type") ?? ""
         let outcome: Outcome? =
             switch type {
@@ -61,10 +68,11 @@ package struct JepsenEvents {
             case "info": .unknown
             default: throw bad("type", "invoke, ok, fail or info")
             }
+        let reason = tape.member("error", of: event).map { tape.string(of: $0) ?? JSONValue($0, of: tape).text() } ?? ""
         let invoked = open.removeValue(forKey: process)
         if let invoked, outcome != .acknowledged {
             // A process that invokes again has given up on its last transaction.
-            add(invoked.steps, since: invoked.place, NodeAnswer(outcome ?? .unknown, type))
+            add(invoked.steps, since: invoked.place, NodeAnswer(outcome ?? .unknown, reason))
             if outcome != nil { return }
         }
         guard let list else { throw bad("value", StepList.expectation) }
@@ -74,12 +82,12 @@ package struct JepsenEvents {
         }
         if invoked == nil {
             if hasInvocations { throw bad("type", "invoke, because process \(process) has no open transaction") }
-            history.lacksStarts = true
+            history.flawOfTimes = "lacks the `invoke` events that say when transactions began"
         }
         if let invoked, invoked.steps != list.steps {
             throw bad("value", "the steps that process \(process) has invoked")
         }
-        var answer = NodeAnswer(outcome, type)
+        var answer = NodeAnswer(outcome, reason)
         answer.lists = list.lists
         // A transaction without an invocation may have begun at any time.
         add(list.steps, since: invoked?.place ?? 0, answer)

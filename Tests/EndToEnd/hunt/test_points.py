@@ -107,7 +107,7 @@ def panicking(steps, few, many, never="panic"):
     return store
 
 
-@pytest.mark.parametrize(("few", "many", "never"), [("empty", "full", "panic"), ("E1", "E2", r"[panic, {alike: 'E\d+'}]")])
+@pytest.mark.parametrize(("few", "many", "never"), [("empty", "full", "panic"), ("E1", "E2", r"[panic, {alike: '(F)|E\d+'}]")])
 def test_a_new_finding_is_not_shrunk_into_a_known_one(steps, few, many, never):
     [story] = panicking(steps, few, many, never).report(*HUNT, code=BROKEN)["stories"]
     assert story["steps"][-1].endswith(f"panic {many}")
@@ -128,6 +128,10 @@ def test_copies_that_would_share_a_unix_socket_run_one_at_a_time(steps, name, is
     assert ("one cluster at a time" in said) == is_shared and "starting a life again" not in said
 
 
+def test_alike_alone_is_refused(steps):
+    assert "never forbids nothing" in steps(more="never: {alike: panic}\n").run(*HUNT, code=WRONG_FILE).stderr
+
+
 def test_a_known_story_has_to_exist(steps):
     store = steps(more="known: [7]\n")
     assert re.search(r"hunt.yaml:\d+: there is no story hunt/7.story", store.run(*HUNT, code=WRONG_FILE).stderr)
@@ -146,6 +150,17 @@ def test_a_mended_story_sets_nothing_aside(steps):
     store = steps(more="known: [hunt/1.story]\n")
     store.story(*AT_COMPACT, nodes=1)
     assert "hunt/1.story sets nothing aside" in "".join(brief_hunt(store)["notes"])
+
+
+@pytest.mark.long
+def test_the_ledger_sets_nothing_aside_for_a_story_that_keeps_the_promise(steps, tmp_path):
+    cure = tmp_path / "cure"
+    store = steps("compact", more="known: [hunt/1.story]\n", at_start=f"if os.path.exists({str(cure)!r}): sys.argv.pop()")
+    store.story(*AT_COMPACT, nodes=1)
+    assert "broke the promise" in store.run(*HUNT, "--seconds", 25).stdout
+    cure.touch()
+    result = store.run(*HUNT, "--seconds", 3, code=None)
+    assert "going on with the points" in result.stderr and "broke the promise" not in result.stdout
 
 
 @pytest.mark.long

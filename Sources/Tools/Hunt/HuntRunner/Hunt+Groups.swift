@@ -50,6 +50,7 @@ extension Hunt {
                     + "if its bug is mended, take it out of `known`"
             )
         }
+        if report.known.contains(where: { $0.evidence == nil }) { hunter.profile.points.reopenEarlierBreaches() }
     }
 
     private func obstacle(to story: Story, _ profile: Profile) -> String? {
@@ -89,6 +90,7 @@ extension Hunt {
                 where entry.evidence?.likeness.covers(likeness, hunter.profile) == false {
                     hunter.profile.points.reopen(trial)
                     report[keyPath: list][place].alike -= 1
+                    report[keyPath: list][place].otherLines = []
                     report[keyPath: list][place].alikeTrials.removeAll { $0.trial == trial }
                 }
             }

@@ -91,8 +91,9 @@ final class Hunter {
         let notes = survey.findings.notes + [cluster.noteOnUnreachedFiles(by: setup.kinds)].compactMap(\.self)
         remarks = notes
         for note in try notes + newRemarks() { line.note(note) }
-        runsAlone = !setup.isClusterCountFixed && remarks.contains { $0.hasSuffix(Remark.sharedSocket) }
-        guard runsAlone else { return }
+        let wantsSeveral = setup.isClusterCountFixed && setup.clusterCount > 1
+        runsAlone = !wantsSeveral && remarks.contains { $0.hasSuffix(Remark.sharedSocket) }
+        guard runsAlone, !setup.isClusterCountFixed else { return }
         pool.crowd = Crowd(width: 1, grows: false)
         line.note("because of that socket, the hunt runs one cluster at a time; --clusters overrides this")
     }

@@ -63,7 +63,9 @@ struct KeptFolders {
         }
         let limit = ReadableText.byteCount(Int(Self.maxBytes))
         var (room, omitted) = (Self.maxBytes, [String]())
-        for (index, (source, name, _)) in files.sorted(on: \.bytes).enumerated() {
+        // A cache beside the nodes must not crowd out their own files.
+        files = files.sorted(on: { ($0.name.hasPrefix(Self.besideNodes) ? 1 : 0, $0.bytes) }, by: <)
+        for (index, (source, name, _)) in files.enumerated() {
             var reason = index < Self.maxFiles ? "over \(limit) in all" : "more than \(Self.maxFiles) files"
             do {
                 if index < Self.maxFiles, let copied = try copy(source, as: name, within: room) {

@@ -85,20 +85,20 @@ package struct PointLedger: Sendable {
         let fault = history.faults.first { $0.active.fault.trigger != nil && ($0.hadEffect || !$0.kind.kills) }
         if hasVerdict, history.omittedFaults.isEmpty, let fault, isAtPoint(fault.active, trial.point) {
             count.survived += 1
-            if count.survived == 1, trial.separatesBugs { reopenEarlierBreaches(around: trial) }
+            // This crash may lie between a known bug and another one that was taken for it.
+            if count.survived == 1, trial.separatesBugs { reopenEarlierBreaches(in: trial.point.operation) }
         } else {
             count.missed += 1
         }
         counts[trial.point.key, default: [:]][trial.key] = count
     }
 
-    /// If the program survives a crash between two breaches, they are two findings, of which only one may be known.
-    private mutating func reopenEarlierBreaches(around trial: PointTrial) {
-        let keys = points(of: trial.point.operation).map(\.key)
-        guard let place = keys.firstIndex(of: trial.point.key) else { return }
-        let border = place + (trial.side == .after ? 1 : 0)
-        guard [keys[..<border], keys[border...]].allSatisfy({ $0.contains { broken[$0] != nil } }) else { return }
-        for key in keys where setAsideEarlier.remove(key) != nil { broken[key] = nil }
+    /// Forgets the breaches that earlier hunts have set aside in an operation, or in all.
+    package mutating func reopenEarlierBreaches(in operation: RareOperation? = nil) {
+        let keys = operation.map { points(of: $0).map(\.key) } ?? Array(setAsideEarlier)
+        for key in keys where setAsideEarlier.remove(key) != nil {
+            for way in broken.removeValue(forKey: key) ?? [] { counts[key]?[way] = nil }
+        }
     }
 
     /// A wide pattern such as `*.tmp` may have caught a file of another kind, such as `index.tmp`.

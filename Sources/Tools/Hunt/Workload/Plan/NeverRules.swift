@@ -29,9 +29,15 @@ package struct NeverRules {
             let section = ConfigSection(item, path: "never", keys: Self.keys, problems: file.problems)
             forbidsCrashes = section.value("crash", as: .boolean, default: forbidsCrashes)
             guard let text = section.value("alike", as: .verbatim) else { continue }
-            if let expression = Self.compile(text, in: item, file.problems) { alike.append(expression) }
+            // The outer group makes the whole match count, whatever groups the user has written.
+            if let expression = Self.compile("(\(text))", in: item, file.problems) { alike.append(expression) }
         }
-        if expressions.isEmpty, !forbidsCrashes { return nil }
+        if expressions.isEmpty, !forbidsCrashes {
+            if !alike.isEmpty {
+                file.report("never", "forbids nothing; add an expression beside `alike`, which only compares lines")
+            }
+            return nil
+        }
         if !forbidsCrashes, let word = expressions.map(\.text).first(where: ["crash", "crashes"].contains) {
             let warning = "never looks for the word '\(word)' in the logs; to forbid crashes, write {crash: true}"
             file.problems.warn(warning, at: file.position(of: "never"))

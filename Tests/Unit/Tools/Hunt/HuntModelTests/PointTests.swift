@@ -202,15 +202,15 @@ extension Profile {
         #expect(profile.points.isOpen(broken))
     }
 
-    @Test mutating func theNextHuntSkipsKnownBreachesUntilACrashBetweenThemIsSurvived() throws {
+    @Test mutating func theNextHuntSkipsKnownBreachesUntilAnotherCrashIsSurvived() throws {
         let fresh = profile
         try play(6)
-        let known = try ["truncate log", "unlink old"].map { try trial("kill after plain", at: $0) }
-        for trial in known { profile.points.noteBreach(in: trial, isKnown: true) }
+        let known = try trial("kill after plain", at: "truncate log")
+        profile.points.noteBreach(in: known, isKnown: true)
         profile = try fresh.remembering(try FieldReader(parsing: profile.memory.bytes()))
-        #expect(known.map(profile.points.isOpen) == [false, false])
+        #expect(!profile.points.isOpen(known))
         #expect(try play(1).map(\.point.deed.text) == ["rename data.new"])
-        #expect(known.map(profile.points.isOpen) == [true, true])
+        #expect(profile.points.isOpen(known))
     }
 
     @Test func nodesThatDoTheSameCountOnce() {

@@ -164,6 +164,14 @@ def test_the_ledger_sets_nothing_aside_for_a_story_that_keeps_the_promise(steps,
 
 
 @pytest.mark.long
+def test_a_crash_after_a_known_line_is_still_listed(steps):
+    code = "if DATA.exists(): print('panic', flush=True); DATA.unlink(); os._exit(3)"
+    store = steps(more="known: [hunt/1.story]\nnever: panic\n", at_start=code)
+    store.story("0ms kill node-1 for 20ms", nodes=1)
+    assert [crash["reason"] for crash in store.report(*HUNT, "--seconds", 15)["crashes"]] == ["exit code 3"]
+
+
+@pytest.mark.long
 def test_keep_going_saves_each_bug_once(steps):
     store = steps("compact", "move", commands=("compact", "move"))
     stories = store.report(*HUNT, "--keep-going", "--seconds", 40, code=BROKEN)["stories"]

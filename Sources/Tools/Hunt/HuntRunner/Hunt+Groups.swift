@@ -72,10 +72,7 @@ extension Hunt {
                 hunter.profile.points.noteBreach(in: trial, isKnown: list == \.known)
                 report[keyPath: list][place].alikeTrials.append((trial, likeness))
             }
-            // The crashes belong to the finding, and must not make the verdict unknown.
-            var history = life.history
-            history.crashes = []
-            report.coverage.count(history)
+            report.coverage.count(life.history, isOfFinding: true)
             return report[keyPath: list][place].file
         }
         return nil
@@ -89,6 +86,7 @@ extension Hunt {
                 for (trial, likeness) in entry.alikeTrials
                 where entry.evidence?.likeness.covers(likeness, hunter.profile) == false {
                     hunter.profile.points.reopen(trial)
+                    ledger?.save(hunter.profile)
                     report[keyPath: list][place].alike -= 1
                     report[keyPath: list][place].otherLines = []
                     report[keyPath: list][place].alikeTrials.removeAll { $0.trial == trial }

@@ -296,7 +296,7 @@ final class HuntedCluster {
             status.lateness?.complaint == nil
             ? [] : ["this machine did not keep up with the network, so messages came late"]
         return Array(mistakes.prefix(1)) + lateness + status.unreached + status.caveats + client.remarks
-            + notesOnPower.sorted() + [mesh.noteOnOutsideData(status)].compactMap(\.self)
+            + notesOnPower.sorted()
     }
 
     /// Returns a note if some of these faults cannot reach the files in a node's working directory.

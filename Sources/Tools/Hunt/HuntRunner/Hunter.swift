@@ -22,6 +22,7 @@ final class Hunter {
     private let loop: HuntLoop
     private let pool: ClusterPool
     private var hasNotedCopy = false
+    private var notesOnOutsideData: Set<String> = []
     /// Whether only one cluster may run, because the nodes of two would reach each other.
     private var runsAlone = false
 
@@ -104,6 +105,9 @@ final class Hunter {
         let before = remarks.count
         for cluster in pool.clusters {
             for remark in try cluster.remarks() where !remarks.contains(remark) { remarks.append(remark) }
+            // A log whose name has the time or a pid would get a note from each cluster.
+            guard let note = cluster.mesh.noteOnOutsideData(try cluster.status()) else { continue }
+            if notesOnOutsideData.insert(note.filter { !$0.isNumber }).inserted { remarks.append(note) }
         }
         return Array(remarks[before...])
     }

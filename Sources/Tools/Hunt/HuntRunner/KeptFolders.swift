@@ -63,8 +63,9 @@ struct KeptFolders {
         }
         let limit = ReadableText.byteCount(Int(Self.maxBytes))
         var (room, omitted) = (Self.maxBytes, [String]())
-        // A cache beside the nodes must not crowd out their own files.
-        files = files.sorted(on: { ($0.name.hasPrefix(Self.besideNodes) ? 1 : 0, $0.bytes) }, by: <)
+        // The files in the nodes' folders and those beside them take turns, so that neither crowd out the others.
+        let groups = Dictionary(grouping: files) { $0.name.hasPrefix(Self.besideNodes) }.values
+        files = groups.flatMap { $0.sorted(on: \.bytes).enumerated() }.sorted(on: \.offset).map(\.element)
         for (index, (source, name, _)) in files.enumerated() {
             var reason = index < Self.maxFiles ? "over \(limit) in all" : "more than \(Self.maxFiles) files"
             do {

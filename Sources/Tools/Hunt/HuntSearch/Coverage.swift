@@ -81,7 +81,9 @@ package struct Coverage: Sendable {
     /// Notes a life whose breach accuses nobody. The program may still have that bug, so the hunt has no verdict.
     package mutating func setAside(because reason: String) { setAside = ((setAside?.lives ?? 0) + 1, reason) }
 
-    package mutating func count(_ history: History) {
+    /// - Parameter isOfFinding: whether the life looks like a finding. Its crashes are then reported, since they may have
+    ///   another cause, but they do not make the verdict unknown.
+    package mutating func count(_ history: History, isOfFinding: Bool = false) {
         lives += 1
         let effective = history.faults.filter(\.hadEffect)
         for fault in effective { faults[fault.kind, default: 0] += 1 }
@@ -117,7 +119,7 @@ package struct Coverage: Sendable {
         if typesAtFaults.count < Self.maxTypes {
             typesAtFaults.formUnion(effective.compactMap { $0.active.message?.name ?? $0.active.fault.race?.type })
         }
-        count(history.crashes)
+        count(history.crashes, isOfFinding: isOfFinding)
     }
 
     package mutating func countExcuses(in history: History) {
@@ -128,8 +130,8 @@ package struct Coverage: Sendable {
         excusedWrites += values.count(where: history.excused.contains)
     }
 
-    package mutating func count(_ new: [History.Crash]) {
-        if !new.isEmpty { crashedLives += 1 }
+    package mutating func count(_ new: [History.Crash], isOfFinding: Bool = false) {
+        if !new.isEmpty, !isOfFinding { crashedLives += 1 }
         for crash in new {
             if let place = crashes.firstIndex(where: { $0.first.reason == crash.reason }) {
                 crashes[place].count += 1

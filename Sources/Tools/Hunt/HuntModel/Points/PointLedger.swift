@@ -121,6 +121,17 @@ package struct PointLedger: Sendable {
         counts[trial.point.key]?[trial.key] = nil
     }
 
+    /// The counts for the next hunt. It has to repeat the trial of a new finding, or it would pass by skipping the bug.
+    var lastingCounts: [String: [String: Count]] {
+        var lasting = counts
+        for point in failing {
+            lasting[point] = counts[point]?.filter { way, count in
+                count.survived > 0 && broken[point]?.contains(way) != true
+            }
+        }
+        return lasting
+    }
+
     package func count(of trial: PointTrial) -> Count { counts[trial.point.key]?[trial.key] ?? Count() }
     package func isBroken(_ point: CrashPoint) -> Bool { broken[point.key] != nil }
 

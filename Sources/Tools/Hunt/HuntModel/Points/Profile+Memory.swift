@@ -11,10 +11,7 @@ extension Profile {
         let recordings = points.recordings.sorted(on: \.key).flatMap { key, all in
             all.map { $0.json.adding("operation", .string(key)) }
         }
-        // The next hunt has to try the point of a new finding again, or it would pass by skipping the bug.
-        let trials = points.counts.filter { !points.failing.contains($0.key) }.sorted(on: \.key).flatMap {
-            point,
-            counts in
+        let trials = points.lastingCounts.sorted(on: \.key).flatMap { point, counts in
             counts.sorted(on: \.key).map { way, count -> JSONValue in
                 [
                     "point": .string(point), "way": .string(way), "survived": .integer(count.survived),

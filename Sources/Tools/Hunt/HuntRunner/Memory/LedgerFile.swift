@@ -48,11 +48,11 @@ struct LedgerFile {
 
     /// Saves now and then, so that even `kill -9` costs only the last seconds.
     mutating func saveIfDue(_ profile: Profile) {
-        if MonotonicClock.now() - saved.time >= Self.interval { save(profile) }
+        if profile.points.lives > saved.lives, MonotonicClock.now() - saved.time >= Self.interval { save(profile) }
     }
 
     mutating func save(_ profile: Profile) {
-        guard profile.points.lives > saved.lives || failure != nil, profile.points.isWorthKeeping else { return }
+        guard profile.points.lives > 0, profile.points.isWorthKeeping else { return }
         saved = (profile.points.lives, MonotonicClock.now())
         let memory = profile.memory
         let document: JSONValue = [

@@ -28,7 +28,8 @@ package struct NeverRules {
             }
             let section = ConfigSection(item, path: "never", keys: Self.keys, problems: file.problems)
             forbidsCrashes = section.value("crash", as: .boolean, default: forbidsCrashes)
-            guard let text = section.value("alike", as: .verbatim) else { continue }
+            guard let text = section.value("alike", as: .verbatim), Self.compile(text, in: item, file.problems) != nil
+            else { continue }
             // The outer group makes the whole match count, whatever groups the user has written.
             if let expression = Self.compile("(\(text))", in: item, file.problems) { alike.append(expression) }
         }

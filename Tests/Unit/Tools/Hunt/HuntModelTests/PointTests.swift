@@ -177,7 +177,7 @@ extension Profile {
     mutating func theNextHuntGoesOnButSkipsNoBreach(isBroken: Bool) throws {
         let fresh = profile
         try play(7)
-        if isBroken { profile.points.noteBreach(in: try trial("kill before plain", at: "truncate log")) }
+        if isBroken { profile.points.noteBreach(in: try trial("kill after plain", at: "truncate log")) }
         profile = try fresh.remembering(try FieldReader(parsing: profile.memory.bytes()))
         #expect(try play(1).map(\.point.deed.text) == [isBroken ? "truncate log" : "rename data.new"])
     }
@@ -211,6 +211,14 @@ extension Profile {
         #expect(!profile.points.isOpen(known))
         #expect(try play(1).map(\.point.deed.text) == ["rename data.new"])
         #expect(profile.points.isOpen(known))
+    }
+
+    @Test mutating func theNextHuntKnowsWhichCrashWasSurvivedAtTheCallOfAFinding() throws {
+        let fresh = profile
+        try play(7)
+        profile.points.noteBreach(in: try trial("kill before plain", at: "truncate log"))
+        profile = try fresh.remembering(try FieldReader(parsing: profile.memory.bytes()))
+        #expect(profile.points.count(of: try trial("kill after plain", at: "truncate log")).survived == 1)
     }
 
     @Test func nodesThatDoTheSameCountOnce() {

@@ -40,6 +40,12 @@ package struct SurveyWrites: Sendable {
         writers.append(Set(round.filter(\.isAcknowledged).compactMap { NodeName.number(in: $0.node) }))
     }
 
+    private func refersToWriter(_ write: Call) -> Bool {
+        let words = write.answer.text.split { !$0.isLetter && !$0.isNumber && $0 != "-" }
+        return write.outcome == .refused && write.answer.isFromNode
+            && latestWriters.contains { words.contains(NodeName.name(of: $0)[...]) }
+    }
+
     /// Returns whether the rounds so far are enough.
     ///
     /// - Parameter age: the time since the cluster took its first write.
@@ -53,8 +59,8 @@ package struct SurveyWrites: Sendable {
         if nodes.count == 1 || isShared { return true }
         guard rounds.count >= Self.minLedRounds else { return false }
         let isSteady = hasLeader && writers.suffix(Self.minLedRounds).allSatisfy { $0 == latestWriters }
-        // A redirection names the leader, whereas an error may only mean that a node is still starting.
-        let isRedirected = rounds.last?.allSatisfy(\.isAcknowledged) == true
+        // A redirection names the leader, and so may a refusal. Other errors may only mean that a node is still starting.
+        let isRedirected = rounds.last?.allSatisfy { $0.isAcknowledged || refersToWriter($0) } == true
         return isSteady ? isRedirected || age > Waits.refusalTime + waits.allowance : age > waits.recovery
     }
 }

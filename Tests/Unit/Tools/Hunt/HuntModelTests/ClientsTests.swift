@@ -138,6 +138,14 @@ private func failure(_ operation: ClientOperation, _ text: String) -> Call {
         #expect((try survey.suffice(at: .seconds(age)) ? survey.hasLeader : nil) == hasLeader)
     }
 
+    @Test(arguments: [("403 write to node-1.", true), ("403 write to node-12", false), ("403 still starting", false)])
+    func aRefusalThatNamesTheLeaderNeedsNoWait(text: String, suffices: Bool) throws {
+        var survey = SurveyWrites(among: 1...2, Waits(settle: .seconds(10)))
+        let refusal = Call(.write("v2"), key: "k1", node: "node-2", time: .zero ... .zero, NodeAnswer(.refused, text))
+        for _ in 1...3 { survey.saw([call(0...1, write: "v1", at: 1), refusal]) }
+        #expect(try survey.suffice(at: .zero) == suffices)
+    }
+
     @Test func aClusterThatTakesNoFurtherWriteHasAFlaw() {
         #expect(throws: Flaw.self) { try survey([[], [], []]).suffice(at: .seconds(31)) }
     }

@@ -187,6 +187,7 @@ def test_a_socket_on_a_shared_port_gets_no_datagram_for_another_port(hosts, few_
     ports = range(first, first + 25)
     two(f"pairs = [[udp(port=port, options=[socket.{option}]) for _ in range(2)] for port in {ports}]")
     two("[old.close() for old, _ in pairs]")
+    two(f"for _ in range(20): udp({two.host!r}, 0, [socket.{option}]).close()")
     one(f"for port in {ports}: inbox.sendto(b'%d' % port, ({two.host!r}, port))")
     assert two.rest_from(one) == []
     received = two("[waiting(new) for _, new in pairs]")

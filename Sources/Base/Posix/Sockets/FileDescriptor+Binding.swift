@@ -80,8 +80,11 @@ extension FileDescriptor {
         try isNeeded ? with(SOL_SOCKET, SO_REUSEADDR, 1, body) : body()
     }
 
-    /// Lets `connect` give an unbound TCP socket this port, if the kernel can. Binding the port instead would keep it
-    /// from all other connections of the machine for a minute.
+    /// Whether the socket has limited the ports that the kernel may choose for it.
+    package var hasOwnPortRange: Bool { option(SOL_IP, Self.localPortRange) ?? 0 != 0 }
+
+    /// Makes the kernel choose this port for an unbound socket, if it can. Binding a TCP socket to the port instead would
+    /// keep it from all other connections of the machine for a minute.
     package func preferring<Result>(
         port: UInt16?,
         _ connect: () throws(SystemCallError) -> Result

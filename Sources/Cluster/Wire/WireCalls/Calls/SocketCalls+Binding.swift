@@ -25,7 +25,7 @@ extension SocketCalls {
             if loopback.hosts != nil, actual.ipFamily == .ipv4 || actual.port == 0 { socket.allowMappedAddresses() }
             let address = actual == asked ? given : actual.mapped(like: given)
             if transport == .udp, actual.port == 0, socket.sharesPort {
-                try bindToFreePort(socket, of: address, insteadOf: asked)
+                try bindToFreePort(socket, of: address)
             } else {
                 try bind(socket, to: address, transport)
             }
@@ -143,20 +143,14 @@ extension SocketCalls {
     /// For such a socket, the kernel may choose the port of another one that allows sharing, and one would then get the
     /// other's datagrams. SO_REUSEPORT has to stay on during `bind`, or the program could not attach a filter later.
     /// So a plain socket finds a free port first.
-    private func bindToFreePort(
-        _ socket: borrowing FileDescriptor,
-        of address: SocketAddress,
-        insteadOf asked: SocketAddress
-    ) throws(SystemCallError) {
+    private func bindToFreePort(_ socket: borrowing FileDescriptor, of address: SocketAddress) throws(SystemCallError) {
         func freePort() throws(SystemCallError) -> UInt16? {
-            // A program that leaves the choice to the kernel may have set a range of its own.
-            if asked.port == 0 { return nil }
             let probe = try Datagram.socket(for: address.unmapped)
             try probe.bind(to: address.unmapped)
             return try probe.localAddress().port
         }
         do throws(SystemCallError) {
-            try socket.preferring(port: try freePort()) { () throws(SystemCallError) in
+            try socket.preferring(port: socket.hasOwnPortRange ? nil : try freePort()) { () throws(SystemCallError) in
                 try socket.bind(to: address, reusingAddress: false)
             }
         } catch {

@@ -36,6 +36,11 @@ def test_a_search_without_faults_says_so(lists):
     assert re.search(r"no promise broken .* with \d+ committed transactions", said) and "not tried: any fault" in said
 
 
+def test_other_promises_need_a_fault(lists):
+    said = lists("strict-serializable", keep="acknowledged", more="faults: []\n").run("hunt", code=WRONG_FILE).stderr
+    assert "`faults` in hunt.yaml is empty" in said and "Name a fault" in said
+
+
 def test_a_crash_that_takes_committed_transactions_is_found(lists):
     store = lists("strict-serializable", settle="100ms")
     store.story("0ms txn random 1 at node-1 20 times and wait", "1ms kill for 1ms", nodes=1)

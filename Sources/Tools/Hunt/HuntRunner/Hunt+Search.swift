@@ -29,7 +29,11 @@ extension Hunt {
             }
             if let omitted = setup.plan.omission(from: setup.kinds) { report.notes.append("not tried: \(omitted)") }
             if hunter.profile.kinds.isEmpty, !hunter.profile.isFaultless {
-                let lines = ["none of the faults is possible"] + report.notes + hunter.profile.notesOnUntriedKinds
+                var lines = ["none of the faults is possible"] + report.notes + hunter.profile.notesOnUntriedKinds
+                if setup.kinds.isEmpty {
+                    lines.append("`faults` in hunt.yaml is empty, which needs an isolation level in `keep`")
+                    lines.append("Name a fault, as in `faults: [kill]`, or delete that line for the usual ones.")
+                }
                 throw Failure(.configuration, lines.joined(separator: "\n"))
             }
             ledger = LedgerFile(setup, ProgramDigest(setup, processes: try hunter.processes()))

@@ -22,13 +22,13 @@ AT_COMPACT = "0ms kill caller for 20ms after 1 unlink data", "100ms command comp
 def steps(store):
     """Returns a function that makes the store's folder that of programs/steps.py."""
 
-    def prepare(*gaps, commands=("compact",), more="", at_start=""):
+    def prepare(*gaps, commands=("compact",), more="", at_start="", faults="kill"):
         source = (SUPPORT / "programs/steps.py").read_text()
         store.write("steps.py", source.replace('rewrite("start")', f'{at_start}\nrewrite("start")'))
         command = json.dumps([sys.executable, "-S", "../steps.py", *gaps])
         store.write("cluster.yaml", f"nodes: 1\ntemplate: none\nworker: {{command: {command}}}\n")
         requests = json.dumps({name: {"line": name.upper(), "yes": "^OK", "timeout": "15s"} for name in commands})
-        store.promises(requests=REQUESTS, settle="100ms", more=f"volume: 0\nfaults: [kill]\ncommands: {requests}\n{more}")
+        store.promises(requests=REQUESTS, settle="100ms", more=f"volume: 0\nfaults: [{faults}]\ncommands: {requests}\n{more}")
         return store
 
     return prepare
@@ -63,6 +63,34 @@ def test_shrinking_a_saved_story_still_names_an_unchecked_promise(steps):
     store = steps("compact", more="one_sender: [{type: NOTHING, per: term}]\n")
     store.story(*AT_COMPACT, nodes=1)
     assert "one_sender was not checked" in "".join(store.report("hunt", "again", 1, "--shrink", code=BROKEN)["notes"])
+
+
+#: Makes steps.py lose its values at the second crash of all lives, and at each crash after a slow sync.
+LOSES_ON_A_SLOW_DISK = """
+import time
+def rewrite(occasion, usual=rewrite):
+    if occasion == "compact":
+        with open("sync-time", "w") as file:
+            start = time.monotonic()
+            os.fsync(file)
+            file.write(str(time.monotonic() - start))
+    elif list(Path().glob("compact-*")):
+        with open({crashes!r}, "a") as crashes:
+            crashes.write("x")
+            if crashes.tell() == 2 or float(Path("sync-time").read_text()) > 0.09:
+                values.clear()
+    usual(occasion)
+"""
+
+
+@pytest.mark.long
+def test_shrinking_a_saved_story_adds_the_slow_disk_that_it_needs(steps, tmp_path_factory):
+    crashes = str(tmp_path_factory.mktemp("outside") / "crashes")
+    store = steps(at_start=LOSES_ON_A_SLOW_DISK.format(crashes=crashes), faults="kill, disk")
+    store.story("0ms kill caller for 20ms before 1 rename compact-*", *AT_COMPACT[1:], nodes=1)
+    said = store.run("hunt", "again", 1, "--shrink", "--clusters", 1, code=BROKEN).stdout
+    assert "disk node-1 by 100ms" in (store.folder / "hunt/2.story").read_text()
+    assert "✗ life 2:" in said
 
 
 def test_a_file_that_a_rename_has_replaced_is_kept(steps):

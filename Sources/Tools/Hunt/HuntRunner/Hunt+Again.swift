@@ -55,7 +55,7 @@ extension Hunt {
         var setup = setup
         try setup.cluster.setNodes(story.nodes, from: file.path)
         setup.clusterCount = min(setup.clusterCount, lives)
-        setup.kinds = story.faults.map(\.kind)
+        setup.kinds = story.faults.map(\.kind) + (shrinks ? story.aids(among: setup.kinds) : [])
         if story.startsOld || story.mixesVersions {
             let saved = story.oldCommand == "" ? nil : story.oldCommand
             setup.oldVersion = try setup.findOldVersion(typed: invocation.arguments[Self.from] ?? saved)
@@ -107,7 +107,7 @@ extension Hunt {
                 try noteRemarks(hunter)
                 if shrinks, let first, let evidence = entry.evidence {
                     report.stories = earlier
-                    guard try follow(first, evidence, hunter) else { continue }
+                    guard try follow(first, number: entry.trial.lives, evidence, hunter) else { continue }
                     report.stories[earlier.count].checks = entry.checks
                     return
                 }

@@ -108,7 +108,8 @@ extension Hunt {
     /// Shrinks a breach, and returns whether it is a new finding. Its short story may turn out to look like an earlier one.
     func isNewFinding(_ life: Life, _ evidence: Evidence, _ hunter: Hunter) throws(Failure) -> Bool {
         let notes = report.notes
-        guard try follow(life, evidence, hunter) else {
+        let number = report.coverage.lives + report.stories.count + 1
+        guard try follow(life, number: number, evidence, hunter) else {
             report.coverage.count(life.history)
             return false
         }

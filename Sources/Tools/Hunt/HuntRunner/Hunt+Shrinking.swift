@@ -11,13 +11,10 @@ extension Hunt {
     private static let maxFirstSteps = 12
 
     /// Prints and saves the original story, then shrinks it. Returns false if the finding is withdrawn.
-    func follow(_ life: Life, _ evidence: Evidence, _ hunter: Hunter) throws(Failure) -> Bool {
+    func follow(_ life: Life, number: Int, _ evidence: Evidence, _ hunter: Hunter) throws(Failure) -> Bool {
         let mayBeSlow = evidence.breach.property == .convergence && life.load.isHigh
         if report.coverage.lives > 0, report.stories.isEmpty { try print(report.prelude) }
-        try print(
-            style(.bad, "✗ life \(report.coverage.lives + report.stories.count + 1): ")
-                + ReadableText.onOneLine(evidence.headline)
-        )
+        try print(style(.bad, "✗ life \(number): ") + ReadableText.onOneLine(evidence.headline))
         let file = try save(life.story, evidence)
         report.stories.append(
             .init(file: file, story: life.story, trial: Trial(lives: 1, breaches: 1), evidence: evidence)

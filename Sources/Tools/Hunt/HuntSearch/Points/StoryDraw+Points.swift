@@ -203,8 +203,17 @@ extension StoryDraw {
         guard let crash = story.faults.first(where: { $0.fileCall != nil }),
             !story.requests.contains(where: { $0.isBurst && $0.isAwaited })
         else { return [] }
-        let node = ([crash] + story.faults).flatMap(\.titles).first(where: profile.titles.contains) ?? writer
+        let node = ([crash] + story.faults).flatMap(\.titles).first(where: namesNodeAtStart) ?? writer
         return [slowed(story, diskOf: node, until: story.end)].filter { $0 != story }
+    }
+
+    /// Returns whether a fault at the very start of a story can use this title.
+    private func namesNodeAtStart(_ title: Title) -> Bool {
+        switch title {
+        case .node(let number): profile.founders.contains(number)
+        case .leader, .formerLeader, .follower, .busiest, .quietest, .role: true
+        case .newcomer, .sender, .receiver, .caller: false
+        }
     }
 
     /// Returns stories with a crash at a point, for a story whose crash may have hit such a point by luck.

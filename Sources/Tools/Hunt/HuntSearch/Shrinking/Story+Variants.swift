@@ -8,6 +8,8 @@ extension Story {
     private static let steadyRounds = 4
     /// How long a shortened story pauses between two steps before its first fault.
     private static let maxIdle: Milliseconds = 100
+    /// The faults that widen the moment of a crash at a call.
+    private static let slowingKinds: [Fault.Kind] = [.disk, .delay]
 
     /// Whether the story has too many faults to try each alone.
     var isSeries: Bool { faults.count > Self.maxSuspects }
@@ -18,8 +20,13 @@ extension Story {
         faults.contains { $0.fileCall != nil } && requests.contains(where: \.isBackgroundLoad)
     }
 
+    /// Returns the kinds of fault that shrinking may add to this story, so that it repeats more often.
+    package func aids(among allowed: [Fault.Kind]) -> [Fault.Kind] {
+        faults.contains { $0.fileCall != nil } ? Self.slowingKinds.filter(allowed.contains) : []
+    }
+
     func lacksSlowness(of other: Story) -> Bool {
-        !other.isSeries && other.faults.contains { [.disk, .delay].contains($0.kind) && !faults.contains($0) }
+        !other.isSeries && other.faults.contains { Self.slowingKinds.contains($0.kind) && !faults.contains($0) }
     }
 
     var inRounds: Story { changed { $0.rounds = max(rounds, Self.steadyRounds) } }

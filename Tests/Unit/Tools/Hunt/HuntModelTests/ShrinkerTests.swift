@@ -97,6 +97,19 @@ import Testing
         #expect(end.result.story.rounds == kept)
     }
 
+    @Test(arguments: [
+        ("node-2", "node-2"), ("follower-2", "follower-2"), ("busiest", "busiest"), ("caller", "leader"),
+    ])
+    func theSlowDiskIsThatOfTheCrashingNode(victim: String, slow: String) throws {
+        var profile = profile
+        profile.hasLeader = true
+        let story = try Story(
+            parsing: "nodes 3\n0ms write 500 values at leader\n10ms kill \(victim) for 20ms after 1 rename state"
+        )
+        let faults = Candidate(story, by: []).widenings(profile).flatMap(\.story.faults)
+        #expect(faults.filter { $0.kind == .disk }.flatMap(\.titles).map(\.word) == [slow])
+    }
+
     @Test func aStoryThatNeedsTheShortenedWaitsIsNoFinding() {
         #expect(shrink(story, life: .seconds(1)) { $0.isProbe || $0.story == story ? 4 : 0 }.result.story == story)
     }

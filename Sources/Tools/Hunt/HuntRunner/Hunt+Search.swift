@@ -31,7 +31,7 @@ extension Hunt {
             if hunter.profile.kinds.isEmpty, !hunter.profile.isFaultless {
                 var lines = ["none of the faults is possible"] + report.notes + hunter.profile.notesOnUntriedKinds
                 if setup.kinds.isEmpty {
-                    lines.append("`faults` in hunt.yaml is empty, which needs an isolation level in `keep`")
+                    lines.append("`faults` in hunt.yaml is empty, and only an isolation level is hunted without faults")
                     lines.append("Name a fault, as in `faults: [kill]`, or delete that line for the usual ones.")
                 }
                 throw Failure(.configuration, lines.joined(separator: "\n"))

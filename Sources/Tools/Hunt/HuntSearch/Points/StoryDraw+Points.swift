@@ -21,6 +21,7 @@ extension StoryDraw {
     /// The most time for single writes, and for reading the values of a burst.
     private static let maxClientTime: Duration = .seconds(3)
     private static let maxGuessedPoints = 12
+    private static let maxGuessedCallers = 5
 
     func story(for errand: Attempt.Errand) -> Story {
         switch errand {
@@ -198,21 +199,25 @@ extension StoryDraw {
 
     // MARK: Shrinking
 
-    /// Returns a story that crashes a node at a call with a slow disk at that node and slow links; none if it has both.
+    /// Adds slow links to a story that crashes a node at a call, and a slow disk at that node. If the crash does not name
+    /// its node, returns a story for each node, first for those that other faults name.
     func slowed(_ story: Story) -> [Story] {
         guard let crash = story.faults.first(where: { $0.fileCall != nil }),
             !story.requests.contains(where: { $0.isBurst && $0.isAwaited })
         else { return [] }
-        let node = ([crash] + story.faults).flatMap(\.titles).first(where: namesNodeAtStart) ?? writer
-        return [slowed(story, diskOf: node, until: story.end)].filter { $0 != story }
+        let victims = crash.titles.filter(namesNodeAtStart)
+        let suspects = story.faults.flatMap(\.titles).filter(namesNodeAtStart) + profile.titles
+        return (victims.isEmpty ? suspects : victims).map { slowed(story, diskOf: $0, until: story.end) }
+            .distinct.prefix(Self.maxGuessedCallers).filter { $0 != story }
     }
 
     /// Returns whether a fault at the very start of a story can use this title.
     private func namesNodeAtStart(_ title: Title) -> Bool {
         switch title {
         case .node(let number): profile.founders.contains(number)
-        case .leader, .formerLeader, .follower, .busiest, .quietest, .role: true
-        case .newcomer, .sender, .receiver, .caller: false
+        case .role(let name): profile.founders.map(profile.cast.role).contains(name)
+        case .leader, .follower, .busiest, .quietest: true
+        case .formerLeader, .newcomer, .sender, .receiver, .caller: false
         }
     }
 

@@ -151,7 +151,9 @@ package struct Shrinker: Sendable {
     package mutating func count(_ attempt: Attempt, _ breach: Breach?, took: Duration) -> Int? {
         guard let place = places[attempt.story] else { preconditionFailure("the story is no candidate") }
         let before = candidates[place]
-        let breach = attempt.isProbe && breach.map(isLikeOriginal) == false ? nil : breach
+        var breach = attempt.isProbe && breach.map(isLikeOriginal) == false ? nil : breach
+        // A story is checked only at its first breach, because parsing all candidates would delay the running lives.
+        if breach != nil, before.first == nil, !attempt.story.isLoadable(profile.cast) { breach = nil }
         var candidate = before
         if attempt.isProbe {
             candidate.probes.count(isBroken: breach != nil)
@@ -234,9 +236,9 @@ package struct Shrinker: Sendable {
     private mutating func plan(around favourite: Int) {
         let (guesses, reductions) = propose(from: favourite)
         // A short favourite runs again first, because variants of a lucky story waste lives. A long one will be replaced anyway.
-        if !candidates[favourite].isLong { planProbes(ofFavourite: favourite, upTo: Self.probes.early) }
+        if !candidates[favourite].isLong { planProbes(repeating: favourite, upTo: Self.probes.early) }
         planProbes(of: guesses + openGuesses, smallerThan: favourite)
-        planProbes(ofFavourite: favourite, upTo: Self.probes.early)
+        planProbes(repeating: favourite, upTo: Self.probes.early)
         if !candidates[favourite].isShort { planProbes(of: widenings, smallerThan: favourite) }
         // A series takes long to reduce step by step.
         if candidates[favourite].story.isSeries {
@@ -247,7 +249,7 @@ package struct Shrinker: Sendable {
         if !areLivesDear || candidates[favourite].isShort || agenda.isEmpty {
             planProbes(of: reductions, smallerThan: favourite)
         }
-        planProbes(ofFavourite: favourite, upTo: Self.probes.all)
+        planProbes(repeating: favourite, upTo: Self.probes.all)
         // A slow program has no time to wait for the probes, so its repetitions run beside them.
         if agenda.isEmpty || profile.isSlow && size(favourite) <= size(best) { best = favourite }
         if agenda.isEmpty || profile.isSlow { planRepetitions(of: favourite) }
@@ -267,6 +269,10 @@ package struct Shrinker: Sendable {
         planProbes(of: widenings + guesses, smallerThan: nil)
         if !candidates[best].isShort { planProbes(of: reductions.prefix(Self.batch), smallerThan: nil) }
         planProbes(of: fresh, smallerThan: nil)
+        // A slow disk makes a race likely but not certain, so one miss does not rule such a story out.
+        for place in widenings where candidates[place].strategies.contains(.slowDisk) && !isUntried(place) {
+            planProbes(repeating: place, upTo: candidates[place].first == nil ? 2 : Self.probes.all)
+        }
         if agenda.isEmpty { choose() }
     }
 
@@ -290,7 +296,7 @@ package struct Shrinker: Sendable {
         }
     }
 
-    private mutating func planProbes(ofFavourite place: Int, upTo count: Int) {
+    private mutating func planProbes(repeating place: Int, upTo count: Int) {
         let missing = count - candidates[place].probes.lives
         if missing > 0, !profile.isSlow { agenda.append((place, .probe(candidate: place), missing)) }
     }

@@ -25,6 +25,15 @@ extension Story {
         faults.contains { $0.fileCall != nil } ? Self.slowingKinds.filter(allowed.contains) : []
     }
 
+    /// Returns whether `hunt again` would accept the story's text. A variant may name a node whose join it has dropped,
+    /// or exceed a limit.
+    func isLoadable(_ cast: Cast) -> Bool {
+        let named = (faults.flatMap(\.titles) + requests.map(\.node)).compactMap(\.role)
+        let roles = cast.ofNode.keys.compactMap(cast.role) + named
+        let jobs = Dictionary(uniqueKeysWithValues: cast.jobs.map { ($0, cast.role(of: $0) ?? "") })
+        return (try? Story(parsing: text(comments: []), roles: roles, jobs: jobs)) != nil
+    }
+
     func lacksSlowness(of other: Story) -> Bool {
         !other.isSeries && other.faults.contains { Self.slowingKinds.contains($0.kind) && !faults.contains($0) }
     }

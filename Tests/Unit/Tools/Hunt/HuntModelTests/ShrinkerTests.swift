@@ -98,7 +98,8 @@ import Testing
     }
 
     @Test(arguments: [
-        ("node-2", "node-2"), ("follower-2", "follower-2"), ("busiest", "busiest"), ("caller", "leader"),
+        ("node-2", "node-2"), ("follower-2", "follower-2"), ("busiest", "busiest"),
+        ("caller", "leader follower-1 follower-2"),
     ])
     func theSlowDiskIsThatOfTheCrashingNode(victim: String, slow: String) throws {
         var profile = profile
@@ -107,7 +108,26 @@ import Testing
             parsing: "nodes 3\n0ms write 500 values at leader\n10ms kill \(victim) for 20ms after 1 rename state"
         )
         let faults = Candidate(story, by: []).widenings(profile).flatMap(\.story.faults)
-        #expect(faults.filter { $0.kind == .disk }.flatMap(\.titles).map(\.word) == [slow])
+        #expect(faults.filter { $0.kind == .disk }.flatMap(\.titles).map(\.word).joined(separator: " ") == slow)
+    }
+
+    @Test(arguments: [1, 2]) func aSlowDiskIsKeptInSpiteOfOneMiss(missedLife: Int) throws {
+        let story = try Story(
+            parsing: "nodes 3\n0ms write 500 values at node-1\n10ms kill caller for 20ms after 1 rename state"
+        )
+        var lives: [Story: Int] = [:]
+        let result = shrink(story) { attempt in
+            lives[attempt.story, default: 0] += 1
+            let isSlow = attempt.story.faults.contains { $0.kind == .disk && $0.titles == [.node(3)] }
+            return isSlow && lives[attempt.story] != missedLife ? 4 : 0
+        }.result
+        #expect(result.strategies.contains(.slowDisk) && result.trial.breaches >= 9)
+    }
+
+    @Test func aJoinStaysWhileAStepNamesItsNode() throws {
+        let story = try Story(parsing: "nodes 3\n0ms join\n900ms write v77 at node-4 and wait")
+        let result = shrink(story) { $0.story.requests.contains { $0.value == "v77" } ? 4 : 0 }.result
+        #expect(try Story(parsing: result.story.text(comments: [])).faults.map(\.kind) == [.join])
     }
 
     @Test func aStoryThatNeedsTheShortenedWaitsIsNoFinding() {

@@ -84,6 +84,7 @@ def rewrite(occasion, usual=rewrite):
 
 
 @pytest.mark.long
+@pytest.mark.timeout(240)
 def test_shrinking_a_saved_story_adds_the_slow_disk_that_it_needs(steps, tmp_path_factory):
     crashes = str(tmp_path_factory.mktemp("outside") / "crashes")
     store = steps(at_start=LOSES_ON_A_SLOW_DISK.format(crashes=crashes), faults="kill, disk")

@@ -28,8 +28,8 @@ extension Story {
     /// Returns whether `hunt again` would accept the story's text. A variant may name a node whose join it has dropped,
     /// or exceed a limit.
     func isLoadable(_ cast: Cast) -> Bool {
-        let named = (faults.flatMap(\.titles) + requests.map(\.node)).compactMap(\.role)
-        let roles = cast.ofNode.keys.compactMap(cast.role) + named
+        let titles: [Title] = faults.flatMap(\.titles) + faults.compactMap(\.trigger?.from) + requests.map(\.node)
+        let roles = cast.ofNode.keys.compactMap(cast.role) + titles.compactMap(\.role)
         let jobs = Dictionary(uniqueKeysWithValues: cast.jobs.map { ($0, cast.role(of: $0) ?? "") })
         return (try? Story(parsing: text(comments: []), roles: roles, jobs: jobs)) != nil
     }

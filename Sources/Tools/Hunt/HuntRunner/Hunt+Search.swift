@@ -29,10 +29,13 @@ extension Hunt {
             }
             if let omitted = setup.plan.omission(from: setup.kinds) { report.notes.append("not tried: \(omitted)") }
             if hunter.profile.kinds.isEmpty, !hunter.profile.isFaultless {
-                var lines = ["none of the faults is possible"] + report.notes + hunter.profile.notesOnUntriedKinds
+                let problem = "none of the faults is possible, so the hunt has nothing to inject into the cluster"
+                var lines = [problem] + report.notes + hunter.profile.notesOnUntriedKinds
                 if setup.kinds.isEmpty {
-                    lines.append("`faults` in hunt.yaml is empty, and only an isolation level is hunted without faults")
-                    lines.append("Name a fault, as in `faults: [kill]`, or delete that line for the usual ones.")
+                    lines.append(
+                        "`faults` in hunt.yaml is empty. A hunt without faults needs an isolation level in `keep`."
+                    )
+                    lines.append("Name a fault, as in `faults: [kill]`, or delete that line to use the default faults.")
                 }
                 throw Failure(.configuration, lines.joined(separator: "\n"))
             }

@@ -200,7 +200,7 @@ extension StoryDraw {
     // MARK: Shrinking
 
     /// Adds slow links to a story that crashes a node at a call, and a slow disk at that node. If the crash does not name
-    /// its node, returns a story for each node, first for those that other faults name.
+    /// its node, returns a story for each of up to ``maxGuessedCallers`` nodes, first for those that other faults name.
     func slowed(_ story: Story) -> [Story] {
         guard let crash = story.faults.first(where: { $0.fileCall != nil }),
             !story.requests.contains(where: { $0.isBurst && $0.isAwaited })

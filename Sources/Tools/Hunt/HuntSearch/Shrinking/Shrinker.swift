@@ -152,7 +152,8 @@ package struct Shrinker: Sendable {
         guard let place = places[attempt.story] else { preconditionFailure("the story is no candidate") }
         let before = candidates[place]
         var breach = attempt.isProbe && breach.map(isLikeOriginal) == false ? nil : breach
-        // A story is checked only at its first breach, because parsing all candidates would delay the running lives.
+        // A candidate whose text does not parse must never be saved, so its breach counts as a miss. Only candidates that
+        // break the promise are parsed, because parsing all of them would delay the clusters that are running.
         if breach != nil, before.first == nil, !attempt.story.isLoadable(profile.cast) { breach = nil }
         var candidate = before
         if attempt.isProbe {
@@ -269,7 +270,8 @@ package struct Shrinker: Sendable {
         planProbes(of: widenings + guesses, smallerThan: nil)
         if !candidates[best].isShort { planProbes(of: reductions.prefix(Self.batch), smallerThan: nil) }
         planProbes(of: fresh, smallerThan: nil)
-        // A slow disk makes a race likely but not certain, so one miss does not rule such a story out.
+        // Candidates with a slow disk get further runs after one that kept the promise, because a slow disk makes the
+        // race likely but not certain.
         for place in widenings where candidates[place].strategies.contains(.slowDisk) && !isUntried(place) {
             planProbes(repeating: place, upTo: candidates[place].first == nil ? 2 : Self.probes.all)
         }

@@ -25,8 +25,8 @@ extension Story {
         faults.contains { $0.fileCall != nil } ? Self.slowingKinds.filter(allowed.contains) : []
     }
 
-    /// Returns whether `hunt again` would accept the story's text. A variant may name a node whose join it has dropped,
-    /// or exceed a limit.
+    /// Returns whether the story's text parses. It does not if shrinking has removed a join but kept a step that names the
+    /// new node, or has exceeded the format's limit on times or steps.
     func isLoadable(_ cast: Cast) -> Bool {
         let titles: [Title] = faults.flatMap(\.titles) + faults.compactMap(\.trigger?.from) + requests.map(\.node)
         let roles = cast.ofNode.keys.compactMap(cast.role) + titles.compactMap(\.role)

@@ -52,3 +52,5 @@ package struct FIFOQueue<Element> {
         storage[index] = element
     }
 }
+
+extension FIFOQueue: Sendable where Element: Sendable {}

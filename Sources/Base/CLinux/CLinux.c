@@ -61,6 +61,8 @@ ssize_t linux_copy_range(int source, off_t offset, int target, size_t bytes) {
     return copy_file_range(source, &offset, target, NULL, bytes, 0);
 }
 
+int linux_open_unnamed(const char *folder) { return open(folder, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600); }
+
 ssize_t linux_send_file(int source, int target, size_t bytes) {
     return sendfile(target, source, NULL, bytes);
 }

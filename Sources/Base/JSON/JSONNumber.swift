@@ -38,6 +38,20 @@ package struct JSONNumber: Sendable, Hashable {
         withDecimal { decimal, text in decimal.double(text: text) }
     }
 
+    /// Returns whether both numbers have exactly the same value, in any notation and with any number of digits.
+    package func hasValue(of other: JSONNumber) -> Bool {
+        let scale = { (decimal: DecimalNumber, _: UnsafeRawBufferPointer) in (decimal.isNegative, decimal.exponent) }
+        let digits = significantDigits
+        return digits == other.significantDigits && (digits.isEmpty || withDecimal(scale) == other.withDecimal(scale))
+    }
+
+    /// The digits before the exponent, without leading and trailing zeros.
+    private var significantDigits: Substring {
+        var digits = text.prefix { $0 != "e" && $0 != "E" }.filter(\.isNumber).drop { $0 == "0" }
+        while digits.last == "0" { digits.removeLast() }
+        return digits
+    }
+
     private func withDecimal<Result>(_ body: (DecimalNumber, UnsafeRawBufferPointer) -> Result) -> Result {
         var text = text
         return text.withUTF8 { utf8 in

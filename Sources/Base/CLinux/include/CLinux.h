@@ -71,6 +71,9 @@ ssize_t linux_copy_range(int source, off_t offset, int target, size_t bytes);
 /// sendfile(2) between the positions of two files.
 ssize_t linux_send_file(int source, int target, size_t bytes);
 
+/// open(2) with O_TMPFILE: a new file without a name, for reading and writing.
+int linux_open_unnamed(const char *folder);
+
 /// statx(2) for the time when a file was made, in milliseconds since 1970; -1 if that is unknown.
 int64_t linux_birth_milliseconds(const char *path);
 

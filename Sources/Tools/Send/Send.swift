@@ -26,9 +26,9 @@ extension Verb {
         options: [Send.node, Send.trace],
         details: """
             Prints the id of each transaction once a node has stored it, or once your own program has received it as a
-            TRANSACTION message. `-` reads transactions from standard input, one per line; it names the lines that are
-            refused, and sends the others. Without JSON it sends a valid sample. For nodes that speak Maelstrom's
-            protocol, JSON is the body of a request, and the command prints that of the reply.
+            TRANSACTION message. `-` reads transactions from standard input, one per line or as the array of a
+            transactions.json; it names those that are refused, and sends the others. Without JSON it sends a valid sample.
+            For nodes that speak Maelstrom's protocol, JSON is the body of a request, and the command prints that of the reply.
 
             --trace shows how one transaction spreads: which node has it after how long, and from whom. Times begin with the
             first message that carries it. The command waits until every node that can be reached has the transaction, or
@@ -132,7 +132,7 @@ enum Send {
         var sender = TransactionSender(client, node: node, invocation)
         switch text {
         case nil: try sender.send(sample(client, node))
-        case "-": try sender.sendLines(of: InputLines(of: try reporting(.standardInput())))
+        case "-": try sender.sendAll(of: InputLines(of: try reporting(.standardInput())))
         case let text?: try sender.send(Array(text.utf8))
         }
         try sender.finish()

@@ -15,6 +15,8 @@ struct TransactionSender {
     private let node: String?
     private let invocation: Invocation
     private var batch: [(number: Int, text: [UInt8])] = []
+    /// What the numbers in ``batch`` count.
+    private var unit = "line"
     private var batchBytes = 0
     private var batchLines = 1
     /// False once the daemon has turned out to be too old for batches.
@@ -37,20 +39,49 @@ struct TransactionSender {
         try stored([try client.submit(transaction, to: node)])
     }
 
-    /// Submits each line that is not blank, and reports refused ones without stopping.
-    mutating func sendLines(of input: consuming InputLines) throws(Failure) {
+    /// Submits each line that is not blank, or each element of a pool file. Reports refused ones without stopping.
+    mutating func sendAll(of input: consuming InputLines) throws(Failure) {
         do {
-            for number in 1... {
-                // A program that writes one line and waits for its id must get it.
-                if !input.hasLine { try sendBatch() }
-                guard let line = try input.nextLine() else { break }
-                try add(line, number)
-            }
+            if try input.beginsWithArrayOfObjects() { try addElements(of: &input) } else { try addLines(of: &input) }
             try sendBatch()
         } catch {
             // Whatever has ended the command, its caller needs to know what is stored.
             if storedCount > 0 { try printDocument() }
             throw error
+        }
+    }
+
+    private mutating func addLines(of input: inout InputLines) throws(Failure) {
+        for number in 1... {
+            // A program that writes one line and waits for its id must get it.
+            if !input.hasLine { try sendBatch() }
+            guard let line = try input.nextLine() else { return }
+            try add(line, number)
+        }
+    }
+
+    private mutating func addElements(of input: inout InputLines) throws(Failure) {
+        unit = "transaction"
+        var reader = JSONArrayReader()
+        var number = 1
+        var hasEnded = false
+        while true {
+            switch Result(catching: { () throws(JSONFileError) in try reader.next() }) {
+            case .success(let element?):
+                // The explicit message keeps the daemon from unwrapping a transaction that looks like a message itself.
+                let data = element.map { $0 == UInt8(ascii: "\n") ? UInt8(ascii: " ") : $0 }
+                try add(#"{"type":"TRANSACTION","data":"#.utf8 + data + "}".utf8, number)
+                number += 1
+            case .success(nil):
+                if hasEnded { return }
+                let piece = try input.nextPiece()
+                hasEnded = piece == nil
+                reader.append(piece ?? [], isLast: hasEnded)
+            case .failure(let error):
+                try sendBatch()
+                let problem = "\(error.description(in: "standard input")); nothing after that place was sent"
+                throw Failure(storedCount == 0 ? .failed : .someOnly, problem)
+            }
         }
     }
 
@@ -106,7 +137,7 @@ struct TransactionSender {
 
     private mutating func refused(_ number: Int, _ reason: String) {
         failureCount += 1
-        invocation.console.report(Failure(.failed, "line \(number): \(reason)"))
+        invocation.console.report(Failure(.failed, "\(unit) \(number): \(reason)"))
     }
 
     private mutating func stored(_ receipts: [Receipt]) throws(Failure) {

@@ -43,6 +43,26 @@ package struct InputLines: ~Copyable {
         }
     }
 
+    /// Returns whether the text begins like a JSON array of objects. It takes nothing from the text.
+    package mutating func beginsWithArrayOfObjects() throws(Failure) -> Bool {
+        let opening = Array("[{".utf8)
+        while true {
+            let found = Array(buffer[start...].lazy.filter { $0 > UInt8(ascii: " ") }.prefix(opening.count))
+            if found == opening { return true }
+            if !opening.starts(with: found) || hasEnded || buffer.count > Self.maxLineBytes { return false }
+            try fill()
+        }
+    }
+
+    /// Returns the next piece of the text, whatever its lines; nil after the last one.
+    package mutating func nextPiece() throws(Failure) -> [UInt8]? {
+        while start == buffer.count, !hasEnded { try fill() }
+        let piece = Array(buffer[start...])
+        buffer = []
+        start = 0
+        return piece.isEmpty ? nil : piece
+    }
+
     private mutating func fill() throws(Failure) {
         var chunk = [UInt8](repeating: 0, count: 64 << 10)
         switch try reporting(Self.read(into: &chunk, from: input)) {

@@ -15,7 +15,7 @@ extension Verb {
         summary: "start the cluster, or add nodes to it until there are N",
         operands: "[N]",
         operandCount: 0...1,
-        options: [Up.nodes, Up.foreground, Up.watch, Up.noWait, ChangeNews.option],
+        options: [Up.nodes, Up.foreground, Up.watch, Up.noWait, ChangeNews.option, TakeBack.option],
         details: """
             Starts the daemon if none is running, creates the folders up to node-N, starts the nodes, and returns when all are
             linked. Without N, cluster.yaml says how many nodes there are. --timeout limits the start; it does not end
@@ -51,6 +51,9 @@ enum Up {
             // The user may move the cluster's directory while this command runs.
             try reporting(CurrentProcess.changeWorkingDirectory(to: layout.directory))
             layout = .ofWorkingDirectory(file: layout.file)
+        }
+        if arguments.has(TakeBack.option) {
+            try TakeBack(layout: layout, plan: layout.loadPlan(), console: invocation.console).run()
         }
         // A daemon reports the errors of the file, and a running one may have variables that this shell lacks.
         let plan = try? layout.loadPlan()

@@ -30,3 +30,8 @@ def message(data: object) -> str:
 def handshake(*addresses: str) -> str:
     """The HANDSHAKE message of a naive node that is connected to all `addresses` but the last, which is its own."""
     return json.dumps({"type": "HANDSHAKE", "data": list(addresses)}, separators=(",", ":"))
+
+
+def pool_text(transactions: list[dict]) -> str:
+    """A pool file in the layout of the built-in node."""
+    return "[\n" + ",\n".join(json.dumps(data, separators=(",", ":")) for data in transactions) + "\n]\n"

@@ -27,11 +27,12 @@ package enum FolderIdentity: Equatable, Sendable {
     /// Gives a folder a new id.
     ///
     /// - Parameter isInUse: whether the folder holds a node's data. Then the id is on the disk when this returns.
-    package static func mark(_ folder: String, hostName: String? = nil, isInUse: Bool = false) throws(SystemCallError)
+    package static func mark(_ folder: String, role: NodeRole? = nil, hostName: String? = nil, isInUse: Bool = false)
+        throws(SystemCallError)
         -> FolderIdentity
     {
         let id = String(UInt128.random(in: .min ... .max), radix: 36) + (hostName.map { "@\($0)" } ?? "")
-        let (path, contents) = ("\(folder)/\(fileName)", Array("\(id)\n\(explanation)".utf8))
+        let (path, contents) = ("\(folder)/\(fileName)", Array("\(id)\n\(explanation)\(line(for: role))".utf8))
         if isInUse { try File.replace(path, with: contents) } else { try File.create(path, with: contents) }
         return .id(id)
     }
@@ -39,15 +40,18 @@ package enum FolderIdentity: Equatable, Sendable {
     /// Notes in a folder of ours that its node was removed, and the folder kept.
     package func markAsKept(_ folder: String, role: NodeRole? = nil) throws(SystemCallError) {
         guard case .id(let id) = self else { return }
-        let lines = [id, Self.keptNote(for: folder)] + (role.map { ["role \($0.name) \($0.index)"] } ?? [])
-        try File.replace("\(folder)/\(Self.fileName)", with: Array((lines.joined(separator: "\n") + "\n").utf8))
+        let text = "\(id)\n\(Self.keptNote(for: folder))\n\(Self.line(for: role))"
+        try File.replace("\(folder)/\(Self.fileName)", with: Array(text.utf8))
     }
 
     /// Whether a folder has the note of ``markAsKept(_:role:)``. A copy under another name does not count.
     package static func isKept(_ folder: String) -> Bool { notes(in: folder).first == keptNote(for: folder) }
 
-    /// Returns the role of the node whose folder was kept; nil if it had none.
-    package static func keptRole(in folder: String) -> NodeRole? {
+    /// The folder records its role, so that its data finds its program again without the state file.
+    private static func line(for role: NodeRole?) -> String { role.map { "role \($0.name) \($0.index)\n" } ?? "" }
+
+    /// Returns the role that a folder records; nil if it has none.
+    package static func role(in folder: String) -> NodeRole? {
         guard let words = notes(in: folder).last?.split(separator: " "), words.count == 3, words[0] == "role" else {
             return nil
         }

@@ -11,8 +11,9 @@ package enum StateFile {
 
     /// Returns the state of an earlier daemon, or nil if there is none.
     ///
+    /// - Parameter ignoringDamage: whether a damaged file counts as none.
     /// - Throws: if the file cannot be read. It is not deleted: the processes and folders that it names would be lost.
-    package static func load(_ layout: Layout) throws(APIError) -> ClusterRecord? {
+    package static func load(_ layout: Layout, ignoringDamage: Bool = false) throws(APIError) -> ClusterRecord? {
         let path = layout.statePath
         let bytes: [UInt8]
         do {
@@ -25,9 +26,11 @@ package enum StateFile {
             return try ClusterRecord(parsing: bytes)
         } catch {
             if let refusal = refusal(ofNewer: bytes, at: path) { throw refusal }
+            if ignoringDamage { return nil }
             throw APIError(
                 .internalError,
-                "invalid state file \(path): \(error). To start over, move it away and kill the nodes that still run"
+                "invalid state file \(path): \(error)\n"
+                    + "Make a new one from the nodes' folders, and keep their data, with: supervisor up --take-back"
             )
         }
     }

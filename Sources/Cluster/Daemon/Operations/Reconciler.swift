@@ -235,6 +235,10 @@ struct Reconciler {
         var text =
             "\(ReadableText.few(taken.map { layout.nodePath($0.name) })) \(exist), but \(origin); move \(them) away"
         if let advice = folders.advice { text += ". \(advice)" }
+        if !taken.allSatisfy(\.isUsers) {
+            let command = (nodes.isEmpty ? "" : "supervisor down --keep && ") + "supervisor up --take-back"
+            text += "\nIf the state file was lost, keep the data instead with: \(command)"
+        }
         var paths: [String] = []
         for case (let name, _, let obstacle?) in taken {
             text += "\n\(name) cannot run as a clone: \(obstacle)"

@@ -64,7 +64,8 @@ final class DiskStore: NodeStore {
         clones = [:]
         for node in unknown.map(plan.node) {
             survey.entries[node.number] = try examine(folderOf: node, asCloneAmong: family)
-            survey.keptRoles[node.number] = FolderIdentity.keptRole(in: layout.nodePath(node.name))
+            guard case .kept = survey.entries[node.number] else { continue }
+            survey.keptRoles[node.number] = FolderIdentity.role(in: layout.nodePath(node.name))
         }
         return survey
     }
@@ -117,6 +118,7 @@ final class DiskStore: NodeStore {
                         try folders.prepare(
                             node.name,
                             files[node.number] ?? [],
+                            role: node.role,
                             hostName: plan.hosts == .separate ? node.name : nil
                         )
                     }

@@ -23,13 +23,14 @@ struct NodeFolders {
     func prepare(
         _ name: String,
         _ files: [NodeFile],
+        role: NodeRole? = nil,
         hostName: String? = nil
     ) throws(SystemCallError) -> FolderIdentity {
         let path = layout.unfinishedNodePath(name)
         try deleteLeftover(path)
         do {
             try Directory.create(path)
-            let identity = try FolderIdentity.mark(path, hostName: hostName)
+            let identity = try FolderIdentity.mark(path, role: role, hostName: hostName)
             try fill(path, with: files)
             return identity
         } catch {

@@ -1,0 +1,103 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import CommandKit
+import ControlAPI
+import Posix
+import Supervision
+
+/// `up --take-back`: enters the nodes' folders into the state file again, after that was lost or damaged.
+///
+/// A folder with an id may also be a copy that the user has made, and `down` deletes whatever the state file names. So
+/// this happens only on request.
+struct TakeBack {
+    static let option = CommandOption("take-back", "take back the nodes' folders after the state file was lost")
+
+    let layout: Layout
+    let plan: ClusterPlan
+    let console: Console
+
+    func run() throws(Failure) {
+        try converting(StateFolder.make(layout))
+        switch try Self.lock(layout) {
+        case .held:
+            throw Failure(
+                .failed,
+                "folders can be taken back only while the cluster is down",
+                advice: "Type: supervisor down --keep && supervisor up --take-back"
+            )
+        case .acquired(let lock):
+            try extendRecord()
+            _ = consume lock
+        }
+    }
+
+    private static func lock(_ layout: Layout) throws(Failure) -> LockFile.Attempt {
+        do {
+            return try LockFile.acquire(layout.lockPath)
+        } catch {
+            throw Failure(.failed, "cannot lock the cluster's directory: \(error)")
+        }
+    }
+
+    private func extendRecord() throws(Failure) {
+        let bootID = try reporting(ProcessIdentity.currentBootID())
+        let earlier = try converting(StateFile.load(layout, ignoringDamage: true))
+        var record = earlier ?? ClusterRecord(directory: layout.directory, bootID: bootID, name: plan.name, nodes: [])
+        let numbers = try reporting(Directory.list(layout.directory)).compactMap(NodeName.number(ofName:)).sorted()
+        var notes: [String] = []
+        for number in numbers where !record.nodes.contains(where: { $0.number == number }) {
+            guard let node = try node(number) else { continue }
+            if let twin = record.nodes.first(where: { $0.folder == node.folder && node.folder != .original }) {
+                notes.append("skipped \(node.name): its folder is a copy of \(twin.name), or the other way round")
+                continue
+            }
+            record.nodes.append(node)
+            // The hook `setup` would overwrite what the folders have.
+            record.isSetUp = true
+            if node.folder != .original { notes.append(Self.note(on: node)) }
+        }
+        record.nodes = record.nodes.sorted(on: \.number)
+        try reporting(StateFile.save(record, layout))
+        for note in notes.isEmpty ? ["found no folder to take back"] : notes { console.note(note) }
+    }
+
+    /// Returns the record of a stopped node; nil if its folder is not one that a lost state file may have named.
+    private func node(_ number: Int) throws(Failure) -> NodeRecord? {
+        let path = layout.nodePath(NodeName.name(of: number))
+        let id = FolderOrigin(of: path) == .unrecorded ? try reporting(FolderIdentity.read(in: path)) : nil
+        guard let folder = number == plan.original ? .original : id else { return nil }
+        let made = InstalledFiles(in: path).roster?.nodes(in: plan).first { $0.number == number }
+        let role = FolderIdentity.role(in: path) ?? made?.role ?? plan.role(of: number)
+        let settings = plan.node(number, as: role, isPrivate: made?.isPrivateByRequest == true)
+        var node = NodeRecord(
+            number: number,
+            name: settings.name,
+            port: settings.port,
+            isPrivateByRequest: settings.isPrivateByRequest,
+            folder: folder,
+            intent: .stopped,
+            lastSpawn: SpawnID(0),
+            restarts: 0
+        )
+        node.role = role
+        // A job that runs again could overwrite the data that is being taken back.
+        node.isDone = settings.isJob
+        return node
+    }
+
+    private static func note(on node: NodeRecord) -> String {
+        let taken = "took \(node.name) back\(node.role.map { " as \($0.name)" } ?? "")"
+        guard node.isDone else { return "\(taken) with its data; the next `down` deletes it, too" }
+        return
+            "\(taken), and counts it as done. If the job had not finished, run it with: supervisor start \(node.name)"
+    }
+
+    private func converting<Value>(_ body: @autoclosure () throws(APIError) -> Value) throws(Failure) -> Value {
+        do {
+            return try body()
+        } catch {
+            throw Failure(error)
+        }
+    }
+}

@@ -111,9 +111,9 @@ package struct Layout: Equatable, Sendable {
         return parts.isEmpty ? "." : parts.joined(separator: "/")
     }
 
-    package func hasPoolFile(of name: String) -> Bool {
-        (try? FileInfo(at: "\(nodePath(name))/transactions.json")) != nil
-    }
+    package func poolPath(of name: String) -> String { "\(nodePath(name))/transactions.json" }
+
+    package func hasPoolFile(of name: String) -> Bool { (try? FileInfo(at: poolPath(of: name))) != nil }
 
     /// A node's standard output and standard error.
     package func logPath(of name: String) -> String { "\(nodePath(name))/node.log" }

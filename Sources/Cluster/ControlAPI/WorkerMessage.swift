@@ -7,7 +7,7 @@ package enum WorkerMessage: Equatable, Sendable {
     case register(WorkerRegistration)
     /// The peers linked and lost since the last report.
     case peers(joined: [String], left: [String])
-    case pool(PoolReport)
+    case pool(PoolReport, PoolDetails = PoolDetails())
     /// A message to a peer. The built-in node reports its messages in a ``MessageBatch``, which costs less.
     case sent(to: String, kind: String?, text: String)
     /// The worker is alive.
@@ -20,13 +20,15 @@ package enum WorkerMessage: Equatable, Sendable {
     case faultsApplied(revision: Int)
     /// The answer to ``SupervisorMessage/submit(request:message:)``.
     case submitted(request: Int, SubmissionResult)
+    /// The answer to ``MeshOrder/takeOver(_:)``. Without a failure, every transaction of the file is on the worker's disk.
+    case tookOver(path: String, failure: String?)
 
     package init(parsing bytes: some Sequence<UInt8>) throws(DocumentError) {
         let fields = try FieldReader(parsing: bytes)
         switch try fields.string("type") {
         case "register": self = .register(try WorkerRegistration(fields))
         case "peers": self = .peers(joined: try fields.strings("joined"), left: try fields.strings("left"))
-        case "pool": self = .pool(try PoolReport(fields))
+        case "pool": self = .pool(try PoolReport(fields), try PoolDetails(fields))
         case "sent":
             let kind = try fields.optional("kind", fields.string)
             self = .sent(to: try fields.string("to"), kind: kind, text: try fields.string("text"))
@@ -35,6 +37,8 @@ package enum WorkerMessage: Equatable, Sendable {
         case "synced": self = .synced(request: try fields.integer("request"))
         case "faults_applied": self = .faultsApplied(revision: try fields.integer("revision", in: 0...Int.max))
         case "submitted": self = .submitted(request: try fields.integer("request"), try SubmissionResult(fields))
+        case "took_over":
+            self = .tookOver(path: try fields.string("path"), failure: try fields.optional("failure", fields.string))
         default: throw fields.bad("type", "register, peers, pool, sent, heartbeat, synced, faults_applied or submitted")
         }
     }
@@ -48,8 +52,10 @@ package enum WorkerMessage: Equatable, Sendable {
                 "type": "peers", "joined": .array(joined.map(JSONValue.string)),
                 "left": .array(left.map(JSONValue.string)),
             ]
-        case .pool(let pool):
-            ["type": "pool", "transactions": .integer(pool.transactions), "fingerprint": .string(pool.fingerprint)]
+        case .pool(let pool, let details):
+            pool.message(with: details)
+        case .tookOver(let path, let failure):
+            ["type": "took_over", "path": .string(path), "failure": .optional(failure, JSONValue.string)]
         case .sent(let to, let kind, let text):
             ["type": "sent", "to": .string(to), "kind": .optional(kind, JSONValue.string), "text": .string(text)]
         case .traffic(let traffic):
@@ -73,6 +79,15 @@ package enum WorkerMessage: Equatable, Sendable {
 extension PoolReport {
     init(_ fields: FieldReader) throws(DocumentError) {
         self.init(transactions: try fields.integer("transactions"), fingerprint: try fields.string("fingerprint"))
+    }
+
+    fileprivate func message(with details: PoolDetails) -> JSONValue {
+        var members: JSONObject = [
+            "type": "pool", "transactions": .integer(transactions), "fingerprint": .string(fingerprint),
+        ]
+        members["file_bytes"] = details.fileBytes.map(JSONValue.integer)
+        if !details.problems.isEmpty { members["problems"] = .strings(details.problems) }
+        return .object(members)
     }
 }
 
@@ -101,15 +116,25 @@ package struct WorkerRegistration: Equatable, Sendable {
     package var pool: PoolReport
     /// Whether the worker answers ``SupervisorMessage/reportTraffic``.
     package var countsBytes: Bool
+    /// Whether the worker understands a ``MeshOrder``.
+    package var takesMeshOrders: Bool
 
-    package init(node: String, pid: Int, version: String, peers: [String], pool: PoolReport, countsBytes: Bool = false)
-    {
+    package init(
+        node: String,
+        pid: Int,
+        version: String,
+        peers: [String],
+        pool: PoolReport,
+        countsBytes: Bool = false,
+        takesMeshOrders: Bool = false
+    ) {
         self.node = node
         self.pid = pid
         self.version = version
         self.peers = peers
         self.pool = pool
         self.countsBytes = countsBytes
+        self.takesMeshOrders = takesMeshOrders
     }
 
     init(_ fields: FieldReader) throws(DocumentError) {
@@ -119,6 +144,7 @@ package struct WorkerRegistration: Equatable, Sendable {
         peers = try fields.strings("peers")
         pool = try PoolReport(fields)
         countsBytes = try fields.optional("counts_bytes", fields.bool) ?? false
+        takesMeshOrders = try fields.optional("mesh_orders", fields.bool) ?? false
     }
 
     var json: JSONValue {
@@ -126,6 +152,7 @@ package struct WorkerRegistration: Equatable, Sendable {
             "type": "register", "node": .string(node), "pid": .integer(pid), "version": .string(version),
             "peers": .array(peers.map(JSONValue.string)), "transactions": .integer(pool.transactions),
             "fingerprint": .string(pool.fingerprint), "counts_bytes": .bool(countsBytes),
+            "mesh_orders": .bool(takesMeshOrders),
         ]
     }
 }
@@ -149,6 +176,8 @@ package enum SupervisorMessage: Equatable, Sendable {
     /// Store and forward the transaction in this TRANSACTION message. Answered by
     /// ``WorkerMessage/submitted(request:_:)``.
     case submit(request: Int, message: String)
+    /// Only a worker that takes such orders gets one.
+    case mesh(MeshOrder)
     /// Close all links and exit.
     case shutdown
 
@@ -175,7 +204,10 @@ package enum SupervisorMessage: Equatable, Sendable {
         case "shutdown":
             self = .shutdown
         default:
-            throw fields.bad("type", "welcome, faults, report_messages, report_traffic, sync, submit or shutdown")
+            guard let order = try MeshOrder(fields) else {
+                throw fields.bad("type", "welcome, faults, report_messages, report_traffic, sync, submit or shutdown")
+            }
+            self = .mesh(order)
         }
     }
 
@@ -200,6 +232,8 @@ package enum SupervisorMessage: Equatable, Sendable {
             ["type": "sync", "request": .integer(request)]
         case .submit(let request, let message):
             ["type": "submit", "request": .integer(request), "message": .string(message)]
+        case .mesh(let order):
+            order.json
         case .shutdown:
             ["type": "shutdown"]
         }

@@ -46,7 +46,7 @@ final class Cluster {
     private(set) lazy var adding = Adding(parts, update, hooks, executor)
     private(set) lazy var shutdown = Shutdown(disposal, executor, parts.waiters) { [unowned self] in handle($0) }
     private var nodes: NodeRegistry { parts.nodes }
-    private lazy var disposal = Disposal(parts, store, platform)
+    private(set) lazy var disposal = Disposal(parts, store, platform)
     private lazy var executor = Executor(nodes, gate, parts.loop)
 
     init(_ parts: SharedParts, _ platform: any Platform, _ store: any NodeStore & IDStore, bootID: String) {
@@ -231,6 +231,9 @@ final class Cluster {
             nodes.name(node)
             parts.mesh.change { $0.add(node.settings) }
             parts.network.add(node.settings, node.aliases)
+            if node.settings.host == NodeSettings.sharedHost {
+                for other in nodes.all { other.driver.member?.send(.member(port: node.settings.port)) }
+            }
             // Nodes that apply faults themselves know their peers by address.
             if old.address != node.settings.address, !faults.current.isEmpty { handle(faults.current) }
             if parts.syncs.latest > 0 { node.driver.sync(request: parts.syncs.latest) }

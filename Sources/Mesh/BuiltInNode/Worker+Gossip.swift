@@ -14,7 +14,7 @@ extension Worker {
         case .dial(let dial, let address): open(dial, address)
         case .cancelDial(let dial): cancel(dial)
         case .send(let link, let message): send(message, on: link)
-        case .sendTransactions(let link, let ids): sendTransactions(ids, on: link)
+        case .sendTransactions(let link, let positions): sendTransactions(at: positions, on: link)
         case .close(let link, let closure): close(link, closure)
         case .peersChanged: hasPeersChanged = true
         case .notice(let notice): log.note(notice)
@@ -65,33 +65,6 @@ extension Worker {
         case .protocolViolation(let problem):
             log.write(.warn, "closing a link", ["problem": problem])
             carrier.close(.policyViolation, reason: problem)
-        }
-    }
-
-    // MARK: Transactions
-
-    /// Sends stored transactions to one peer until the link is congested. Reconciliation resumes once the link has
-    /// drained.
-    private func sendTransactions(_ ids: [TransactionID], on link: LinkID) {
-        guard let carrier = carrier(of: link) else { return }
-        for id in ids {
-            guard !carrier.isCongested else {
-                node.payloadSkipped(on: link)
-                return
-            }
-            guard let location = node.pool.location(of: id), location.isStored else { continue }
-            withUnsafeTemporaryAllocation(byteCount: Int(location.count), alignment: 1) { space in
-                do throws(SystemCallError) {
-                    try poolFile.read(location, into: space)
-                    metrics.copiesSent += 1
-                    let (head, text) = (MessageEncoder.missedTransactionHead, UnsafeRawBufferPointer(space))
-                    if faults != nil, sendImpaired(head, text, on: link) { return }
-                    if reports != nil { report(head, text, on: link) }
-                    carrier.sendTransaction(head, text)
-                } catch {
-                    log.write(.error, "cannot read transactions.json", ["error": "\(error)"])
-                }
-            }
         }
     }
 }

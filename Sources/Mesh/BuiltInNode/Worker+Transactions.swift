@@ -21,7 +21,8 @@ extension Worker: BatchShell {
     }
 
     func storeBatch() -> StoreResult {
-        do {
+        do throws(SystemCallError) {
+            if poolFile.failure == nil { try ensurePoolIsIntact() }
             return .stored(try poolFile.append(node.batch, settings.durability))
         } catch {
             poolFailed(error)
@@ -61,7 +62,7 @@ extension Worker: BatchShell {
             let answer: SubmissionAnswer
             switch item.outcome {
             case .new(let id, _): answer = failure.map { .rejected(.notStored($0)) } ?? .stored(id)
-            case .duplicate(let id): answer = failure.flatMap { notStored(id, $0) } ?? .duplicate(id)
+            case .duplicate(let id, let text): answer = answerToDuplicate(of: id, text, failure: failure)
             case .rejected(let rejection): answer = .rejected(rejection)
             }
             switch submitter {
@@ -73,66 +74,25 @@ extension Worker: BatchShell {
                 holdIfAhead(link)
             case .request(let number):
                 waiting.removeValue(forKey: number)?.answer(answer, worker: self)
+            case .handover:
+                handovers.first?.count(answer)
             }
         }
         if failure == nil { metrics.count(node.batch) }
     }
 
-    /// Returns the answer to a duplicate whose original is in the same failed batch.
-    private func notStored(_ id: TransactionID, _ failure: String) -> SubmissionAnswer? {
-        node.pool.location(of: id)?.isStored == true ? nil : .rejected(.notStored(failure))
-    }
-}
-
-/// Synchronises the pool file, and recovers from failed writes.
-extension Worker {
-    /// Time between a write and the synchronisation that follows.
-    private static let synchroniseAfter: Duration = .milliseconds(50)
-    /// Pause between two attempts to recover.
-    private static let recoveryPause: Duration = .seconds(1)
-
-    /// Schedules a synchronisation of the pool file, unless an early enough one is scheduled already.
-    func armSynchronisation() {
-        guard settings.durability == .normal else { return }
-        let isDue = poolFile.isSynchronisationDue
-        if let synchroniseTimer {
-            guard isDue else { return }
-            loop.cancel(synchroniseTimer)
+    /// Acknowledges a duplicate only if its original is in the file, with the same numbers.
+    private func answerToDuplicate(of id: TransactionID, _ text: Range<Int>, failure: String?) -> SubmissionAnswer {
+        guard let location = node.pool.location(of: id), location.isStored, !problems.isPoolDisplaced else {
+            return .rejected(.notStored(failure ?? "it is not in transactions.json"))
         }
-        synchroniseTimer = loop.schedule(after: isDue ? .zero : Self.synchroniseAfter) { [unowned self] in
-            synchroniseTimer = nil
-            do throws(SystemCallError) {
-                if try poolFile.synchroniseInBackground() { armSynchronisation() }
-            } catch {
-                poolFailed(error)
-            }
-        }
-    }
-
-    /// Schedules a recovery of the pool file. Until the recovery succeeds, the node is unhealthy and rejects
-    /// transactions.
-    ///
-    /// - Parameter earlier: the previous failure, which is in the log already.
-    func poolFailed(_ error: SystemCallError, after earlier: SystemCallError? = nil) {
-        guard recoveryTimer == nil else { return }
-        // Log each cause once, not at every attempt.
-        if error.code != earlier?.code {
-            log.write(.error, "cannot write transactions.json", ["error": "\(error)"])
-        }
-        recoveryTimer = loop.schedule(after: Self.recoveryPause) { [unowned self] in
-            recoveryTimer = nil
-            recoverPool()
-        }
-    }
-
-    private func recoverPool() {
-        let earlier = poolFile.failure
-        do throws(SystemCallError) {
-            try poolFile.recover()
-            log.write(.info, "transactions.json can be written again")
-            node.poolBecameWritable(now: loop.now)
+        do {
+            let stored = try poolFile.read(at: location.offset, count: Int(location.count))
+            let conflict = NumberConflict.find(in: node.batch.bytes[text], stored: stored)
+            return conflict.map { .rejected(.numberConflict($0)) } ?? .duplicate(id)
         } catch {
-            poolFailed(error, after: earlier)
+            poolCannotBeRead(error)
+            return .rejected(.notStored("transactions.json: \(error)"))
         }
     }
 }
@@ -158,6 +118,7 @@ enum SubmissionAnswer {
         case .stored, .duplicate: 200
         case .rejected(.notStored): 503
         case .rejected(.tooLarge): 413
+        case .rejected(.numberConflict): 409
         case .rejected: 400
         }
     }

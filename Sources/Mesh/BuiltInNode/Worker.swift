@@ -8,10 +8,11 @@ import WebSocket
 import WireModel
 
 // The program `node-worker`. Worker passes the events of its connections to a GossipNode (Worker+Connections), carries
-// out the node's actions (Worker+Gossip), and stores each turn's transactions (Worker+Transactions).
+// out the node's actions (Worker+Gossip), stores each turn's transactions (Worker+Transactions), and streams stored ones to
+// peers that lack them (Worker+Transfers).
 //
 //     Start/            reads the command line and the settings, and runs the worker
-//     Pool/             keeps the transactions in transactions.json
+//     Pool/             keeps the transactions in transactions.json; Worker+Pool schedules its work
 //     HTTPServer/       answers HTTP requests, among them those for health and metrics
 //     HTTPLinks/        carries links over HTTP instead of WebSocket
 //     AccessControl/    refuses web pages, and strangers in a mesh with a secret
@@ -33,7 +34,13 @@ final class Worker {
     let accessPolicy: AccessPolicy?
     let started: Instant
     var node: GossipNode
+    let folder: PoolFolder
     var poolFile: PoolFile
+    var problems = NodeProblems()
+    /// The pools of removed nodes that this node has yet to take over, oldest first.
+    var handovers: [Handover] = []
+    /// Nil unless a supervisor has started the node.
+    var cluster: ClusterMark?
     var supervisor: SupervisorLink?
     /// The pending dials by connection, and the connection of each pending dial.
     var dials: [UInt64: PendingDial] = [:]
@@ -80,10 +87,17 @@ final class Worker {
     /// How long to wait for links to close when the node stops.
     private static let stopGrace: Duration = .seconds(1)
 
-    init(_ settings: WorkerSettings, loop: EventLoop, node: GossipNode, poolFile: consuming PoolFile) {
+    init(
+        _ settings: WorkerSettings,
+        loop: EventLoop,
+        node: GossipNode,
+        folder: consuming PoolFolder,
+        poolFile: consuming PoolFile
+    ) {
         self.settings = settings
         self.loop = loop
         self.node = node
+        self.folder = folder
         self.poolFile = poolFile
         log = Log(level: settings.logLevel)
         requestGuard = RequestGuard(settings)
@@ -94,7 +108,11 @@ final class Worker {
         awaitsFaults = settings.awaitsFaults
         transport.delegate = self
         transport.turnEnds = { [unowned self] in endTurn() }
-        transport.report = { [log] in log.write(.warn, $0) }
+        transport.report = { [unowned self] problem in
+            log.write(.warn, problem)
+            problems.noteIncident(problem, now: self.loop.now)
+        }
+        problems.keptEdits = self.folder.keptEdits
     }
 
     /// Creates the worker of a node with its own event loop, and loads the pool.
@@ -109,12 +127,14 @@ final class Worker {
             ),
             seed: random.next()
         )
-        var pool = try PoolLoader(path: settings.folder + "/transactions.json").load(into: &node)
+        let folder = try PoolFolder(locking: settings.folder)
+        var pool = try PoolLoader(path: folder.poolPath).load(into: &node)
+        pool.file.makeCopy(in: folder.targetFolder)
         let repair = pool.repair.take()
         // Create the loop after loading the pool, since its clock starts here. Otherwise the first dials would time out
         // at once after a long load.
         let loop = try WorkerFailure.callingSystem(try EventLoop())
-        self.init(settings, loop: loop, node: node, poolFile: pool.file)
+        self.init(settings, loop: loop, node: node, folder: folder, poolFile: pool.file)
         for remark in settings.remarks {
             log.write(.warn, "odd line in .env", ["line": "\(remark.line)", "reason": remark.reason])
         }
@@ -147,6 +167,7 @@ final class Worker {
             ["node": settings.name, "address": settings.address?.text ?? "none", "transactions": "\(node.pool.count)"]
         )
         if let failure = poolFile.failure { poolFailed(failure) }
+        checkPoolRegularly()
         if !awaitsFaults { execute(node.start(now: loop.now)) }
     }
 
@@ -171,6 +192,8 @@ final class Worker {
         guard !isStopping else { return }
         isStopping = true
         log.write(.info, "stopping", ["reason": reason])
+        checkPool()
+        supervisor?.reportPool()
         transport.stopListening()
         sendReportsNow()
         for link in node.links.all { carrier(of: link.id)?.close(.goingAway) }
@@ -185,8 +208,9 @@ final class Worker {
 
     /// Synchronises the pool file after the loop has ended.
     func finish() {
-        do {
+        do throws(SystemCallError) {
             try poolFile.synchronise()
+            try ensurePoolIsIntact()
             log.write(.info, "stopped", ["transactions": "\(node.pool.count)"])
         } catch {
             log.write(.error, "cannot synchronise transactions.json", ["error": "\(error)"])
@@ -197,12 +221,14 @@ final class Worker {
 
     private func endTurn() {
         if !node.batch.isEmpty { commitTransactions() }
+        continueHandover()
         if hasPeersChanged {
             hasPeersChanged = false
             supervisor?.peersChanged()
         }
+        let nextPiece = min(continueTransfers(), handovers.isEmpty ? .distantFuture : loop.now)
         log.flush()
-        gossipTimer.set(to: isStopping ? .distantFuture : node.nextDeadline)
+        gossipTimer.set(to: isStopping ? .distantFuture : min(node.nextDeadline, nextPiece))
     }
 }
 

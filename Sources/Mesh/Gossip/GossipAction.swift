@@ -1,4 +1,3 @@
-import Hashing
 import WebSocket
 
 /// Something that the state machine asks the shell to do. The shell carries out actions in order.
@@ -9,8 +8,8 @@ package enum GossipAction: Equatable, Sendable {
     case cancelDial(DialID)
     /// Send a text message.
     case send(LinkID, [UInt8])
-    /// Send these stored transactions in order, until the link is congested.
-    case sendTransactions(LinkID, [TransactionID])
+    /// Send the stored transactions at these ascending positions of the ``PoolIndex``.
+    case sendTransactions(LinkID, positions: [Int])
     /// Close a link after all queued messages have been sent.
     case close(LinkID, LinkClosure)
     /// Tell the supervisor that the list of peers has changed.

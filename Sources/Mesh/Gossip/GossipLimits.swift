@@ -22,13 +22,10 @@ package struct GossipLimits: Sendable {
     /// Requested transactions that are remembered until they arrive. In a partial mesh, the same limit holds for
     /// announced transactions and for pending announcements.
     package var maxWanted = 8192
-    /// Transactions sent in answer to one message, in addition to as many as the message listed. The next round brings
-    /// the rest.
-    package var transactionsPerAnswer = 2048
-
-    /// Ranges answered within ``answerWindow``. The next round compares the rest.
-    package var answersPerWindow = 1024
-    package var answerWindow: Duration = .milliseconds(100)
+    /// Bytes of a transfer that the node sends to one peer before it turns to its other connections.
+    package var pieceBytes = 128 * 1024
+    /// Ranges and transactions that one transfer may visit beyond twice the pool's size.
+    package var spareVisits = 1024
 
     /// Pause before the first redial, which doubles up to ``maxRedialPause``. The pause is short, since nodes that
     /// start together dial each other before they listen, and a refused connection costs next to nothing.
@@ -64,8 +61,11 @@ package struct GossipLimits: Sendable {
     package var maxSuspectDigestInterval: Duration = .seconds(1)
     /// Pause between comparisons with a random peer while the pool does not change.
     package var idleDigestInterval: Duration = .seconds(10)
-    /// How long a reconciliation may make no progress before another one may start.
+    /// How long a reconciliation may make no progress before another one may start. Each transaction that the node lacks
+    /// adds ``sessionTimePerTransaction``, up to ``maxSessionTimeout``.
     package var sessionTimeout: Duration = .milliseconds(250)
+    package var sessionTimePerTransaction: Duration = .microseconds(10)
+    package var maxSessionTimeout: Duration = .seconds(3)
     /// How long to wait for the answer to WANT before asking another peer.
     package var wantTimeout: Duration = .seconds(1)
     /// Time to gather transactions of naive peers before announcing them to native ones.

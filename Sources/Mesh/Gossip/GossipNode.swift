@@ -8,7 +8,7 @@ import WebSocket
 //     Links/                    HANDSHAKE identifies the peer of each link; LinkTable keeps one link to each
 //     Messages/                 reads and writes the messages
 //     Transactions/             checks the transactions of a turn, and adds them to the PoolIndex
-//     AntiEntropy/              compares pools, to find what a push has missed
+//     AntiEntropy/              compares pools, and streams to each peer what it lacks
 //     FullMesh/, PartialMesh/   choose peers, and whom to push to; GossipNode+Topology calls one or the other
 
 /// A node of the mesh, as a state machine. It decides whom to dial, what to send, and which transactions are new.
@@ -60,12 +60,14 @@ package struct GossipNode: Sendable {
     /// The open links and the peers at their other ends.
     package internal(set) var links: LinkTable
     /// The identities of the stored transactions.
-    package internal(set) var pool = PoolIndex()
+    package internal(set) var pool: PoolIndex
     /// The transactions that arrived in the current turn of the loop.
     package internal(set) var batch = TransactionBatch()
     var reader: MessageReader
     var validator: TransactionValidator
     var antiEntropy: AntiEntropy
+    /// What the node still has to send to peers that lack transactions.
+    var transfers: [LinkID: Transfer] = [:]
     /// Decides which node forwards transactions between nodes that are not linked.
     var relays: Relays
     /// The node's place in a partial mesh; nil in a full one.
@@ -84,6 +86,7 @@ package struct GossipNode: Sendable {
         self.settings = settings
         addresses = AddressBook(limits: settings.limits)
         links = LinkTable(own: settings.identity)
+        pool = PoolIndex(seed: seed)
         reader = MessageReader(limits: settings.limits)
         validator = TransactionValidator(limits: settings.limits)
         antiEntropy = AntiEntropy(limits: settings.limits)
@@ -185,6 +188,7 @@ package struct GossipNode: Sendable {
         addresses.sourceClosed(link, now: now)
         guard let (closed, lost) = links.remove(link) else { return actions }
         antiEntropy.linkClosed(link)
+        transfers[link] = nil
         return actions + linkClosed(closed, lost: lost, now: now)
     }
 

@@ -12,7 +12,10 @@ extension Verb {
         operands: "[ROLE] [COUNT]",
         operandCount: 0...2,
         options: [Add.isPrivate],
-        details: "The new nodes get the lowest free numbers. Returns when they have joined the mesh.",
+        details: """
+            The new nodes get the lowest free numbers. Returns when they have joined the mesh, and says so if they are still
+            fetching its transactions.
+            """,
         examples: [
             ("add", "one more node"), ("add 2 --private", "two nodes that accept no connections"),
             ("add peer 2", "two nodes of the role peer"),
@@ -27,7 +30,10 @@ extension Verb {
         operands: "NODE…",
         operandCount: 1...1_000,
         options: [Remove.keep, Remove.force],
-        details: "Deletes the nodes' folders with everything in them.",
+        details: """
+            Deletes the nodes' folders with everything in them. A running node first hands its transactions over to another.
+            If a node cannot, its pool is kept until `down`, and the command says how to send it again.
+            """,
         examples: [
             ("remove node-3", "stop node-3 and delete its folder"),
             ("remove 4 5 --keep", "remove two nodes, but keep their folders"),
@@ -101,9 +107,11 @@ enum Remove {
             names.removeAll(where: ordered.contains)
         }
         for node in names {
+            var kept: [KeptPool] = []
             try report.note(node) { () throws(Failure) in
-                try client.remove(node, keepsFolder: keeps, isForced: isForced)
+                kept = try client.remove(node, keepsFolder: keeps, isForced: isForced).keptPools
             }
+            report.keptPools += kept
         }
         try report.show(invocation)
     }

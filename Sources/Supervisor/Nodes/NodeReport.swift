@@ -12,6 +12,8 @@ struct NodeReport {
     private(set) var failures: [(node: String, failure: Failure)] = []
     /// The cluster after a start or a restart.
     var status: ClusterStatus?
+    /// The pools that removed nodes could not hand over.
+    var keptPools: [KeptPool] = []
     private var news: ChangeNews?
 
     init(_ done: [String], _ participle: String) {
@@ -48,7 +50,9 @@ struct NodeReport {
         let results: [Failure?]
         do throws(Failure) {
             let bytes = try client.request(call(list), lacking: "not all nodes are \(participle)")
-            results = try ControlClient.read(ListAnswer(parsing: bytes)).errors.map { $0.map { Failure($0) } }
+            let answer = try ControlClient.read(ListAnswer(parsing: bytes))
+            keptPools += answer.keptPools
+            results = answer.errors.map { $0.map { Failure($0) } }
         } catch {
             results = nodes.map { _ in ignoringTimeout && error.exitCode == .timedOut ? nil : error }
         }
@@ -75,7 +79,7 @@ struct NodeReport {
         } else if !done.isEmpty {
             invocation.console.note("\(participle) \(ReadableText.list(done))\(news?.suffix(for: done) ?? "")")
         }
-        for note in notes { invocation.console.note(note) }
+        for note in notes + keptPools.map(\.text) { invocation.console.note(note) }
         guard let first = failures.first?.failure else { return }
         if done.isEmpty, failures.allSatisfy({ $0.failure == first }) { throw first }
         let lines = failures.map { node, failure in
@@ -101,10 +105,12 @@ struct NodeReport {
         }
         let named = Set(done + failures.map(\.node))
         let updated = status?.nodes.filter { named.contains($0.name) }.flatMap(\.updated)
-        return [
+        var members: JSONObject = [
             "nodes": .array(done.map(JSONValue.string)), "failed": .array(failed),
             "updated": .strings(Set(updated ?? []).sorted()),
             "unapplied_configuration": .optional(status?.unappliedConfiguration, JSONValue.string),
         ]
+        if !keptPools.isEmpty { members["kept_pools"] = .array(keptPools.map(\.json)) }
+        return .object(members)
     }
 }

@@ -29,22 +29,43 @@ package struct NodeRoster: Equatable, Sendable {
         .joined(separator: "\t")
     }
 
-    /// Returns the settings that a plan gives these nodes. Skips entries that are damaged.
+    package var numbers: [Int] { runs.flatMap(\.numbers) }
+
+    /// Returns the settings that a plan gives these nodes.
     package func nodes(in plan: ClusterPlan) -> [NodeSettings] {
-        text.split(separator: "\t").flatMap { entry -> [NodeSettings] in
+        runs.flatMap { run in
+            run.numbers.map { number in
+                let role = run.role.map { NodeRole($0.name, index: number - $0.offset) }
+                var node = plan.node(number, as: role, isPrivate: run.isPrivate)
+                if let id = run.id { node.id = .known(id) }
+                return node
+            }
+        }
+    }
+
+    private struct Run {
+        let numbers: ClosedRange<Int>
+        let isPrivate: Bool
+        let role: (name: String, offset: Int)?
+        let id: String?
+    }
+
+    /// The entries of the text, without those that are damaged.
+    private var runs: [Run] {
+        text.split(separator: "\t").compactMap { entry in
             let parts = entry.split(separator: "=", maxSplits: 1)
             let head = (parts.first ?? "").split { $0 == "@" || $0 == ":" }
             let isPrivate = head.first?.last == "p"
             let ends = (head.first ?? "").dropLast(isPrivate ? 1 : 0).split(separator: "-")
                 .compactMap { NodeName.number(in: String($0)) }
-            guard let first = ends.min(), let last = ends.max() else { return [] }
+            guard let first = ends.min(), let last = ends.max() else { return nil }
             let offset = head.count == 3 ? Int(head[2]).flatMap { $0.magnitude < ConfigLimits.nodes ? $0 : nil } : nil
-            return (first...last).map { number in
-                let role = offset.map { NodeRole(String(head[1]), index: number - $0) }
-                var node = plan.node(number, as: role, isPrivate: isPrivate)
-                if parts.count == 2 { node.id = .known(String(parts[1])) }
-                return node
-            }
+            return Run(
+                numbers: first...last,
+                isPrivate: isPrivate,
+                role: offset.map { (String(head[1]), $0) },
+                id: parts.count == 2 ? String(parts[1]) : nil
+            )
         }
     }
 }

@@ -29,7 +29,7 @@ package struct SavedPools {
 
     /// Moves the copy into the folder of a node that does not run, and keeps the content that it replaces.
     package func restore(_ node: String) throws(SystemCallError) {
-        let (saved, pool) = (path(node, Self.savedSuffix), "\(layout.nodePath(node))/transactions.json")
+        let (saved, pool) = (path(node, Self.savedSuffix), layout.poolPath(of: node))
         let present = try FileInfo.ifExists(at: pool, followingLinks: true)
         if present != nil { try copy(pool, to: path(node, Self.replacedSuffix), mode: 0o600) }
         try copy(saved, to: Directory.resolved(pool), mode: present?.mode ?? 0o644)

@@ -77,6 +77,7 @@ package struct NodeNames: Equatable, Sendable {
     package var takenBack: [String]
     /// The nodes whose running processes an update replaces.
     package var restarted: [String]
+    package var keptPools: [KeptPool] = []
 
     package init(_ names: [String], skipped: [String] = [], takenBack: [String] = [], restarted: [String] = []) {
         self.restarted = restarted
@@ -91,6 +92,7 @@ package struct NodeNames: Equatable, Sendable {
         skipped = try fields.optional("skipped", fields.strings) ?? []
         takenBack = try fields.optional("taken_back", fields.strings) ?? []
         restarted = try fields.optional("restarted", fields.strings) ?? []
+        keptPools = try fields.keptPools()
     }
 
     package var json: JSONValue {
@@ -99,6 +101,7 @@ package struct NodeNames: Equatable, Sendable {
         ]
         if !takenBack.isEmpty { document["taken_back"] = .array(takenBack.map(JSONValue.string)) }
         if !restarted.isEmpty { document["restarted"] = .strings(restarted) }
+        if !keptPools.isEmpty { document["kept_pools"] = .array(keptPools.map(\.json)) }
         return .object(document)
     }
 }
@@ -107,9 +110,12 @@ package struct NodeNames: Equatable, Sendable {
 package struct ListAnswer: Sendable {
     /// For each node of the list, why the request has failed; nil if it has succeeded.
     package let errors: [APIError?]
+    package let keptPools: [KeptPool]
 
     package init(parsing bytes: [UInt8]) throws(DocumentError) {
-        errors = try FieldReader(parsing: bytes).objects("nodes").map { answer throws(DocumentError) in
+        let answers = try FieldReader(parsing: bytes).objects("nodes")
+        keptPools = Array(try answers.map { answer throws(DocumentError) in try answer.keptPools() }.joined())
+        errors = try answers.map { answer throws(DocumentError) in
             answer.has("error") ? try APIError(answer) : nil
         }
     }

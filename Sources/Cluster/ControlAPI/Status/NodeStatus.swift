@@ -41,6 +41,10 @@ package struct NodeStatus: Equatable, Sendable {
     package var peers: [String]?
     /// The number of transactions in the node's pool; nil if unknown.
     package var transactions: Int?
+    /// The number of transactions that a peer had when the node linked with it; nil once the node has as many.
+    package var catchingUpTo: Int?
+    /// What the node itself knows to be wrong, in sentences for people.
+    package var problems: [String] = []
     /// Whether the pool is unknown because its file still holds `[]` after the program has received a transaction.
     package var hasStoredNothing = false
     /// The number of restarts by policy.
@@ -120,6 +124,8 @@ package struct NodeStatus: Equatable, Sendable {
         downlinkBytesPerSecond = try fields.optionalInteger("downlink_bytes_per_second", in: NetworkPlace.rates)
         peers = try fields.optional("peers", fields.strings)
         transactions = try fields.optionalInteger("transactions")
+        catchingUpTo = try fields.optionalInteger("catching_up_to")
+        problems = try fields.optional("problems", fields.strings) ?? []
         isSlowToStart = try fields.optional("slow_start", fields.bool) ?? false
         hasStoredNothing = try fields.optional("stored_nothing", fields.bool) ?? false
         restarts = try fields.integer("restarts")
@@ -166,6 +172,8 @@ package struct NodeStatus: Equatable, Sendable {
         members["done"] = isJob ? .bool(isDone) : .none
         if !published.isEmpty { members["published"] = .publishedPorts(published) }
         if !waitsFor.isEmpty { members["waits_for"] = .strings(waitsFor) }
+        members["catching_up_to"] = catchingUpTo.map(JSONValue.integer)
+        if !problems.isEmpty { members["problems"] = .strings(problems) }
         if isSlowToStart { members["slow_start"] = .bool(true) }
         members["nat"] = nat.map { .string($0.rawValue) }
         members["gateway"] = gateway.map(JSONValue.string)

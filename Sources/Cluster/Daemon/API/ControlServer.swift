@@ -29,7 +29,7 @@ final class ControlServer: ConnectionDelegate {
         eventStreams = EventStreams(parts.loop)
         logStreams = LogStreams(parts.layout, parts.loop)
         memory = MemoryTrimmer(parts.loop)
-        status = StatusReport(parts, cluster.platform, cluster.hooks, cluster.comparer)
+        status = StatusReport(parts, cluster.platform, cluster.hooks, cluster.comparer, cluster.disposal.handovers)
         page = PageListener(directory: parts.layout.directory)
         page.moved = { [unowned cluster] address, note in
             cluster.page = address

@@ -16,15 +16,17 @@ final class StatusReport {
     private let hooks: Hooks
     private let startedAt: Instant
     private let comparer: Comparer
+    private let handovers: Handovers
     private var nodes: [Node] { parts.nodes.all }
     private var network: Network { parts.network }
 
-    init(_ parts: SharedParts, _ platform: any Platform, _ hooks: Hooks, _ comparer: Comparer) {
+    init(_ parts: SharedParts, _ platform: any Platform, _ hooks: Hooks, _ comparer: Comparer, _ handovers: Handovers) {
         self.parts = parts
         self.platform = platform
         self.hooks = hooks
         startedAt = parts.loop.now
         self.comparer = comparer
+        self.handovers = handovers
     }
 
     /// Whether the counts of bytes are cheap enough for every status. `up`, `add` and `down` do without them.
@@ -69,6 +71,13 @@ final class StatusReport {
             + "to rename them, give their role hostname: \"{{name}}\""
     }
 
+    /// Returns each problem once, with the nodes that have it.
+    private static func notes(onProblemsOf nodes: [NodeStatus]) -> [String] {
+        nodes.flatMap(\.problems).distinct.map { problem in
+            "\(NodeName.text(of: nodes.filter { $0.problems.contains(problem) }.map(\.name))): \(problem)"
+        }
+    }
+
     private func status(of node: Node) -> NodeStatus {
         var status = node.status()
         let admission = parts.nodes.admission
@@ -97,7 +106,7 @@ final class StatusReport {
             role.name.map { ClusterStatus.Role($0, after: role.after, isJob: role.isJob) }
         }
         status.mesh.blocked = hooks.blockedCount
-        status.notes = parts.plan.warnings
+        status.notes = Self.notes(onProblemsOf: status.nodes) + parts.plan.warnings + handovers.notes
         network.describe(in: &status)
         platform.describe(in: &status)
         // In a partial mesh, other links may have replaced the lost ones.

@@ -11,6 +11,7 @@ final class MeshWatch {
     private let waiters: Waiters
     private lazy var timer = DeadlineTimer(waiters.loop) { [waiters] in waiters.hasChanged = true }
     private lazy var table = KernelLinks(self, nodes, network.book, waiters.loop)
+    private lazy var introductions = Introductions(self, nodes, waiters.loop)
     private var kernel: KernelLinks? { current.isObserved && !network.hasWire && !isFrozen ? table : nil }
     private var readyCount = 0
     /// Set when the cluster goes down. The links that end then say nothing about the shape of the mesh.
@@ -37,6 +38,7 @@ final class MeshWatch {
         if isFrozen { return }
         current.advance(to: waiters.loop.now, hasDatagrams: network.hasDatagrams)
         timer.set(to: current.deadline)
+        introductions.advance()
     }
 
     func progress(during hook: String?) -> MeshProgress { current.progress(during: hook) }

@@ -12,7 +12,10 @@ final class Drivers {
     let mesh: MeshWatch
     let network: Network
     let messages: MessageLog
+    let events: EventLog
     let transport: Transport
+    /// Identifies the cluster on this machine. It is the inode of its directory, so it outlasts a move and a daemon.
+    let clusterID: String
     /// Nil unless the plan has programs whose pools are read from their files.
     let pools: ProgramPools?
     /// The control socket, as seen from the folder of a node.
@@ -31,7 +34,10 @@ final class Drivers {
         mesh = parts.mesh
         network = parts.network
         messages = parts.messages
+        events = parts.events
         self.transport = transport
+        let directory = try FileInfo(at: parts.layout.directory).identity
+        clusterID = "\(directory.device)-\(directory.inode)"
         maelstrom = parts.plan.maelstrom
         pools = parts.plan.observesLinks && maelstrom == nil ? try ProgramPools(loop: parts.loop) : nil
         socketPath = SocketPlace(parts.layout).pathInNodes

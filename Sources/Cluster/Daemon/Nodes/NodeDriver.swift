@@ -55,6 +55,8 @@ protocol NodeDriver: AnyObject {
 
     // MARK: Requests
 
+    /// Nil unless the node reports its own pool.
+    var member: MeshMember? { get }
     var intake: Intake { get }
     /// Passes on what a client has submitted, and answers with its identity.
     func submit(_ submission: Submission, answer: @escaping Answer) throws(APIError)
@@ -73,6 +75,7 @@ extension NodeDriver {
     var isHealthChecked: Bool { true }
     var traffic: TrafficPoll<PeerTraffic>? { nil }
     func requestTraffic() {}
+    var member: MeshMember? { nil }
 
     // Unless a program reports itself, the wire applies the faults and reports the messages, for all nodes at once.
     var isOutdated: Bool { false }

@@ -10,20 +10,28 @@ final class Disposal {
     let store: any NodeStore
     let platform: any Platform
     let events: EventLog
+    let handovers: Handovers
     /// The folders that removed nodes have left against the request, each with the reason, by the node's name.
     private(set) var leftBehind: [String: String] = [:]
 
     init(_ parts: SharedParts, _ store: any NodeStore, _ platform: any Platform) {
         nodes = parts.nodes
         events = parts.events
+        handovers = Handovers(parts)
         self.store = store
         self.platform = platform
     }
 
     func finishRemoval(of node: Node) {
         platform.release(node)
+        do throws(SystemCallError) {
+            try handovers.begin(node)
+            leftBehind[node.name] = node.keepsFolder ? nil : deleteFolder(of: node)?.problem
+        } catch {
+            leftBehind[node.name] = "\(node.folderPath): its pool could not be kept elsewhere: \(error)"
+            node.keepFolder()
+        }
         if node.keepsFolder { DaemonLog.noting { try store.markAsKept(node.stored) } }
-        leftBehind[node.name] = node.keepsFolder ? nil : deleteFolder(of: node)?.problem
         nodes.forget([node])
         events.record(.nodeRemoved, node: node.name, message: "\(node.name): removed")
     }

@@ -144,7 +144,7 @@ struct NodeRequests {
         }
     }
 
-    /// Runs the hook `removed`, then stops the node and deletes its folder.
+    /// Runs the hook `removed`, then stops the node, hands its pool over, and deletes its folder.
     private func remove(_ node: Node, keepingFolder: Bool, isForced: Bool, done: @escaping Answer) {
         let tooLate = APIError(.conflict, "\(node.name) has been removed already")
         guard nodes[node.name] === node else { return done(.failure(tooLate)) }
@@ -159,8 +159,9 @@ struct NodeRequests {
                     : "Remove it anyway, and delete its data, with: \(command)"
                 return done(.failure(APIError(.conflict, "\(problem); \(node.name) was not removed\n\(advice)")))
             }
+            let handover = disposal.handovers.expect(node)
             executor.begin(.remove, for: [node])
-            answer(done) { outcomeOfRemoval(of: node, keepingFolder: keepingFolder) }
+            answer(done) { outcomeOfRemoval(of: node, handover, keepingFolder: keepingFolder) }
         }
     }
 
@@ -172,10 +173,14 @@ struct NodeRequests {
         }
     }
 
-    private func outcomeOfRemoval(of node: Node, keepingFolder: Bool) -> Result<JSONValue, APIError>? {
-        guard node.lifecycle.isRemoved else { return nil }
+    private func outcomeOfRemoval(of node: Node, _ handover: Handovers.Progress, keepingFolder: Bool) -> Result<
+        JSONValue, APIError
+    >? {
+        guard node.lifecycle.isRemoved, !handover.isAwaitingHeir else { return nil }
+        var removed = NodeNames([node.name])
+        if let pool = handover.kept { removed.keptPools = [pool] }
         let kept = node.keepsFolder && !keepingFolder ? "\(node.folderPath): \(Disposal.keptByOther)" : nil
-        guard let left = disposal.leftBehind[node.name] ?? kept else { return .success(NodeNames([node.name]).json) }
+        guard let left = disposal.leftBehind[node.name] ?? kept else { return .success(removed.json) }
         return .failure(APIError(.conflict, "\(node.name) is removed, but its folder was not deleted: \(left)"))
     }
 }

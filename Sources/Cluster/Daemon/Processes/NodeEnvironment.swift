@@ -1,5 +1,6 @@
 import ClusterConfig
 import ClusterFiles
+import ControlAPI
 import WireCalls
 
 /// Builds the environment of a node's process.
@@ -7,7 +8,10 @@ struct NodeEnvironment {
     /// The worker's settings, which nodes must not inherit from the user's shell.
     static let workerSettings = Set(
         NodeSettings.uninheritedVariables
-            + ["SUPERVISOR_SOCKET", "SUPERVISOR_FAULTS", ProcessMarker.variable, TemporaryRoot.clusterVariable]
+            + [
+                "SUPERVISOR_SOCKET", "SUPERVISOR_FAULTS", ProcessMarker.variable, TemporaryRoot.clusterVariable,
+                ClusterMark.variable,
+            ]
     )
 
     /// The variables that differ between any two terminals of a user, and the beginnings of such names. Of PATH, only the

@@ -76,7 +76,8 @@ final class NodeLink: ConnectionOwner {
         switch message {
         case .register: refuse("registered already")
         case .peers(let joined, let left): driver?.reported(joined: joined, left: left)
-        case .pool(let pool): driver?.reported(pool)
+        case .pool(let pool, let details): driver?.reported(pool, details)
+        case .tookOver(let path, let failure): driver?.member?.tookOver(path, failure: failure)
         case .sent(let peer, let kind, let text): try driver?.reported(message: text, kind: kind, to: peer)
         case .heartbeat: driver?.heartbeat()
         case .traffic(let counts): reported(counts)

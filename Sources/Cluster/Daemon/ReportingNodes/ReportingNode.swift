@@ -1,4 +1,6 @@
 import Basics
+import ClusterConfig
+import ClusterFiles
 import ControlAPI
 import DaemonNetwork
 import EventLoop
@@ -19,7 +21,7 @@ final class ReportingNode: NodeDriver {
     private let program: OwnProgram?
     private var link: NodeLink?
     private var peers = SortedSet<PeerName>()
-    private var pool: PoolReport?
+    private let own = MeshMember()
     private(set) var complaint: String?
     private(set) var lastSync = 0
 
@@ -37,9 +39,20 @@ final class ReportingNode: NodeDriver {
         var additions: NodeEnvironment.Additions =
             program == nil ? .init(defaults: Self.memoryTuning) : .init(fromFolderOf: node)
         additions.fixed["SUPERVISOR_SOCKET"] = drivers.socketPath
+        if program == nil { additions.fixed[ClusterMark.variable] = clusterMark.text }
         // Links that were opened before the welcome would escape faults and reports.
         if drivers.messages.isWatched || !faults.peers.isEmpty { additions.fixed["SUPERVISOR_FAULTS"] = "wait" }
         return additions
+    }
+
+    /// Includes the members that the node's files were made among, since its known peers may have been removed by now.
+    private var clusterMark: ClusterMark {
+        var ports = Set(drivers.nodes.all.map(\.planned.port))
+        for number in InstalledFiles(in: node.folderPath).roster?.numbers ?? []
+        where drivers.nodes[number: number] == nil {
+            ports.insert(node.configuration.plan.node(number).port)
+        }
+        return ClusterMark(id: drivers.clusterID, ports: node.settings.host == NodeSettings.sharedHost ? ports : [])
     }
 
     var usesTerminal: Bool { program != nil && node.settings.worker.usesTerminal }
@@ -58,6 +71,7 @@ final class ReportingNode: NodeDriver {
 
     func exited(_ status: ExitStatus) {
         link.take()?.retire()
+        own.linkChanged(to: nil)
         complaint = nil
         program?.exited(status)
     }
@@ -65,7 +79,13 @@ final class ReportingNode: NodeDriver {
     // MARK: Questions
 
     func describe(in status: inout NodeStatus) {
-        if link != nil { (status.peers, status.transactions) = (peers.elements.map(\.text), pool?.transactions) }
+        if link != nil {
+            status.peers = peers.elements.map(\.text)
+            status.transactions = own.pool?.transactions
+            status.problems = own.details.problems
+            // Another program may never fetch what it has missed.
+            if program == nil { status.catchingUpTo = own.catchingUpTo }
+        }
         if isObserved { status.peers = drivers.mesh.peers(of: node) }
         status.reason = program?.portProblem ?? complaint
     }
@@ -82,6 +102,7 @@ final class ReportingNode: NodeDriver {
 
     // MARK: Requests
 
+    var member: MeshMember? { own }
     var intake: Intake { link == nil ? .later : .stores }
 
     func submit(_ submission: Submission, answer: @escaping Answer) throws(APIError) {
@@ -122,20 +143,34 @@ final class ReportingNode: NodeDriver {
         (link, complaint) = (new, nil)
         new.welcome(faults, heartbeats: node.settings.lifecycle.health?.interval, reportRate: reportRate)
         if lastSync > 0 { new.sync(request: lastSync) }
+        own.linkChanged(to: registration.takesMeshOrders ? new : nil)
+        reported(registration.pool, PoolDetails())
         reported(joined: registration.peers, left: peers.elements.map(\.text))
-        reported(registration.pool)
         node.readinessChanged(true)
     }
 
     func heartbeat() { node.heartbeat() }
     func answered() { node.report(.answered) }
 
-    func reported(_ pool: PoolReport) {
-        self.pool = pool
+    func reported(_ pool: PoolReport, _ details: PoolDetails) {
+        for problem in details.problems where !own.details.problems.contains(problem) {
+            drivers.events.record(.warning, node: node.name, message: "\(node.name): \(problem)")
+        }
+        own.reported(pool, details)
         drivers.mesh.change { $0.formation.poolReported(by: node.name, pool) }
     }
 
     func reported(joined: [String], left: [String]) {
+        for peer in left {
+            own.peerLeft(peer)
+            drivers.reporting[peer]?.own.peerLeft(node.name)
+        }
+        for peer in joined {
+            // Both ends are told, because the peer may have reported the link before this node had registered.
+            guard let other = drivers.reporting[peer], other.link != nil else { continue }
+            own.peerJoined(peer, with: other.own.pool)
+            other.own.peerJoined(node.name, with: own.pool)
+        }
         if isObserved { return drivers.mesh.checkLinksSoon() }
         drivers.mesh.change { mesh in
             for peer in left {
@@ -184,6 +219,7 @@ final class ReportingNode: NodeDriver {
     /// If the process is still running, it will connect again.
     func linkEnded() {
         link = nil
+        own.linkChanged(to: nil)
         // After the other events of this turn: the process may have exited, which makes this report superfluous.
         node.loop.schedule(at: node.loop.now) { [weak self, spawn = node.process?.spawn] in
             if let self, link == nil, node.process?.spawn == spawn { node.readinessChanged(false) }

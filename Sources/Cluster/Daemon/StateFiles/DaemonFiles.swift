@@ -13,6 +13,7 @@ struct DaemonFiles {
             // Interrupted writes leave temporary files.
             removeAll { $0.hasPrefix(".") && $0.hasSuffix(".tmp") }
             DaemonLog.noting { try SavedPools(layout).removeUseless() }
+            DaemonLog.noting { try RemovedPools(layout).paths().forEach(remove) }
             DaemonLog.noting {
                 for path in try OwnLogFiles(of: layout.daemonLogPath).paths { try File.remove(path) }
             }

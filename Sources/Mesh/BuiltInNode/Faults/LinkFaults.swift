@@ -104,6 +104,9 @@ struct LinkFaults {
         return .waits(until: due)
     }
 
+    /// Returns whether so many messages are delayed on a link that the remaining room should be left to pushes.
+    func isNearlyFull(_ link: LinkID) -> Bool { lines[link]?.bytes ?? 0 >= DelayLine.maxBytes * 3 / 4 }
+
     /// When the next delayed message is due, or the next hanging dial times out.
     var nextDeadline: Instant {
         let timeout = hanging.values.reduce(.distantFuture) { min($0, $1.until) }

@@ -18,6 +18,7 @@ extension Worker {
             "links": .number(JSONNumber(node.links.count)),
             "uptime_seconds": JSONNumber((loop.now - started).seconds).map(JSONValue.number) ?? .null,
             "problem": poolFile.failure.map { .string("\($0)") } ?? .null,
+            "problems": .strings(problemSentences),
         ]
     }
 

@@ -4,6 +4,9 @@ import Posix
 // The pool on disk. PoolLoader opens it at the start, and hands the worker a PoolFile.
 //
 //     PoolFile      appends transactions, synchronises them, and reads them back
+//     PoolCopy      its unnamed second copy, which survives whatever people do to the file
+//     PoolFolder    keeps other nodes out, and puts the pool back after somebody has changed the file
+//     PoolDownload  sends the file to a client
 //     PoolLoader    reads the file into the node, and repairs an end that a crash has torn
 //     PoolLines     the loader's fast path, for a file with one transaction per line
 //     PoolRewrite   its slow path, which converts JSON in any other layout
@@ -33,7 +36,11 @@ struct PoolFile: ~Copyable {
         let end: Int64
     }
 
-    private let file: FileDescriptor
+    private var file: FileDescriptor
+    /// Holds the bytes up to ``synchronisedEnd``.
+    private var copy = PoolCopy()
+    /// The file's metadata after this node's latest write; nil if another program seems to have written at the same time.
+    private var written: FileInfo?
     /// Offset after the last synchronised transaction; 0 in an empty pool.
     private var synchronisedEnd: Int64
     /// Bytes written after ``synchronisedEnd``, kept until they are on disk. After a failed synchronisation the kernel
@@ -50,6 +57,7 @@ struct PoolFile: ~Copyable {
     init(opened file: consuming FileDescriptor, end: Int64) {
         self.file = file
         synchronisedEnd = end
+        noteOwnWrite()
     }
 
     /// The offset of the next separator: after the last transaction, or 0 in an empty pool.
@@ -99,6 +107,8 @@ struct PoolFile: ~Copyable {
         try recent.withUnsafeBufferPointer { bytes throws(SystemCallError) in
             try file.writeAll(UnsafeRawBufferPointer(rebasing: UnsafeRawBufferPointer(bytes)[index...]), at: offset)
         }
+        noteOwnWrite()
+        if written?.sizeInBytes != end { written = nil }
     }
 
     /// Waits until every transaction is on the disk.
@@ -175,6 +185,8 @@ struct PoolFile: ~Copyable {
 
     private mutating func synchronised(upTo end: Int64) {
         let count = Int(end - synchronisedEnd)
+        if count > 0, !hasBraceBeforeRecent { written = nil }
+        copy.write(recent[..<count], at: synchronisedEnd)
         synchronisedEnd = end
         if count < recent.count {
             recent.removeFirst(count)
@@ -204,7 +216,8 @@ struct PoolFile: ~Copyable {
 
     /// Writes the end of the array after the last transaction, and removes any other bytes there.
     private mutating func closeArray() throws(SystemCallError) {
-        let size = try FileInfo(of: file, path: "transactions.json").sizeInBytes
+        defer { noteOwnWrite() }
+        let size = try FileInfo(of: file, path: Self.name).sizeInBytes
         // After a recovery that ran out of space the file is too short. Leave the torn line: writing the bracket at
         // `end` would create a gap, which is worse.
         guard size >= end else { return }
@@ -253,11 +266,6 @@ struct PoolFile: ~Copyable {
 
     // MARK: Reading
 
-    /// Reads a stored transaction into `space`, which must have room for it.
-    func read(_ location: TextLocation, into space: UnsafeMutableRawBufferPointer) throws(SystemCallError) {
-        try fill(UnsafeMutableRawBufferPointer(rebasing: space[..<Int(location.count)]), from: location.offset)
-    }
-
     /// Reads any part of the file up to ``end``.
     func read(at offset: Int64, count: Int) throws(SystemCallError) -> [UInt8] {
         var failure: SystemCallError?
@@ -273,10 +281,12 @@ struct PoolFile: ~Copyable {
         return bytes
     }
 
-    /// Reads synchronised bytes from the file and newer ones from ``recent``, since the kernel may have dropped those.
+    /// Reads synchronised bytes from the copy, since somebody may be editing the file. Reads newer ones from ``recent``,
+    /// since the kernel may have dropped those.
     private func fill(_ space: UnsafeMutableRawBufferPointer, from offset: Int64) throws(SystemCallError) {
         let stored = Int(min(Int64(space.count), max(0, synchronisedEnd - offset)))
-        try file.readAll(into: UnsafeMutableRawBufferPointer(rebasing: space[..<stored]), at: offset)
+        let older = UnsafeMutableRawBufferPointer(rebasing: space[..<stored])
+        if try !copy.read(into: older, at: offset) { try file.readAll(into: older, at: offset) }
         guard stored < space.count else { return }
         let start = Int(offset + Int64(stored) - synchronisedEnd)
         let rest = start..<start + space.count - stored
@@ -294,36 +304,87 @@ struct PoolFile: ~Copyable {
     /// need a new one.
     private static let trialBytes = 16 * 1024
 
+    static let name = "transactions.json"
     static let opening = Array("[\n".utf8)
     static let separator = Array(",\n".utf8)
     static let closing = Array("\n]\n".utf8)
     static let emptyArray = Array("[]\n".utf8)
 }
 
-/// The progress of one client's download. The client receives the pool as it was when the download began.
-struct PoolDownload {
-    private var offset: Int64 = 0
-    private let end: Int64
-    private(set) var isDone = false
+/// Notices the changes of other programs, and survives them.
+extension PoolFile {
+    /// Bytes that are compared at a time.
+    private static let comparedBytes: Int64 = 64 << 10
 
-    private static let pieceBytes = 64 * 1024
+    /// Why there is no second copy; nil if there is one.
+    var copyFailure: SystemCallError? { copy.failure }
 
-    /// - Parameter end: the offset after the last transaction. The download sends its own closing bracket, since the
-    ///   one in the file may be overwritten meanwhile.
-    init(end: Int64) {
-        self.end = end
+    /// Begins the second copy in a folder, unless the open file has been changed already.
+    mutating func makeCopy(in folder: String) {
+        if isOpenFileAsWritten { copy = PoolCopy(ofFirst: synchronisedEnd, of: file, in: folder) }
     }
 
-    /// Returns the next piece, or nil at the end.
-    mutating func next(from file: borrowing PoolFile) throws(SystemCallError) -> [UInt8]? {
-        guard !isDone else { return nil }
-        guard offset < end else {
-            isDone = true
-            return end == 0 ? PoolFile.emptyArray : PoolFile.closing
+    /// Returns whether the path leads to this file, with the content that this node has written.
+    mutating func isIntact(at path: String) throws(SystemCallError) -> Bool {
+        guard let found = try FileInfo.ifExists(at: path, followingLinks: true) else { return false }
+        if found == written { return true }
+        guard try found.identity == FileInfo(of: file, path: path).identity else { return false }
+        // `touch`, `chmod` and backup programs change only the metadata.
+        guard copy.exists ? hasOwnContent(size: found.sizeInBytes) : isOpenFileAsWritten else { return false }
+        written = found
+        return true
+    }
+
+    /// Writes the whole pool under a new name, and returns that file. It takes no time and no space, because the copy
+    /// becomes that file.
+    mutating func writeOut(to path: String) throws(SystemCallError) -> FileDescriptor {
+        if !copy.exists { makeCopy(in: File.split(path).folder) }
+        try copy.name(path, endingWith: recent + ending, at: synchronisedEnd)
+        // Some file systems have no permissions, and the pool matters more than they do.
+        try? File.setMode(of: path, to: FileInfo(of: file, path: Self.name).mode & 0o666 | 0o600)
+        let new = try File.open(path, .updating)
+        try new.lockAsPool(path)
+        return new
+    }
+
+    /// Continues in the result of ``writeOut(to:)``, which has taken the old file's place in a folder.
+    mutating func continueIn(_ new: consuming FileDescriptor, folder: String) throws(SystemCallError) {
+        running = nil
+        file = new
+        noteOwnWrite()
+        makeCopy(in: folder)
+        try flushToDisk()
+        try File.open(folder, .folder).synchronise()
+    }
+
+    /// Refuses appends until ``recover()`` succeeds, without a write to the file, which may be somebody else's now.
+    mutating func refuse(because error: SystemCallError) { failure = error }
+
+    private mutating func noteOwnWrite() { written = try? FileInfo(of: file, path: Self.name) }
+
+    /// Whether the open file has the size and the time of this node's latest write, wherever it is now.
+    private var isOpenFileAsWritten: Bool {
+        guard let written, let found = try? FileInfo(of: file, path: Self.name) else { return false }
+        return found.sizeInBytes == written.sizeInBytes && found.modifiedMilliseconds == written.modifiedMilliseconds
+    }
+
+    /// Whether the file still has the last synchronised transaction's brace, or else the first one's.
+    ///
+    /// If somebody truncates the file between a check and the write that follows it, that write restores the size and
+    /// leaves a hole. The metadata then show nothing.
+    private var hasBraceBeforeRecent: Bool {
+        let offset = max(synchronisedEnd - 1, Int64(Self.opening.count))
+        return (try? file.read(offset..<offset + 1)) == [UInt8(ascii: synchronisedEnd == 0 ? "{" : "}")]
+    }
+
+    /// A read that fails counts as a difference, because the other program may still be truncating the file.
+    private func hasOwnContent(size: Int64) -> Bool {
+        let endings = [ending, ending.dropLast()]
+        guard let ending = endings.first(where: { end + Int64($0.count) == size }) else { return false }
+        for start in stride(from: 0, to: end, by: Int(Self.comparedBytes)) {
+            let range = start..<min(end, start + Self.comparedBytes)
+            guard (try? file.read(range) == read(at: start, count: range.count)) == true else { return false }
         }
-        let count = Int(min(Int64(Self.pieceBytes), end - offset))
-        let piece = try file.read(at: offset, count: count)
-        offset += Int64(count)
-        return piece
+        return (try? file.read(end..<size)) == ending
     }
 }

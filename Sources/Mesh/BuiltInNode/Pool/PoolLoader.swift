@@ -215,6 +215,7 @@ struct PoolLoader {
     private func open(end: Int64) throws(WorkerFailure) -> PoolFile {
         // If the path is a link, this opens the file that it leads to, perhaps on a disk with more space.
         let file = try WorkerFailure.accessingFolder(try File.open(Directory.canonicalPath(path), .updating))
+        try WorkerFailure.locking(file, at: path)
         return PoolFile(opened: file, end: end)
     }
 

@@ -92,10 +92,9 @@ struct PoolRewrite {
         return stride(from: 0, to: size, by: Int(Self.pieceBytes)).map { $0..<min(size, $0 + Self.pieceBytes) }
     }
 
-    /// Copies by reading and writing, since a linked pool and its backup may be on different file systems.
     private func copy(_ original: borrowing FileDescriptor, to backup: borrowing FileDescriptor) throws(SystemCallError)
     {
-        for range in pieces { try backup.writeAll(try original.read(range)) }
+        try backup.write(first: info.sizeInBytes, of: original)
         try backup.synchronise()
         try File.open(File.split(path).folder, .folder).synchronise()
     }

@@ -1,6 +1,7 @@
 import Basics
 import ControlAPI
 import EventLoop
+import Gossip
 import Posix
 import Supervision
 import Transport
@@ -22,7 +23,7 @@ final class SupervisorLink {
     private var poolTimer: TimerID?
     /// The peers, in order, and the pool as last reported.
     private var reportedPeers: [String] = []
-    private var reportedPool: PoolReport?
+    private var reportedPool: WorkerMessage?
 
     private static let firstPause: Duration = .milliseconds(20)
     private static let maxPause: Duration = .milliseconds(500)
@@ -62,8 +63,8 @@ final class SupervisorLink {
         isOpen = true
         pause = Self.firstPause
         reportedPeers = Array(worker.node.peerNames.prefix(Self.namesPerMessage))
-        let pool = currentPool
-        reportedPool = pool
+        let pool = PoolReport(worker.node.pool.summary)
+        reportedPool = .pool(pool)
         send(
             .register(
                 WorkerRegistration(
@@ -72,11 +73,13 @@ final class SupervisorLink {
                     version: Version.current,
                     peers: reportedPeers,
                     pool: pool,
-                    countsBytes: true
+                    countsBytes: true,
+                    takesMeshOrders: true
                 )
             )
         )
         peersChanged()
+        reportPool()
     }
 
     func received(_ payload: UnsafeRawBufferPointer) {
@@ -89,8 +92,14 @@ final class SupervisorLink {
                 worker.joinWithFaults()
             case .faults(let faults): apply(faults)
             case .reportMessages(let rate): worker.reportMessages(perSecond: rate)
-            case .reportTraffic: send(.traffic(worker.traffic))
+            case .reportTraffic:
+                // `status` asks for the traffic, and should show the problems of this moment.
+                worker.checkPool()
+                reportPool()
+                send(.traffic(worker.traffic))
+            case .mesh(let order): carryOut(order)
             case .sync(let request):
+                worker.checkPool()
                 reportPool()
                 worker.sendReportsNow()
                 send(.synced(request: request))
@@ -106,6 +115,7 @@ final class SupervisorLink {
         if isOpen { worker.log.write(.warn, "lost the supervisor", ["reason": "\(end)"]) }
         isOpen = false
         connection = nil
+        worker.handovers = []
         worker.reportMessages(perSecond: nil)
         if let heartbeat { worker.loop.cancel(heartbeat) }
         heartbeat = nil
@@ -125,6 +135,17 @@ final class SupervisorLink {
     private func apply(_ faults: WorkerFaults) {
         worker.apply(faults)
         if let revision = faults.revision { send(.faultsApplied(revision: revision)) }
+    }
+
+    private func carryOut(_ order: MeshOrder) {
+        switch order {
+        case .member(let port): worker.cluster?.ports.insert(port)
+        case .takeOver(let order): worker.handovers.append(Handover(order))
+        case .dial(let address):
+            // A user who has emptied the list of known peers wants this node to dial nobody.
+            if worker.settings.knownPeers.isEmpty { return }
+            worker.execute(worker.node.redial([address], now: worker.loop.now))
+        }
     }
 
     private func submit(_ message: String, request: Int) {
@@ -176,20 +197,18 @@ final class SupervisorLink {
         }
     }
 
-    /// Reports the pool if it has changed.
-    private func reportPool() {
+    /// Reports the pool and the node's problems, if they have changed.
+    func reportPool() {
         guard isOpen else { return }
-        let pool = currentPool
-        guard pool != reportedPool else { return }
-        reportedPool = pool
-        send(.pool(pool))
-    }
-
-    private var currentPool: PoolReport {
-        PoolReport(
-            transactions: worker.node.pool.count,
-            fingerprint: worker.node.pool.summary.fingerprintText
+        let end = worker.poolFile.end
+        let details = PoolDetails(
+            fileBytes: end == 0 ? nil : Int(end) + PoolFile.closing.count,
+            problems: worker.problemSentences
         )
+        let report = WorkerMessage.pool(PoolReport(worker.node.pool.summary), details)
+        guard report != reportedPool else { return }
+        reportedPool = report
+        send(report)
     }
 
     /// Schedules the next heartbeat on a multiple of the interval. All workers on a machine then send heartbeats at the

@@ -30,8 +30,6 @@ struct AntiEntropy: Sendable {
     private var unfinished: Set<LinkID> = []
     /// Whether a comparison has brought new transactions since the last scheduled one.
     private var hasFoundMissing = false
-    /// The start of the current window, and the number of ranges answered in it.
-    private var answers: (windowStart: Instant, count: Int) = (.origin, 0)
     /// Whether the pool file cannot be written. Comparisons wait until it can, since the node could not store what they
     /// bring.
     private var isPoolUnwritable = false
@@ -122,11 +120,15 @@ struct AntiEntropy: Sendable {
 
     /// Claims the session for a comparison over this link.
     ///
+    /// - Parameter lacking: how many more transactions the peer has than this node.
     /// - Returns: false if the comparison has to wait, because another link has the session or the pool file cannot be
     ///   written.
-    mutating func claimSession(_ link: LinkID, now: Instant) -> Bool {
+    mutating func claimSession(_ link: LinkID, lacking: Int, now: Instant) -> Bool {
         if isPoolUnwritable { return false }
-        if let session, session.link != link, now - session.lastProgress < limits.sessionTimeout { return false }
+        // A silent peer may only be far away, and its transactions would then arrive twice. So the more the node lacks,
+        // the longer it waits.
+        let timeout = min(limits.sessionTimeout + limits.sessionTimePerTransaction * lacking, limits.maxSessionTimeout)
+        if let session, session.link != link, now - session.lastProgress < timeout { return false }
         session = (link, now)
         return true
     }
@@ -145,14 +147,6 @@ struct AntiEntropy: Sendable {
         guard !isPoolUnwritable else { return }
         unfinished.insert(link)
         poolChanged(now: now)
-    }
-
-    /// Counts an answer about a range against the rate limit; returns false if the limit is reached.
-    mutating func claimAnswer(now: Instant) -> Bool {
-        if now - answers.windowStart >= limits.answerWindow { answers = (now, 0) }
-        guard answers.count < limits.answersPerWindow else { return false }
-        answers.count += 1
-        return true
     }
 
     // MARK: What is due

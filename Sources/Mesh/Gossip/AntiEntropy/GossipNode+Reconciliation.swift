@@ -8,8 +8,11 @@ import Hashing
 ///
 /// A DIGEST compares the roots. Where a range differs, the node answers with the sixteen summaries below it or, once
 /// few enough identities are left, with the identities themselves (IDS). The receiver requests what it lacks (WANT)
-/// and sends what the other lacks. Every message stands on its own, so a lost link costs no state. A comparison that
-/// is postponed or cut short starts again with another DIGEST a moment later, until the pools are equal.
+/// and sends what the other lacks. Answers wait in a ``Transfer`` until the link has room, so a difference of any size
+/// takes only as many round trips as the tree has levels.
+///
+/// Every message stands on its own, so a lost link costs no state. A comparison that is postponed or cut short starts
+/// again with another DIGEST a moment later, until the pools are equal.
 extension GossipNode {
     // MARK: Comparing
 
@@ -19,10 +22,11 @@ extension GossipNode {
             antiEntropy.endSession(link)
             return []
         }
+        if postponeComparison(on: link) { return [] }
         // The node with fewer transactions leads, so that one that was away catches up from a single peer.
         if theirs.count < pool.count { return [.send(link, MessageEncoder.digest(pool.summary))] }
         // Comparisons with several peers at once would each find the same missing transactions.
-        guard antiEntropy.claimSession(link, now: now) else {
+        guard antiEntropy.claimSession(link, lacking: theirs.count - pool.count, now: now) else {
             antiEntropy.leaveUnfinished(link, now: now)
             return []
         }
@@ -39,48 +43,44 @@ extension GossipNode {
             return [.close(link, .protocolViolation("SUMMARIES below the deepest range"))]
         }
         antiEntropy.progressed(link, now: now)
-        var actions: [GossipAction] = []
-        for (digit, summary) in theirs.enumerated() {
-            let range = prefix.child(digit)
-            guard summary != pool.summary(of: range) else { continue }
-            // One message can cause sixteen answers, and each of those sixteen more.
-            guard antiEntropy.claimAnswer(now: now) else {
-                antiEntropy.leaveUnfinished(link, now: now)
-                break
-            }
-            actions.append(.send(link, answer(to: summary, of: range)))
+        if prefix == .all, postponeComparison(on: link) { return [] }
+        for (digit, summary) in theirs.enumerated() where summary != pool.summary(of: prefix.child(digit)) {
+            guard claimVisits(1, for: link) else { break }
+            transfers[link]?.ranges.append((prefix.child(digit), summary))
         }
-        return actions
+        return []
     }
 
     /// Returns the answer about a range in which the two pools differ.
-    private func answer(to theirs: PoolSummary, of range: IDPrefix) -> [UInt8] {
-        let ours = pool.summary(of: range)
-        // List the range if this node has nothing in it, or if both have little; otherwise divide it.
-        let isListed =
-            ours.count == 0 || range.depth == IDPrefix.maxDepth
-            || (ours.count <= limits.listedRange && theirs.count <= limits.listedRange)
-        if isListed { return MessageEncoder.ids(range, pool.ids(in: range, limit: limits.idsPerMessage)) }
-        return MessageEncoder.summaries(range, (0..<16).map { pool.summary(of: range.child($0)) })
+    func answer(to theirs: PoolSummary, of range: IDPrefix) -> [UInt8] {
+        let ours = pool.summary(of: range).count
+        // Dividing a range pays only if some of its parts may be equal. That is unlikely once the peer has an eighth more.
+        let maxListed = theirs.count - ours > ours / 8 ? limits.idsPerMessage : limits.listedRange
+        guard ours <= maxListed || range.depth == IDPrefix.maxDepth else {
+            return MessageEncoder.summaries(range, (0..<16).map { pool.summary(of: range.child($0)) })
+        }
+        return MessageEncoder.ids(range, Array(pool.ids(in: range).prefix(limits.idsPerMessage)))
     }
 
     // MARK: Exchanging
 
-    /// Handles the peer's list of a range (IDS): requests what this node lacks and sends what the peer lacks.
+    /// Handles the peer's list of a range (IDS): requests what this node lacks, and queues what the peer lacks.
     mutating func exchange(_ range: IDPrefix, with theirs: [TransactionID], on link: LinkID, now: Instant)
         -> [GossipAction]
     {
         antiEntropy.progressed(link, now: now)
-        var actions = want(theirs.filter { !pool.contains($0) }, on: link, now: now)
-        let listed = Set(theirs)
-        // The listed identities drop out below, and must not use up the room for the missing ones.
-        let limit = limits.transactionsPerAnswer + listed.count
-        let missing = pool.ids(in: range, limit: limit).filter { !listed.contains($0) }
-        if !missing.isEmpty { actions.append(.sendTransactions(link, missing)) }
-        if pool.summary(of: range).count > limit { antiEntropy.leaveUnfinished(link, now: now) }
-        return actions
+        if range == .all, postponeComparison(on: link) { return [] }
+        var shared: [Int] = []
+        var lacking: [TransactionID] = []
+        pool.prepare(for: theirs)
+        for id in theirs {
+            if let position = pool.position(of: id) { shared.append(position) } else { lacking.append(id) }
+        }
+        queue(range, except: shared, for: link)
+        return lacking.isEmpty ? [] : [.send(link, MessageEncoder.want(lacking))]
     }
 
+    /// Requests announced transactions, unless another peer has announced them a moment ago.
     mutating func want(_ ids: [TransactionID], on link: LinkID, now: Instant) -> [GossipAction] {
         let wanted = antiEntropy.newlyWanted(ids, on: link, now: now)
         return wanted.isEmpty ? [] : [.send(link, MessageEncoder.want(wanted))]
@@ -95,7 +95,12 @@ extension GossipNode {
             let unfinished = antiEntropy.takeUnfinished().filter { links[$0]?.isNative == true }
             let message = MessageEncoder.digest(pool.summary)
             // The order of a set differs from process to process, and a simulation must be repeatable.
-            return Set(peers + unfinished).sorted().map { .send($0, message) }
+            var actions: [GossipAction] = []
+            for link in Set(peers + unfinished).sorted() {
+                if postponeComparison(on: link) { continue }
+                actions.append(.send(link, message))
+            }
+            return actions
         }
         if antiEntropy.takeDueIdleComparison(now: now), let peer = randomPeer, let link = links.link(to: peer) {
             return [.send(link, invitationToCompare)]
@@ -121,7 +126,7 @@ extension GossipNode {
 
     /// Starts a comparison over a link that is no longer congested, if transactions were held back.
     package mutating func drained(_ link: LinkID) -> [GossipAction] {
-        guard links[link]?.missedPayload == true else { return [] }
+        guard links[link]?.missedPayload == true, transfers[link] == nil else { return [] }
         links[link]?.missedPayload = false
         guard links[link]?.isNative == true else { return [] }
         return [.send(link, MessageEncoder.digest(pool.summary))]

@@ -82,10 +82,9 @@ extension GossipNode {
 
     // MARK: Grafts
 
-    mutating func receivedGraft(_ ids: [TransactionID], from identity: NodeIdentity, on link: LinkID) -> [GossipAction]
-    {
+    mutating func receivedGraft(_ ids: [TransactionID], from identity: NodeIdentity, on link: LinkID) {
         neighbourhood?.change(identity) { $0.branch.grafted() }
-        return [.sendTransactions(link, ids.filter(pool.contains))]
+        queue(ids, for: link)
     }
 
     /// Handles HAVE. Missing transactions are requested if nobody pushes them soon, or at once if this node is cut off

@@ -21,6 +21,10 @@ extension GossipNode {
             batch.add(line: plain.text, from: source)
             return []
         }
+        if case .native = source, let plain = PlainTransaction(missed: bytes), validator.admit(plain) {
+            batch.add(line: plain.text, from: .reconciled(link))
+            return []
+        }
         let message: Message
         do {
             message = try reader.read(bytes)
@@ -72,7 +76,8 @@ extension GossipNode {
         case (.ids(let prefix, let theirs), .native):
             return announceAtOnce(now: now) + exchange(prefix, with: theirs, on: link, now: now)
         case (.want(let ids), .native):
-            return announceAtOnce(now: now) + [.sendTransactions(link, ids.filter(pool.contains))]
+            queue(ids, for: link)
+            return announceAtOnce(now: now)
         case (.have(let ids), .native(let sender)):
             return receivedHave(ids, from: sender, on: link, now: now)
         // Only for full meshes.
@@ -81,7 +86,8 @@ extension GossipNode {
             return []
         // Only for partial meshes.
         case (.graft(let ids), .native(let sender)):
-            return receivedGraft(ids, from: sender, on: link)
+            receivedGraft(ids, from: sender, on: link)
+            return []
         case (.prune, .native(let sender)):
             receivedPrune(from: sender)
             return []
@@ -112,6 +118,12 @@ extension GossipNode {
         }
     }
 
+    /// Handles a transaction from the pool file of a node that has left the mesh, as if a client had submitted it.
+    package mutating func handedOver(_ text: UnsafeRawBufferPointer) throws(Rejection) {
+        try beginRestoring(text)
+        batch.add(text, from: .submitter(.handover))
+    }
+
     /// Checks a transaction, and adds it to the batch.
     private mutating func admit(
         _ data: JSONEntry,
@@ -139,7 +151,7 @@ extension GossipNode {
                 antiEntropy.received(id)
                 if case .reconciled(let link) = arrival.source { antiEntropy.found(on: link, now: now) }
             case .success(let id):
-                batch.append(.duplicate(id: id), source: arrival.source)
+                batch.append(.duplicate(id: id, text: arrival.text), source: arrival.source)
                 actions += receivedDuplicate(id, from: arrival.source, now: now)
             }
         }
@@ -189,12 +201,14 @@ extension GossipNode {
 
     // MARK: The batch
 
-    /// Records that the shell has stored the batch.
-    ///
-    /// - Parameter locations: the location of each new transaction, in order.
-    package mutating func batchStored(at locations: [TextLocation], now: Instant) {
+    /// Records where the shell has stored the batch's new transactions, in order.
+    mutating func locateBatch(at locations: [TextLocation]) {
         precondition(locations.count == batch.newCount)
         pool.locateNewest(at: locations)
+    }
+
+    /// Announces the stored batch, and empties it.
+    mutating func batchStored(now: Instant) {
         for item in batch.items {
             guard case .new(let id, _) = item.outcome else { continue }
             announce(id, from: item.source, now: now)
@@ -225,7 +239,7 @@ package struct Push: Equatable, Sendable {
 }
 
 extension GossipNode {
-    /// Returns which transactions of the batch to push to which links. Call this before ``batchStored(at:now:)``.
+    /// Returns which transactions of the batch to push to which links. Call this before ``batchStored(now:)``.
     ///
     /// - In a full mesh, a node pushes the transactions that clients submit to it to every native peer, so that each
     ///   node gets one copy. It does not forward transactions from a native peer, since that peer has pushed them to

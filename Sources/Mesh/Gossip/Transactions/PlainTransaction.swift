@@ -26,10 +26,19 @@ struct PlainTransaction {
     /// Reads the transaction in a TRANSACTION message without further members.
     @inline(__always)
     init?(message: UnsafeRawBufferPointer) {
+        self.init(message, after: #"{"type":"TRANSACTION","data":"#)
+    }
+
+    /// Reads the transaction in a TRANSACTION message that a comparison of pools has brought.
+    @inline(never)
+    init?(missed message: UnsafeRawBufferPointer) {
+        self.init(message, after: #"{"type":"TRANSACTION","missed":true,"data":"#)
+    }
+
+    @inline(__always)
+    private init?(_ message: UnsafeRawBufferPointer, after head: StaticString) {
         var rest = message
-        guard rest.skip(#"{"type":"TRANSACTION","data":"#), rest.last == MessageEncoder.transactionTail else {
-            return nil
-        }
+        guard rest.skip(head), rest.last == MessageEncoder.transactionTail else { return nil }
         self.init(.init(rebasing: rest.dropLast()))
     }
 

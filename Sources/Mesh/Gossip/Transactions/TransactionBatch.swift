@@ -7,6 +7,8 @@ package enum Submitter: Hashable, Sendable {
     case link(LinkID)
     /// An HTTP request or a request from the supervisor. Only the shell knows what the number refers to.
     case request(UInt64)
+    /// The pool file of a node that has left the mesh.
+    case handover
 }
 
 /// The transactions that arrived in one turn of the loop, in order. They are identified, stored, forwarded and answered
@@ -18,7 +20,7 @@ package struct TransactionBatch: Sendable {
         /// The transaction is new and valid. `text` is its range in ``TransactionBatch/bytes``.
         case new(id: TransactionID, text: Range<Int>)
         /// The transaction is already in the pool or earlier in this batch.
-        case duplicate(id: TransactionID)
+        case duplicate(id: TransactionID, text: Range<Int>)
         case rejected(Rejection)
     }
 
@@ -115,6 +117,7 @@ package enum Rejection: Error, Equatable, Sendable, CustomStringConvertible {
     case tooLarge(bytes: Int, limit: Int)
     /// A number outside the range of a double, on which nodes written in JavaScript could not agree.
     case numberOutOfRange(String)
+    indirect case numberConflict(NumberConflict)
     case unusableField(String)
     case wrongHash(expected: String, found: String)
     /// The pool file could not be written; nothing was stored.
@@ -128,6 +131,7 @@ package enum Rejection: Error, Equatable, Sendable, CustomStringConvertible {
         case .notAnObject: "not_an_object"
         case .tooLarge: "too_large"
         case .numberOutOfRange: "number_out_of_range"
+        case .numberConflict: "number_conflict"
         case .unusableField: "unusable_field"
         case .wrongHash: "wrong_hash"
         case .notStored: "not_stored"
@@ -146,6 +150,8 @@ package enum Rejection: Error, Equatable, Sendable, CustomStringConvertible {
             "the transaction has \(bytes) bytes; at most \(limit) are accepted"
         case .numberOutOfRange(let problem):
             "the transaction has a number outside the range of a double: \(problem)"
+        case .numberConflict(let conflict):
+            conflict.description
         case .unusableField(let name):
             "the transaction's \(name) is neither a string, a number, a boolean nor null"
         case .wrongHash(let expected, let found):
@@ -197,9 +203,10 @@ extension BatchShell {
         let fate = try storeBatch()
         switch fate {
         case .stored(let locations):
+            node.locateBatch(at: locations)
             try push(pushes)
             try answerSubmitters(failure: nil)
-            node.batchStored(at: locations, now: now)
+            node.batchStored(now: now)
         case .refused(let failure):
             try answerSubmitters(failure: failure)
             node.batchFailed()

@@ -13,6 +13,7 @@ extension Simulator {
             turn = Turn(host: index, hop: hop)
             if try finishBatch(now: clock(index)) == .interrupted { return stop(index) }
         }
+        try sendTransfers(of: index)
         arm(index)
         try check(index)
     }
@@ -40,8 +41,8 @@ extension Simulator {
                 abandon(EndPoint(connection: number, end: .dialler))
             case .send(let link, let message):
                 try send(message, from: link, of: index)
-            case .sendTransactions(let link, let ids):
-                try sendStored(ids, on: link, of: index)
+            case .sendTransactions(let link, let positions):
+                try sendStored(at: positions, on: link, of: index)
             case .close(let link, let reason):
                 if reason == .duplicate { traffic.duplicateLinks += 1 }
                 close(EndPoint(link))
@@ -51,13 +52,20 @@ extension Simulator {
         }
     }
 
-    private mutating func sendStored(_ ids: [TransactionID], on link: LinkID, of index: Int) throws(SafetyViolation) {
-        let endPoint = EndPoint(link)
-        guard !connections[endPoint.connection][endPoint.end].isCongested else {
-            hosts[index].node.payloadSkipped(on: link)
-            return
+    /// Sends all that a node owes its peers, except over congested links.
+    private mutating func sendTransfers(of index: Int) throws(SafetyViolation) {
+        for link in hosts[index].node.linksWithTransfers {
+            let endPoint = EndPoint(link)
+            if connections[endPoint.connection][endPoint.end].isCongested { continue }
+            while case let piece = hosts[index].node.takePiece(for: link), !piece.isEmpty {
+                try execute(piece, on: index)
+            }
         }
-        for id in ids {
+    }
+
+    private mutating func sendStored(at positions: [Int], on link: LinkID, of index: Int) throws(SafetyViolation) {
+        for position in positions {
+            let id = hosts[index].node.pool[position].id
             guard let number = ledger.number(of: id), hosts[index].disk.has(number) else { continue }
             try send(ledger.entries[number].missedMessage, transaction: number, from: link, of: index)
         }
@@ -107,7 +115,7 @@ extension Simulator: BatchShell {
             switch item.outcome {
             case .new(let id, _):
                 acknowledge(id, isDuplicate: false, in: &message)
-            case .duplicate(let id):
+            case .duplicate(let id, _):
                 acknowledge(id, isDuplicate: true, in: &message)
             case .rejected(let rejection):
                 MessageEncoder.appendError(rejection, to: &message)

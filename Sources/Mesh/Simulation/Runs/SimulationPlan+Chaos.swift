@@ -57,8 +57,8 @@ extension SimulationPlan {
         limits.listedRange = Int.random(in: 2...8, using: &random)
         limits.idsPerMessage = Int.random(in: 16...64, using: &random)
         limits.maxWanted = Int.random(in: 8...64, using: &random)
-        limits.transactionsPerAnswer = Int.random(in: 16...64, using: &random)
-        limits.answersPerWindow = Int.random(in: 64...256, using: &random)
+        limits.pieceBytes = Int.random(in: 1...2_000, using: &random)
+        limits.spareVisits = Int.random(in: 64...256, using: &random)
         limits.forgetLearnedAfter = .seconds(Int.random(in: 1...5, using: &random))
         limits.testedPerSource = Int.random(in: 1...4, using: &random)
         return limits

@@ -88,9 +88,11 @@ package final class ControlClient {
         }
     }
 
-    package func remove(_ node: String, keepsFolder: Bool, isForced: Bool) throws(Failure) {
+    @discardableResult
+    package func remove(_ node: String, keepsFolder: Bool, isForced: Bool) throws(Failure) -> NodeNames {
         let call = APICall(.removeNode, on: node, ["keep": keepsFolder, "force": isForced])
-        try request(call, lacking: "\(node) has not exited")
+        let answer = try request(call, lacking: "\(node) has not exited, or is still handing over its transactions")
+        return try Self.read(NodeNames(parsing: answer))
     }
 
     /// Submits a transaction, and waits until it is stored.

@@ -164,7 +164,10 @@ package struct FormedCluster {
     /// Prints the status, and a line about the formation.
     package func show(_ invocation: Invocation) throws(Failure) {
         let console = invocation.console
-        if invocation.wantsJSON { return try console.write(document + [UInt8(ascii: "\n")]) }
+        if invocation.wantsJSON {
+            if let note = status.noteOnCatchingUp { console.note(note) }
+            return try console.write(document + [UInt8(ascii: "\n")])
+        }
         try console.print(StatusTable(status, console).text)
         tell(invocation)
     }
@@ -193,6 +196,7 @@ package struct FormedCluster {
                     + "Clear the faults with: supervisor heal"
             )
         }
+        if let note = status.noteOnCatchingUp { console.note(note) }
     }
 }
 

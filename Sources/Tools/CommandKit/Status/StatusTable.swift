@@ -23,9 +23,7 @@ package struct StatusTable {
     /// The table of nodes, a line about the mesh, and its faults.
     package var text: String {
         guard !nodes.isEmpty else { return summary }
-        let notes = (status.notes + [status.noteOnIdleNodes].compactMap(\.self)).flatMap {
-            ReadableText.lines(of: $0, width: width ?? 120)
-        }
+        let notes = (status.notes + [status.noteOnIdleNodes].compactMap(\.self)).flatMap(wrapped)
         let end = [summary] + faults + notes.map { style(.caution, $0) } + explanations
         // Two lines are for the headings and the blank line below the nodes.
         let shown = shownNodes(inLines: lineLimit.map { $0 - end.count - 2 })
@@ -34,6 +32,13 @@ package struct StatusTable {
         if shown.isEmpty { return ([Self.count(left, "node")] + end).joined(separator: "\n") }
         let rest = left.isEmpty ? [] : [style(.faint, Self.count(left, "more node"))]
         return (lines(of: shown) + rest + [""] + end).joined(separator: "\n")
+    }
+
+    /// Wraps a note, except for a line with only a command, which the user has to be able to copy.
+    private func wrapped(_ note: String) -> [String] {
+        note.split(separator: "\n").flatMap {
+            $0.hasPrefix("supervisor ") ? [String($0)] : ReadableText.lines(of: $0, width: width ?? 120)
+        }
     }
 
     /// Returns the most urgent nodes that fit, by number.
@@ -117,6 +122,9 @@ package struct StatusTable {
 
     package static func remarks(on node: NodeStatus) -> [String] {
         var remarks: [String] = []
+        if let count = node.transactions, let goal = node.catchingUpTo {
+            remarks.append("catching up: \(count) of \(goal)")
+        }
         if !node.isPublic { remarks.append("private") }
         if !node.speaksWebSocket { remarks.append("HTTP only") }
         if !node.outOfDate.isEmpty { remarks.append("out of date") }
@@ -196,6 +204,17 @@ extension ClusterStatus {
     /// Returns a node's cell in the column TRANSACTIONS; empty without pools, so that the table leaves the column out.
     package func transactionsText(of node: NodeStatus) -> String {
         hasPools ? node.transactions.map(String.init) ?? "-" : ""
+    }
+
+    /// Names the nodes that are still fetching the transactions of their peers; nil if there are none.
+    var noteOnCatchingUp: String? {
+        let behind = nodes.filter { $0.catchingUpTo != nil }
+        guard let count = behind.compactMap(\.transactions).min(), let goal = behind.compactMap(\.catchingUpTo).max()
+        else { return nil }
+        let state = behind.count == 1 ? "is still catching up, and has" : "are still catching up, and the last has"
+        return
+            "\(ReadableText.few(behind.map(\.name))) \(state) \(count) of \(ReadableText.count(goal, "transaction"))\n"
+            + "Wait for the rest with: supervisor wait --converged"
     }
 
     /// Names the ready nodes that a formed mesh does without; nil if there are none.

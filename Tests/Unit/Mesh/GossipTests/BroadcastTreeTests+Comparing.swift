@@ -54,7 +54,8 @@ extension BroadcastTreeTests {
         let announced = links.dropFirst().map { GossipAction.send($0, MessageEncoder.have([id(1)])) }
         for question in [MessageEncoder.ids(.all, []), MessageEncoder.want([id(1)])] {
             var node = mesh.node
-            #expect(node.received(question, on: links[1]) == announced + [.sendTransactions(links[1], [id(1)])])
+            #expect(node.received(question, on: links[1]) == announced)
+            #expect(node.takeTransfer(for: links[1]) == [.sendTransactions(links[1], positions: [0])])
         }
     }
 

@@ -174,8 +174,8 @@ struct BroadcastTreeTests {
         _ = mesh.node.received(MessageEncoder.prune, on: links[1])
         _ = mesh.node.received(message(1), on: links[0])
         #expect(push(&mesh) == [links[2]])
-        let answer = mesh.node.received(MessageEncoder.graft([id(1), id(2)]), on: links[1])
-        #expect(answer == [.sendTransactions(links[1], [id(1)])])
+        _ = mesh.node.received(MessageEncoder.graft([id(1), id(2)]), on: links[1])
+        #expect(mesh.node.takeTransfer(for: links[1]) == [.sendTransactions(links[1], positions: [0])])
         _ = mesh.node.received(message(3), on: links[0])
         #expect(push(&mesh) == [links[1], links[2]])
     }

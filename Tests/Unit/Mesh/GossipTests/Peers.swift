@@ -1,7 +1,8 @@
 import Basics
-import Gossip
 import Testing
 import WebSocket
+
+@testable import Gossip
 
 /// Names and values that the tests of this target use.
 let origin = Instant.origin + .seconds(100)
@@ -41,7 +42,15 @@ extension GossipNode {
 
     /// Stores the batch as a shell would, one text after the other.
     mutating func store(now: Instant = origin) {
-        batchStored(at: (0..<batch.newCount).map { TextLocation(offset: Int64(pool.count + $0), count: 1) }, now: now)
+        locateBatch(at: (0..<batch.newCount).map { TextLocation(offset: Int64(pool.count + $0), count: 1) })
+        batchStored(now: now)
+    }
+
+    /// Takes all that the node owes a peer, as a shell would whose link has room.
+    mutating func takeTransfer(for link: LinkID) -> [GossipAction] {
+        var actions: [GossipAction] = []
+        while linksWithTransfers.contains(link) { actions += takePiece(for: link) }
+        return actions
     }
 
     /// The addresses that this node's HANDSHAKE would name, without its own.

@@ -44,12 +44,12 @@ struct PoolIndexTests {
         #expect(index.count == model.count)
         #expect(index.summary == summary(of: model.keys), "seed \(seed)")
         #expect(model.allSatisfy { index.location(of: $0.key) == $0.value }, "seed \(seed)")
-        #expect(Set(index.ids(in: .all, limit: .max)) == Set(model.keys), "seed \(seed)")
+        #expect(Set(index.ids(in: .all)) == Set(model.keys), "seed \(seed)")
         for text in ["0", "00", "0000", "00000000", "f", "7a", "000000000000000"] {
             let prefix = try #require(IDPrefix(text))
             let expected = model.keys.filter(prefix.matches)
             #expect(index.summary(of: prefix) == summary(of: expected), "\(text), seed \(seed)")
-            #expect(Set(index.ids(in: prefix, limit: .max)) == Set(expected), "\(text), seed \(seed)")
+            #expect(Set(index.ids(in: prefix)) == Set(expected), "\(text), seed \(seed)")
         }
     }
 
@@ -62,12 +62,16 @@ struct PoolIndexTests {
         #expect(children.reduce(0) { $0 &+ $1.fingerprint } == index.summary.fingerprint)
     }
 
-    @Test func listsAreCutAtTheLimit() {
+    @Test func theOrderOfArrivalChangesNoRange() {
         var random = SeededGenerator(seed: 6)
-        var index = PoolIndex()
-        for _ in 0..<200 { _ = index.insert(clusteredID(&random), at: .pending) }
-        #expect(Set(index.ids(in: .all, limit: 70)).count == 70)
-        #expect(index.ids(in: .all, limit: 0).isEmpty)
+        let ids = (0..<2_000).map { _ in clusteredID(&random) }
+        var (asDrawn, sorted) = (PoolIndex(seed: 1), PoolIndex(seed: 2))
+        for id in ids { _ = asDrawn.insert(id, at: .pending) }
+        for id in ids.sorted(on: \.word0) { _ = sorted.insert(id, at: .pending) }
+        for prefix in sequence(first: IDPrefix.all, next: { $0.depth < IDPrefix.maxDepth ? $0.child(0) : nil }) {
+            #expect(asDrawn.summary(of: prefix) == summary(of: ids.filter(prefix.matches)))
+            #expect(sorted.summary(of: prefix) == asDrawn.summary(of: prefix))
+        }
     }
 
     @Test func idsThatShareTheirFirstHalfAreStillToldApart() {

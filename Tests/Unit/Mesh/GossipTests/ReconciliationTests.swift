@@ -55,19 +55,21 @@ struct ReconciliationTests {
             var pending = actions.map { (index, $0) }
             while !pending.isEmpty {
                 let (sender, action) = pending.removeFirst()
-                for message in self.messages(of: action) {
+                for message in self.messages(of: action, from: sender) {
                     messages += 1
                     pending += nodes[1 - sender].received(message, on: link(1), now: now).map { (1 - sender, $0) }
                 }
                 nodes[1 - sender].store(now: now)
+                pending += nodes[1 - sender].takeTransfer(for: link(1)).map { (1 - sender, $0) }
             }
         }
 
-        private mutating func messages(of action: GossipAction) -> [String] {
+        private mutating func messages(of action: GossipAction, from sender: Int) -> [String] {
             switch action {
             case .send(_, let bytes):
                 return [String(decoding: bytes, as: UTF8.self)]
-            case .sendTransactions(_, let ids):
+            case .sendTransactions(_, let positions):
+                let ids = positions.map { nodes[sender].pool[$0].id }
                 copies += ids.count
                 return ids.compactMap { texts[$0] }.map { #"{"type":"TRANSACTION","data":\#($0)}"# }
             case .dial, .cancelDial, .close, .peersChanged, .notice:
@@ -107,14 +109,66 @@ struct ReconciliationTests {
         #expect(pair.messages < 12, "\(pair.messages) messages")
     }
 
-    @Test func whatIsCutShortGoesOnInTheNextRounds() throws {
-        var limits = GossipLimits()
-        limits.transactionsPerAnswer = 30
-        limits.answersPerWindow = 8
-        var pair = try Pair(limits: limits)
-        try pair.restore(0..<700, to: 0)
-        pair.run(for: .seconds(20))
-        #expect(pair.nodes[1].pool.count == 700)
+    @Test(arguments: [0, 300])
+    func aNodeThatLacksNearlyEverythingAsksOnce(held: Int) throws {
+        var pair = try Pair()
+        try pair.restore(1_000..<1_000 + held, to: 0)
+        try pair.restore(0..<5_000, to: 1)
+        pair.run(for: .zero)
+        #expect(pair.nodes[0].pool.count == 5_000)
+        #expect(pair.copies == 5_000 - held)
+        #expect(pair.messages - pair.copies == 3, "two HANDSHAKEs and one IDS")
+    }
+
+    @Test func aComparisonWaitsForTheEndOfATransfer() throws {
+        var node = try node(holding: 5_000, links: [link(1)])
+        let request = MessageEncoder.ids(.all, [])
+        _ = node.received(request, on: link(1))
+        var actions = node.takePiece(for: link(1))
+        #expect(node.linksWithTransfers == [link(1)])
+        for again in [request, MessageEncoder.digest(.empty)] { #expect(node.received(again, on: link(1)).isEmpty) }
+        actions += node.takeTransfer(for: link(1))
+        let sent = actions.flatMap { if case .sendTransactions(_, let positions) = $0 { positions } else { [Int]() } }
+        #expect(sent == Array(0..<5_000))
+        #expect(actions.last == .send(link(1), MessageEncoder.digest(node.pool.summary)))
+    }
+
+    @Test func repeatedQuestionsDoNotPileUp() throws {
+        var node = try node(holding: 10, links: [link(1)])
+        let other = Array(repeating: PoolSummary(count: 1, fingerprint: 1), count: 16)
+        for _ in 0..<200 { _ = node.received(MessageEncoder.summaries(.all.child(0), other), on: link(1)) }
+        let types = node.takeTransfer(for: link(1)).types(on: link(1))
+        #expect(types == Array(repeating: "IDS", count: 20 + GossipLimits().spareVisits) + ["DIGEST"])
+    }
+
+    @Test func aNodeThatLacksMuchWaitsLongerForADistantPeer() throws {
+        var node = try node(holding: 0, links: [link(1), link(2)])
+        let full = MessageEncoder.digest(PoolSummary(count: 1_000_000, fingerprint: 1))
+        #expect(node.received(full, on: link(1)).count == 1)
+        #expect(node.received(full, on: link(2), now: origin + .seconds(1)).isEmpty)
+        #expect(node.received(full, on: link(2), now: origin + GossipLimits().maxSessionTimeout).count == 1)
+    }
+
+    @Test(arguments: seeds(quick: 2, full: 20))
+    func positionsComeOutInOrderAndOnce(seed: UInt64) {
+        var random = SeededGenerator(seed: seed)
+        var (set, model) = (PositionSet(), Set<Int>())
+        for _ in 0..<100 {
+            let start = Int.random(in: 0..<1_000, using: &random)
+            let run = start..<start + .random(in: 0...130, using: &random)
+            set.insert(run)
+            set.insert(start / 2)
+            model.formUnion(run + [start / 2])
+            var taken: [Int] = []
+            set.removeFirst { position in
+                if taken.count == 70 { return false }
+                taken.append(position)
+                return true
+            }
+            #expect(taken == Array(model.sorted().prefix(70)))
+            model.subtract(taken)
+            #expect(set.isEmpty == model.isEmpty)
+        }
     }
 
     @Test func aNodeThatCannotStoreAsksForNothing() throws {
@@ -176,7 +230,7 @@ struct ReconciliationTests {
             #expect(node.received(more, on: link(2), now: now).isEmpty)
             _ = node.received(progress, on: link(1), now: now)
         }
-        now = now + GossipLimits().sessionTimeout
+        now = now + GossipLimits().sessionTimeout * 1.1
         #expect(node.received(more, on: link(2), now: now).count == 1)
     }
 

@@ -77,10 +77,10 @@ struct TransactionTests {
             return
         }
         #expect(node.batch.bytes[text].elementsEqual(#"{"a":1,"b":2}"#.utf8))
-        #expect(node.batch.items[1].outcome == .duplicate(id: id))
+        #expect(node.batch.items[1].outcome == .duplicate(id: id, text: 13..<31))
         node.store()
         _ = node.received(message(#"{"a":1,"b":2}"#), on: link(3))
-        #expect(node.batch.items.map(\.outcome) == [.duplicate(id: id)])
+        #expect(node.batch.items.map(\.outcome) == [.duplicate(id: id, text: node.batch.bytes.indices)])
         #expect(node.pool.count == 1)
     }
 
@@ -131,6 +131,6 @@ struct TransactionTests {
         #expect(node.pool.location(of: id) == location)
         node.accepted(link(1))
         _ = node.received(message(#"{"a":1}"#), on: link(1))
-        #expect(node.batch.items.map(\.outcome) == [.duplicate(id: id)])
+        #expect(node.batch.items.map(\.outcome) == [.duplicate(id: id, text: node.batch.bytes.indices)])
     }
 }

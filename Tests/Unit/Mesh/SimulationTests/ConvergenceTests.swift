@@ -47,10 +47,9 @@ struct ConvergenceTests {
         #expect((500...1_000).contains(copies), "\(copies) copies, seed \(seed)")
     }
 
-    @Test func aLargeDifferenceIsMadeUpInBoundedRounds() throws {
+    @Test func aLargeDifferenceIsMadeUpInSmallPieces() throws {
         var settings = SimulationSettings(natives: 3)
-        settings.limits.transactionsPerAnswer = 50
-        settings.limits.answersPerWindow = 20
+        settings.limits.pieceBytes = 500
         var scenario = try Scenario(settings, seed: 1)
         scenario.simulator.start(1)
         try scenario.simulator.run(for: .milliseconds(1))

@@ -48,6 +48,14 @@ function troubleOf(mesh, all) {
   return { level, text: isForming ? 'Forming' : `${troubled.length} nodes ${word}` };
 }
 
+// Returns the `name` of the node that has fetched the smallest `share` of its peers' pool; undefined if none is catching up.
+function furthestBehind(mesh, ready, time) {
+  return ready.flatMap((name) => {
+    const { transactions, catchingUpTo } = mesh.factsAt(name, time);
+    return catchingUpTo ? [{ name, share: transactions / catchingUpTo }] : [];
+  }).sort((one, other) => one.share - other.share)[0];
+}
+
 // Returns a `level`, a `text` (empty if there is nothing to say), and the `share` of ready nodes that have the wave.
 function agreementOf(mesh, { time, wave: newest }, { ready, troubled, groups, verdict }) {
   const wave = newest && !isStale(newest, time) ? newest : null;      // nobody knows where a stale value is by now
@@ -66,6 +74,8 @@ function agreementOf(mesh, { time, wave: newest }, { ready, troubled, groups, ve
     return says('busy', `Seen on ${has} of ${read}${read < ready.length ? ' read' : ''}`);
   }
   if (verdict.hasNoPools || (troubled.length && ready.length < 2)) return says('good', '');
+  const last = verdict.converged ? null : furthestBehind(mesh, ready, time);
+  if (last) return { level: 'busy', text: `${mesh.labelOf(last.name)} catching up ${Math.floor(100 * last.share)}%`, share: last.share };
   if (isPartial && isConverging) return says('busy', `Converging ${has}/${ready.length}`);
   if (verdict.converged && !troubled.length && !groups.length) return says('good', 'Converged');
   if (verdict.converged === null) return says('busy', 'Pools unknown');

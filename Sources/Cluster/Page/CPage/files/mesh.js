@@ -251,7 +251,7 @@ class Mesh {
 
   #addFacts(event) {
     const { facts } = this.nodes.get(event.node), last = facts.at(-1);
-    const known = ['pid', 'host', 'port', 'listens', 'restarts', 'transactions', 'memoryBytes', 'reason', 'id', 'sent', 'received', 'nat', 'gateway', 'uplink', 'downlink'];
+    const known = ['pid', 'host', 'port', 'listens', 'restarts', 'transactions', 'catchingUpTo', 'memoryBytes', 'reason', 'id', 'sent', 'received', 'nat', 'gateway', 'uplink', 'downlink'];
     if (!last || known.some((name) => last[name] !== event[name])) insert(facts, event);
   }
 

@@ -113,7 +113,7 @@ class Panel {
 
   #ofNode({ node: name, time }) {
     const { state } = this.mesh.nodeAt(name, time);
-    const { id, pid, host, port, listens, memoryBytes, restarts, transactions, sent, received, reason } = this.mesh.factsAt(name, time);
+    const { id, pid, host, port, listens, memoryBytes, restarts, transactions, catchingUpTo, sent, received, reason } = this.mesh.factsAt(name, time);
     const { nat, gateway, uplink, downlink } = this.mesh.factsAt(name, time);
     const { role, isJob, published, region = 'none', wall } = this.mesh.sites.get(name) ?? {};
     const links = [...this.mesh.links.values()].filter(({ ends }) => ends.includes(name));
@@ -130,7 +130,7 @@ class Panel {
       title: this.mesh.labelOf(name), about: [name], text: reason ?? '',
       facts: [role && ['role', role], ['state', state], ['pid', pid ?? '–'], !isJob && ['port', port],
         ['memory', memoryBytes ? `${(memoryBytes / 1e6).toFixed(1)} MB` : '–'],
-        !this.mesh.hasNoPools && !isJob && ['transactions', transactions], ['restarts', restarts], host && host !== 'localhost' && ['host', host],
+        !this.mesh.hasNoPools && !isJob && ['transactions', catchingUpTo ? `${transactions} of ${catchingUpTo}` : transactions], ['restarts', restarts], host && host !== 'localhost' && ['host', host],
         region !== 'none' && ['region', regionName(region)], uplink && ['uplink', byteRate(uplink)], downlink && ['downlink', byteRate(downlink)],
         ...nat ? [['gateway', gateway], ['NAT', nat]] : [], wall === 'firewall' && ['firewall', 'private'],
         ...hasRow('sent') ? [['sent', bytes(sent)], ['received', bytes(received)]] : [],

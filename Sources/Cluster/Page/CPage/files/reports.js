@@ -7,7 +7,7 @@
 //
 //   node      node, state, reason; a job also has the states running and done
 //   facts     node, id, pid, host, port, listens, restarts, memoryBytes, transactions, sent, received, nat, gateway, uplink, downlink;
-//             null where unknown
+//             null where unknown; catchingUpTo while the node fetches the pool of its peers
 //   site      node, role, isJob, published, region, wall (nat, firewall or null)
 //   roles     roles, each with name, after and job; none unless the cluster has several
 //   traffic   flows; see flows.js
@@ -87,7 +87,7 @@ class Reports {
       const reason = [node.reason, exit?.summary && `Last exit: ${exit.summary}`, exit?.advice].filter(Boolean).join('. ') || null;
       this.tell({
         event: 'facts', time: isOld(name) ? this.changed.get(name) : time, node: name, pid, host: node.host, port,
-        listens: socketsOf(node), restarts, transactions, memoryBytes, reason,
+        listens: socketsOf(node), restarts, transactions, catchingUpTo: node.catching_up_to, memoryBytes, reason,
         id: node.id, sent: node.bytes_sent, received: node.bytes_received,
         nat: node.nat, gateway: node.gateway, uplink: node.uplink_bytes_per_second, downlink: node.downlink_bytes_per_second,
       });

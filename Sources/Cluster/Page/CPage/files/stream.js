@@ -6,6 +6,7 @@
 const HOLD_MS = 40;               // nodes report up to 5 ms late, and a busy machine takes its time
 const HISTORY_MS = 180_000;       // how much of the past a new page asks for
 const STATUS_EVERY_MS = 2_000;    // at least; a large mesh has a long status and is asked less often
+const PROGRESS_EVERY_MS = 250;    // instead, while a node catches up
 const STATUS_AFTER_MS = 60;       // after an event, so that many events cause one request
 const STATUS_MS_PER_NODE = 5;     // added to it
 const RETRY_MS = 1_000;
@@ -278,7 +279,8 @@ class Stream {
   #readStatus(status, time, faultsSince) {
     this.reports.status(status, time, faultsSince);
     this.findings = status.notes;
-    this.#askStatusIn(Math.max(STATUS_EVERY_MS, 10 * STATUS_MS_PER_NODE * status.nodes.length));
+    const everyMs = status.nodes.some((node) => node.catching_up_to) ? PROGRESS_EVERY_MS : STATUS_EVERY_MS;
+    this.#askStatusIn(Math.max(everyMs, 10 * STATUS_MS_PER_NODE * status.nodes.length));
   }
 
   async #askStatus() {

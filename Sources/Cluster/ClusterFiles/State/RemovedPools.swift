@@ -1,0 +1,49 @@
+import Basics
+import ClusterConfig
+import Posix
+
+/// The pool files of removed nodes. Each stays in `.supervisor` until another node has taken it over, or until `down`.
+package struct RemovedPools {
+    private static let infix = ".removed-"
+    /// Larger files are not compared, because reading them would block the daemon.
+    private static let maxComparedBytes = 4 << 20
+    /// A file of at most this size has no room for a transaction; the smallest is `[{}]`.
+    private static let maxEmptyBytes = 3
+
+    private let layout: Layout
+
+    package init(_ layout: Layout) {
+        self.layout = layout
+    }
+
+    package static func command(toSend path: String) -> String { "supervisor send - < \(ReadableText.forShell(path))" }
+
+    package func paths() throws(SystemCallError) -> [String] {
+        let names = try Directory.list(layout.stateFolder).filter { name in
+            name.hasPrefix("node-") && name.drop { $0 != "." }.hasPrefix(Self.infix) && name.hasSuffix(".json")
+        }
+        return names.sorted().map { "\(layout.stateFolder)/\($0)" }
+    }
+
+    /// Returns the size of the pool in a node's folder; nil if there is none, or if it is empty.
+    package func sizeOfPool(of node: String) throws(SystemCallError) -> Int? {
+        guard let info = try FileInfo.ifExists(at: layout.poolPath(of: node), followingLinks: true),
+            info.kind == .regular, info.sizeInBytes > Self.maxEmptyBytes
+        else { return nil }
+        return Int(info.sizeInBytes)
+    }
+
+    /// Keeps a node's pool beyond its folder, and returns the new path. It is a hard link, so a full disk has room for it.
+    package func keep(of node: String) throws(SystemCallError) -> String {
+        let path = "\(layout.stateFolder)/\(node)\(Self.infix)\(Timestamp.now().milliseconds).json"
+        try File.share(try Directory.canonicalPath(layout.poolPath(of: node)), as: path)
+        return path
+    }
+
+    /// Returns whether one of the other nodes has a pool file with the same bytes; false if that is unknown.
+    package func hasTwin(_ node: String, among others: [String]) -> Bool {
+        let read = { try? File.read(layout.poolPath(of: $0), limitInBytes: Self.maxComparedBytes) }
+        guard let own = read(node) else { return false }
+        return others.contains { (try? sizeOfPool(of: $0)) == own.count && read($0) == own }
+    }
+}

@@ -1,0 +1,58 @@
+import Basics
+import Gossip
+import Posix
+
+/// What a node knows to be wrong with it, beyond the state of its pool file.
+struct NodeProblems {
+    /// How long an incident is reported. Nothing tells the node when its cause has gone.
+    private static let incidentLifetime: Duration = .seconds(30)
+
+    /// Whether somebody has changed the pool file, and the node has not been able to put the pool back.
+    var isPoolDisplaced = false
+    var wasPoolMissing = false
+    /// The names under which changed pool files were set aside. They are reported until the user removes them.
+    var keptEdits: [String] = []
+    private var incident: (text: String, until: Instant)?
+
+    /// Records a failure that may or may not happen again, such as a lack of descriptors.
+    mutating func noteIncident(_ text: String, now: Instant) { incident = (text, now + Self.incidentLifetime) }
+
+    /// Returns a sentence for each problem, the gravest first.
+    func sentences(about pool: borrowing PoolFile, now: Instant) -> [String] {
+        var sentences = [Self.sentence(about: pool, isDisplaced: isPoolDisplaced)].compactMap(\.self)
+        if let incident, now < incident.until { sentences.append(incident.text) }
+        if let latest = keptEdits.last {
+            sentences.append(
+                "transactions.json was changed while the node ran, so the node has put its pool back. The changed file "
+                    + "is \(latest)\(keptEdits.count > 1 ? ", beside \(keptEdits.count - 1) more" : ""); move it away to "
+                    + "end this note. Stop a node before you edit its pool"
+            )
+        }
+        if wasPoolMissing {
+            sentences.append(
+                "transactions.json was deleted or moved while the node ran, so the node has written it again"
+            )
+        }
+        return sentences
+    }
+
+    private static func sentence(about pool: borrowing PoolFile, isDisplaced: Bool) -> String? {
+        func cause(_ error: SystemCallError) -> String { error.isDiskFull ? "the disk is full" : "\(error)" }
+        if isDisplaced, pool.copyFailure != nil {
+            return
+                "refuses transactions, because transactions.json was changed or removed while the node had no second "
+                + "copy. After a restart it has only what that file and its peers have"
+        }
+        if let failure = pool.failure {
+            let deed = isDisplaced ? "put back the changed or missing" : "write"
+            return "refuses transactions, because it cannot \(deed) transactions.json: \(cause(failure))"
+        }
+        return pool.copyFailure.map {
+            "could not undo an edit of transactions.json, because it cannot keep a second copy: \(cause($0))"
+        }
+    }
+}
+
+extension Worker {
+    var problemSentences: [String] { problems.sentences(about: poolFile, now: loop.now) }
+}

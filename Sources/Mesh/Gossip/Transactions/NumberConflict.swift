@@ -1,0 +1,39 @@
+import JSON
+
+/// Two different numbers that round to the same double, at the same place of two transactions.
+///
+/// An identity rests on doubles (RFC 8785), so `{"id":1234567890123456789}` and `{"id":1234567890123456790}` have the
+/// same one. A pool can hold only the first, and must not acknowledge the second as a duplicate.
+package struct NumberConflict: Equatable, Sendable, CustomStringConvertible {
+    private static let maxShownCharacters = 60
+
+    let submitted: JSONNumber
+    let stored: JSONNumber
+
+    /// Compares two valid texts with the same identity. Returns nil if they differ only in their notation.
+    package static func find(in submitted: ArraySlice<UInt8>, stored: [UInt8]) -> NumberConflict? {
+        guard submitted != stored[...], let submitted = try? JSONValue(parsing: Array(submitted)),
+            let stored = try? JSONValue(parsing: stored)
+        else { return nil }
+        return zip(submitted.numbers, stored.numbers).first { !$0.hasValue(of: $1) }.map(NumberConflict.init)
+    }
+
+    package var description: String {
+        "the transaction has \(submitted.text.prefix(Self.maxShownCharacters)) where a stored one has "
+            + "\(stored.text.prefix(Self.maxShownCharacters)); nodes compare numbers with the precision of a double, "
+            + "and cannot tell the two apart. Write such numbers as strings"
+    }
+}
+
+extension JSONValue {
+    /// All numbers in the value, in an order that does not depend on the order of members.
+    fileprivate var numbers: [JSONNumber] {
+        switch self {
+        case .number(let number): [number]
+        case .array(let elements): elements.flatMap(\.numbers)
+        case .object(let object):
+            object.members.sorted { $0.key.utf8.lexicographicallyPrecedes($1.key.utf8) }.flatMap(\.value.numbers)
+        case .null, .bool, .string: []
+        }
+    }
+}

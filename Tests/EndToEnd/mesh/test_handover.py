@@ -1,0 +1,104 @@
+"""`remove` deletes no transaction that the mesh lacks."""
+
+import json
+import os
+import signal
+import subprocess
+
+import pytest
+
+from control import Control
+from eventually import eventually
+from growing import assert_each_once, fill, orders, steady_writes, type_advice
+from processes import kill_and_wait
+
+pytestmark = pytest.mark.guards_data
+
+
+def kept_pools(cluster):
+    return list(cluster.directory.glob(".supervisor/*.removed-*"))
+
+
+@pytest.fixture
+def lagging(cluster):
+    """node-1 has 30,000 transactions, and node-2 gets them very slowly."""
+    cluster.do("up", 2)
+    cluster.do("link", 1, 2, "--rate", "10kB/s")
+    fill(cluster, {1: orders(30_000)})
+    return cluster
+
+
+@pytest.mark.parametrize("options", [[], ["--keep"]])
+def test_the_heir_has_everything_when_remove_returns(lagging, options):
+    assert lagging.run("remove", 1, *options).stderr == "removed node-1\n"
+    assert lagging.pool(2) == orders(30_000)
+    assert kept_pools(lagging) == []
+
+
+def test_every_node_is_replaced_fifty_times_under_steady_writes(mesh):
+    members = [1, 2, 3]
+    with steady_writes(mesh, [1, 2, 3, 4]) as acknowledged:
+        for _ in range(50 * 3):
+            mesh.do("add")
+            members += {1, 2, 3, 4} - set(members)
+            mesh.do("remove", members.pop(0))
+    mesh.wait_until_converged()
+    for number in members:
+        assert_each_once(mesh.pool(number), acknowledged)
+    assert kept_pools(mesh) == []
+
+
+@pytest.mark.parametrize(("steps", "reason"), [([], "faults cut it off"), ([["stop", 3], ["heal"]], "it was not running")])
+def test_a_pool_that_cannot_be_handed_over_is_kept_until_down(mesh, steps, reason):
+    own = [{"only": "node-3"}, {"type": "TRANSACTION", "data": {"looks like": "a message"}}]
+    mesh.do("partition", "1,2", 3)
+    fill(mesh, {3: own})
+    for step in steps:
+        mesh.do(*step)
+    result = mesh.run("remove", 3)
+    assert result.returncode == 0 and reason in result.stderr and not mesh.folder(3).exists()
+    assert mesh.pool(1) == []
+    mesh.do("down", "--keep")
+    mesh.do("up", 2)
+    assert type_advice(mesh, result.stderr).returncode == 0
+    mesh.eventually_all_store(own)
+    mesh.do("down")
+    assert not (mesh.directory / ".supervisor").exists()
+
+
+def test_the_route_keeps_the_pool_of_the_last_node(mesh):
+    mesh.do("send", '{"a":1}')
+    with Control(mesh.directory) as control:
+        status, answer = control.ask("DELETE", "/v1/nodes/1,2,3")
+    [kept] = [pool for node in answer["nodes"] for pool in node.get("kept_pools", [])]
+    assert status == 200 and kept["node"] == "node-3" and [kept["path"]] == list(map(str, kept_pools(mesh)))
+    mesh.do("add")
+    assert type_advice(mesh, kept["command"]).returncode == 0
+    assert mesh.pool(1) == [{"a": 1}]
+
+
+def test_nothing_is_kept_of_a_stopped_node_with_the_same_file(mesh):
+    mesh.do("send")
+    mesh.wait_until_converged()
+    mesh.do("stop", 3)
+    assert mesh.run("remove", 3).stderr == "removed node-3\n"
+
+
+@pytest.mark.parametrize("victim", ["heir", "daemon"])
+def test_a_kill_during_the_handover_leaves_the_pool(lagging, victim):
+    heir, daemon = lagging.node(2)["pid"], lagging.status()["supervisor"]["pid"]
+    os.kill(heir, signal.SIGSTOP)
+    with subprocess.Popen(lagging.command("remove", 1), stderr=subprocess.DEVNULL):
+        eventually(lambda: not lagging.folder(1).exists(), "the handover has begun")
+        if victim == "daemon":
+            kill_and_wait(daemon)
+        kill_and_wait(heir)
+    lagging.do("up", 1)
+    assert type_advice(lagging, lagging.do("status")).returncode == 0
+    assert lagging.pool(2) == orders(30_000)
+
+
+def test_send_reads_a_pool_in_any_layout_up_to_its_damage(mesh):
+    result = mesh.run("send", "-", stdin=json.dumps(orders(3), indent=2)[:-1])
+    assert result.returncode == 6 and "no closing ']'" in result.stderr
+    mesh.eventually_all_store(orders(3))

@@ -19,6 +19,7 @@ from wire import frame, open_socket
 
 from . import REPOSITORY
 from .callgrind import TIMEOUT_SECONDS, Callgrind, Counts, prepared
+from .catching_up import texts, write_pool
 from .compiling import compiled
 from .files import Growth
 from .links import PeerMesh
@@ -126,6 +127,33 @@ def node(folder: Path) -> Rows:
         yield "a single transaction", count(transactions(MESSAGES // 10), 1)
 
 
+def catching_up(folder: Path) -> Rows:
+    """Counts a new node and the peer that sends it the pool. A transaction has to cost no more in the larger pool."""
+    callgrind, program = Callgrind(folder), prepared(WORKER, folder)
+
+    def start(name: str, lines: list[str], port: int, known_peers: str) -> Path:
+        home = folder / name
+        home.mkdir()
+        (home / ".env").write_text(f"PORT={port}\nLOG_LEVEL=error\nKNOWN_PEERS={known_peers}\n")
+        write_pool(home / "transactions.json", lines)
+        process = stack.enter_context(subprocess.Popen([*callgrind.command, program, home]))
+        stack.callback(process.kill)
+        seconds_until_listening(process, port)
+        pids.append(process.pid)
+        return home / "transactions.json"
+
+    def join() -> None:
+        new = start(f"new-{size}", [], port + 1, f"ws://localhost:{port}")
+        eventually(lambda: new.stat().st_size == full.stat().st_size, "the new node has all", TIMEOUT_SECONDS)
+
+    for size in (MESSAGES, 10 * MESSAGES):
+        pids: list[int] = []
+        port = free_base_port(2) + 1
+        with ExitStack() as stack:
+            full = start(f"old-{size}", texts(size), port, "")
+            yield f"a transaction of {size} for a new node", callgrind.during(join, lambda: pids).for_each_of(size)
+
+
 def wire(folder: Path) -> Rows:
     """Counts the wire process alone, because a daemon under valgrind cannot install its seccomp filter.
 
@@ -156,4 +184,4 @@ def wire(folder: Path) -> Rows:
 
 
 #: Each gets an empty folder.
-WORKLOADS: list[Callable[[Path], Rows]] = [cluster, node, wire]
+WORKLOADS: list[Callable[[Path], Rows]] = [cluster, node, catching_up, wire]

@@ -40,7 +40,7 @@ extension Worker: ConnectionDelegate {
     private func privilege(of connection: Connection) -> LinkTable.Privilege {
         guard accessPolicy != nil else { return .member(name: nil) }
         if let name = connection.provenName { return .member(name: name) }
-        return connection.isOverLoopback ? .local : .client
+        return connection.isLocal ? .local : .client
     }
 
     /// Warns once of a known peer that cannot be reached several times in a row: its address may be wrong.

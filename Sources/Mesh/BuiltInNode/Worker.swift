@@ -104,6 +104,7 @@ final class Worker {
         accessPolicy = AccessPolicy(settings, requestGuard)
         transport = Transport(loop: loop, limits: Self.transportLimits)
         transport.secret = settings.secret
+        transport.trustsLoopback = !settings.requiresToken
         started = loop.now
         awaitsFaults = settings.awaitsFaults
         transport.delegate = self

@@ -20,6 +20,8 @@ package final class Transport {
     package weak var delegate: (any ConnectionDelegate)?
     /// The mesh's secret, if it has one. Servers on other machines then have to prove that they know it.
     package var secret: MeshSecret?
+    /// Whether a connection over the loopback can count as local (``Connection/isLocal``).
+    package var trustsLoopback = true
     /// Called at the end of each turn, before the connections write: the last chance to queue output for this turn.
     package var turnEnds: (() -> Void)?
     /// Logs errors that belong to no connection.

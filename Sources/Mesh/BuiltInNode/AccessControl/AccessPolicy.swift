@@ -11,6 +11,8 @@ import WebSocket
 /// | a process on this machine | do what it could without a secret, but exchange only loopback addresses |
 /// | a client on another machine that sends the client token | read the node's state and submit transactions |
 /// | anybody else | ask for `/healthz` |
+///
+/// A request that a proxy has marked counts as one from another machine. With REQUIRE_TOKEN, every request does.
 struct AccessPolicy {
     enum Proof {
         case accepted(MeshSecret.Member)
@@ -20,6 +22,7 @@ struct AccessPolicy {
 
     private let secret: MeshSecret
     private let clientToken: Digest256?
+    private let requiresToken: Bool
     private let requestGuard: RequestGuard
     /// Makes the nonce of each connection. The key is random, so nobody can predict a nonce.
     private let nonces: HMAC
@@ -29,6 +32,7 @@ struct AccessPolicy {
         guard let secret = settings.secret else { return nil }
         self.secret = secret
         clientToken = settings.clientToken
+        requiresToken = settings.requiresToken
         self.requestGuard = requestGuard
         var random = SystemRandomNumberGenerator()
         nonces = HMAC(key: (0..<32).map { _ in random.next() })
@@ -37,19 +41,20 @@ struct AccessPolicy {
     /// Returns why a request is refused; nil if the sender may make it.
     func refusal(of request: HTTPRequestHead, on connection: Connection) -> (status: Int, reason: String)? {
         if request.isUpgrade ? hasProof(request) : request.path == "/healthz" { return nil }
-        if connection.isOverLoopback { return nil }
-        guard hasToken(request) else {
-            return (
-                401,
-                clientToken == nil
-                    ? "this node serves only its own machine; CLIENT_TOKEN_FILE lets clients of others in"
-                    : "clients on other machines need the node's token, in the field Authorization: Bearer TOKEN"
-            )
-        }
-        guard request.path != "/handshake", request.path != "/gossip" else {
+        if connection.isLocal { return nil }
+        guard hasToken(request) else { return (401, missingTokenReason) }
+        guard request.path != "/handshake", request.path != "/gossip", request.fields[HTTPLink.field] == nil else {
             return (403, "only nodes that know the mesh's secret take part in it, by WebSocket")
         }
         return nil
+    }
+
+    private var missingTokenReason: String {
+        guard clientToken != nil else {
+            return "this node serves only its own machine; CLIENT_TOKEN_FILE lets clients of others in"
+        }
+        let clients = requiresToken ? "all clients" : "clients behind proxies or on other machines"
+        return "\(clients) need the node's token, in the field Authorization: Bearer TOKEN"
     }
 
     /// Checks the proof in an opening handshake. Returns nil if the client has not sent any.

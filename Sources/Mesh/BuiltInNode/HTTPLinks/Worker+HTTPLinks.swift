@@ -20,7 +20,8 @@ extension Worker {
         if address.scheme == .webSocket && settings.usesWebSocket {
             return transport.dial(address, firstMessage: greeting)
         }
-        guard settings.address != nil, accessPolicy == nil || address.isLoopback else { return nil }
+        let isLocal = address.isLoopback && transport.trustsLoopback
+        guard settings.address != nil, accessPolicy == nil || isLocal else { return nil }
         return transport.dial(requestsTo: address)
     }
 

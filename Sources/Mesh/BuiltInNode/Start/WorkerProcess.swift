@@ -35,7 +35,7 @@ struct CommandLineOptions {
           --check  only ask whether the folder's node runs and is healthy; exit code 1 if not
 
         Settings: PORT, BIND, ADVERTISE, KNOWN_PEERS, PUBLIC, WEBSOCKET, TOPOLOGY, DEGREE, DURABILITY, NODE_ID, LOG_LEVEL,
-        ALLOWED_ORIGINS, ALLOWED_HOSTS, MESH_SECRET_FILE, CLIENT_TOKEN_FILE, INSECURE
+        ALLOWED_ORIGINS, ALLOWED_HOSTS, MESH_SECRET_FILE, CLIENT_TOKEN_FILE, INSECURE, REQUIRE_TOKEN
 
         Example:
           PORT=4001 KNOWN_PEERS=ws://localhost:4003 node-worker ./node-1

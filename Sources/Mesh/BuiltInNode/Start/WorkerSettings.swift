@@ -27,6 +27,8 @@ struct WorkerSettings {
     var secret: MeshSecret?
     /// The hash of the token with which clients on other machines may use the node.
     var clientToken: Digest256?
+    /// Whether processes on this machine need the token or the secret, too, because one of them may be a proxy.
+    var requiresToken: Bool
     var logLevel: LogLevel
     /// The supervisor's control socket; nil when the node runs on its own.
     var supervisorSocket: String?
@@ -49,7 +51,9 @@ struct WorkerSettings {
         let address = isPublic ? try values.ownAddress(port: port, usesWebSocket: usesWebSocket) : nil
         let secret = try values.meshSecret(of: name, isOpen: listen.contains { !$0.isLoopback })
         let knownPeers = try knownPeers(in: folder, values)
-        if secret != nil, let peer = knownPeers.first(where: { $0.scheme == .http && !$0.isLoopback }) {
+        let requiresToken = try values.requiresToken()
+        let provingPeers = knownPeers.filter { secret != nil && (requiresToken || !$0.isLoopback) }
+        if let peer = provingPeers.first(where: { $0.scheme == .http }) {
             throw .settings(
                 "KNOWN_PEERS holds \(peer), but only ws:// addresses can prove the secret of MESH_SECRET_FILE"
             )
@@ -68,6 +72,7 @@ struct WorkerSettings {
             allowedHosts: values.list("ALLOWED_HOSTS").map { $0.lowercased() },
             secret: secret,
             clientToken: try values.clientToken(),
+            requiresToken: requiresToken,
             logLevel: try values.logLevel(),
             supervisorSocket: values["SUPERVISOR_SOCKET"],
             awaitsFaults: values["SUPERVISOR_SOCKET"] != nil && environment["SUPERVISOR_FAULTS"] == "wait",
@@ -253,6 +258,14 @@ struct SettingValues {
             throw .settings("CLIENT_TOKEN_FILE holds the mesh's secret, which must never travel; make another token")
         }
         return SHA256.hash(token)
+    }
+
+    func requiresToken() throws(WorkerFailure) -> Bool {
+        guard try bool("REQUIRE_TOKEN", default: false) else { return false }
+        guard self["CLIENT_TOKEN_FILE"] != nil else {
+            throw .settings("REQUIRE_TOKEN is true, but there is no token; set CLIENT_TOKEN_FILE and MESH_SECRET_FILE")
+        }
+        return true
     }
 
     /// Returns the contents of the file that a setting names, without white space at the end; nil if it is not set. In

@@ -117,7 +117,7 @@ extension Connection {
                     continue
                 }
                 provenName = try dial?.handshake?.check(head)
-                if transport.secret != nil, provenName == nil, !isOverLoopback {
+                if transport.secret != nil, provenName == nil, !isLocal {
                     throw HandshakeResponseError.unproved
                 }
                 let isRead = head.fields[FirstMessage.field] == FirstMessage.acknowledgement

@@ -86,6 +86,8 @@ package final class Connection: EventSource {
 
     /// The name of the node at the other end, if it has proved that it knows the mesh's secret.
     package internal(set) var provenName: String?
+    /// Whether a request has shown that the other side is a proxy. Only a transport with a secret checks this.
+    var isFromProxy = false
 
     /// Receives this connection's events in place of the transport's delegate, which only learns of its end. The
     /// connection keeps its owner until then.
@@ -141,11 +143,12 @@ package final class Connection: EventSource {
         try socket?.peerCredentials()
     }
 
-    /// Whether the other side is connected over the loopback, and so runs on this machine.
+    /// Whether the other side counts as a process of this machine: it uses the loopback, and is no known proxy.
     ///
     /// Connections from the machine's other addresses may come from anywhere, because some container engines forward
     /// them.
-    package var isOverLoopback: Bool {
+    package var isLocal: Bool {
+        guard transport.trustsLoopback, !isFromProxy else { return false }
         do {
             return try socket?.peerAddress().isLoopback ?? false
         } catch {

@@ -74,6 +74,7 @@ extension Connection {
     }
 
     private func receivedHead(_ head: HTTPRequestHead) {
+        if transport.secret != nil, head.isForwarded { isFromProxy = true }
         if let refusal = delegate?.refusal(of: head, on: self) {
             queue { refusal.serialize(into: &$0, dateLine: dateLine, omittingBody: head.method == "HEAD") }
             linger(after: .closed)

@@ -31,7 +31,7 @@ final class Worker {
     let log: Log
     let requestGuard: RequestGuard
     /// Decides who from other machines may use the node; nil if the mesh has no secret.
-    let accessPolicy: AccessPolicy?
+    var accessPolicy: AccessPolicy?
     let started: Instant
     var node: GossipNode
     let folder: PoolFolder

@@ -57,7 +57,7 @@ package struct ClientHandshake: Sendable {
         _ response: HTTPResponseHead,
         using generator: inout some RandomNumberGenerator
     ) -> Bool {
-        guard response.status == 401, response.keepsAlive, expectation == nil, let secret,
+        guard response.status == 401, expectation == nil, let secret,
             let host = request.fields["Host"],
             let (authorization, expectation) = secret.answer(to: response, host: host, using: &generator)
         else { return false }
@@ -72,8 +72,11 @@ package struct ClientHandshake: Sendable {
     @discardableResult
     package func check(_ response: HTTPResponseHead) throws(HandshakeResponseError) -> String? {
         guard response.status == 101 else {
-            if response.status == 401 { throw secret == nil ? .asksForSecret : .otherSecret }
+            if response.status == 401 { throw cause(ofUnauthorized: response) }
             if response.status == 403 { throw .forbidden }
+            if secret != nil, [400, 404, 426].contains(response.status) {
+                throw .notForwarded(status: response.status, reason: response.reason)
+            }
             throw .refused(status: response.status, reason: response.reason)
         }
         let fields = response.fields
@@ -83,8 +86,17 @@ package struct ClientHandshake: Sendable {
         guard accepts == [HandshakeKey.accept(for: key)] else { throw .wrongAccept(accepts) }
         if let name = fields["Sec-WebSocket-Extensions"] { throw .unrequestedExtension(name) }
         if let name = fields["Sec-WebSocket-Protocol"] { throw .unrequestedSubprotocol(name) }
-        if let expectation, !expectation.isMet(by: response) { throw .otherSecret }
+        if let expectation, !expectation.isMet(by: response) {
+            throw fields["Authentication-Info"] == nil ? .unproved : .otherSecret
+        }
         return expectation?.name
+    }
+
+    private func cause(ofUnauthorized response: HTTPResponseHead) -> HandshakeResponseError {
+        guard let secret else { return .asksForSecret }
+        guard let challenge = MeshSecret.Challenge(in: response) else { return .noChallenge }
+        guard let expectation else { return secret.hasIssued(challenge) ? .ownAddress : .noChallenge }
+        return challenge.issuer == expectation.issuer ? .otherSecret : .otherChallenger
     }
 }
 
@@ -197,6 +209,8 @@ extension HandshakeError: CustomStringConvertible {
 package enum HandshakeResponseError: Error, Equatable {
     /// The status is not 101.
     case refused(status: Int, reason: String)
+    /// The status suggests that a proxy has not forwarded a node's request as an upgrade.
+    case notForwarded(status: Int, reason: String)
     /// The field does not confirm the upgrade.
     case notUpgraded(field: String)
     /// `Sec-WebSocket-Accept` does not match the key that was sent.
@@ -213,11 +227,20 @@ package enum HandshakeResponseError: Error, Equatable {
     case otherSecret
     /// A server on another machine has not proved that it knows the mesh's secret.
     case unproved
+    /// The server has answered 401 without the challenge that the client asked for.
+    case noChallenge
+    /// The proof has not reached the issuer of the challenge.
+    case otherChallenger
+    /// The client has received a challenge of its own process.
+    case ownAddress
 }
 
 extension HandshakeResponseError: CustomStringConvertible {
     package var description: String {
         switch self {
+        case .notForwarded(let status, let reason):
+            "answered \(status) \(reason), expected 101; if that is a proxy, it has to accept plain HTTP, "
+                + "and forward Upgrade and Connection over HTTP/1.1"
         case .refused(let status, let reason): "answered \(status) \(reason), expected 101"
         case .notUpgraded(let field):
             "\(field) does not confirm the upgrade, expected \(field == "Upgrade" ? "websocket" : "Upgrade")"
@@ -228,9 +251,19 @@ extension HandshakeResponseError: CustomStringConvertible {
         case .unrequestedSubprotocol(let name): "subprotocol \(name) was not asked for"
         case .forbidden:
             "answered 403 Forbidden; dial the address in its ADVERTISE, or add this one to its ALLOWED_HOSTS"
+                + " (for a proxy, with the port)"
         case .asksForSecret: "its mesh has a secret, and this node has none (MESH_SECRET_FILE)"
         case .otherSecret: "its mesh has another secret (MESH_SECRET_FILE)"
-        case .unproved: "it has no secret, and this node's mesh has one (MESH_SECRET_FILE)"
+        case .unproved:
+            "it has no secret, and this node's mesh has one (MESH_SECRET_FILE); "
+                + "or a proxy removes Authorization or Authentication-Info"
+        case .noChallenge:
+            "answered 401 without a node's challenge; a proxy has to forward Authorization and WWW-Authenticate, "
+                + "and must not ask for a password"
+        case .otherChallenger:
+            "the proof did not reach the sender of the challenge; a proxy has to lead to a single node, "
+                + "of a release after 0.21.0"
+        case .ownAddress: "the address leads to this node itself"
         }
     }
 }

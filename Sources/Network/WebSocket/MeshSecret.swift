@@ -10,12 +10,13 @@ import Hashing
 ///     GET /  Authorization: Mesh node=…    →
 ///                                          ←     401  WWW-Authenticate: Mesh node=…, nonce=…
 ///     GET /  Authorization: Mesh node=…,
-///            nonce=…, proof=…              →
+///            host=…, nonce=…, proof=…      →
 ///                                          ←     101  Authentication-Info: proof=…
 ///
 /// A proof is an HMAC of the sender's side (dialler or accepter), the names of both nodes, the dialled address,
-/// and both nonces. A recorded proof is useless on another connection, a node does not accept its own proof, and a
-/// stranger in between cannot pass a proof on, because the accepting node knows that the dialled address is not its own.
+/// and both nonces. A node accepts a proof only once (``ProofVerifier``), and never its own. A stranger in between cannot
+/// pass a proof on, because the accepting node knows that the dialled address is not its own. The dialler repeats that
+/// address as `host`, since proxies rewrite the Host field.
 package struct MeshSecret: Sendable {
     /// The fewest bytes of a secret. Whoever a node dials can try to guess the secret from the proof, offline.
     package static let minBytes = 32
@@ -36,7 +37,7 @@ package struct MeshSecret: Sendable {
     /// This node's name in base64, which can stand in a header field whatever the name contains.
     private let name: String
     private let code: HMAC
-    /// Begins every nonce of this process as the dialling node, so that it recognises its own proofs.
+    /// Begins every nonce of this process, so that it recognises its own challenges and proofs.
     private let mark: String
 
     package init(_ secret: [UInt8], nodeName: String) {
@@ -44,6 +45,10 @@ package struct MeshSecret: Sendable {
         name = Base64.encode(Array(nodeName.utf8))
         code = HMAC(key: secret)
         mark = "\(String(random.next() as UInt64, radix: 16))-"
+    }
+
+    func makeNonce(using generator: inout some RandomNumberGenerator) -> String {
+        mark + "\(Digest256(generator.next(), generator.next(), generator.next(), generator.next()))"
     }
 
     private func proof(of prover: Prover, for opening: Opening) -> Digest256 {
@@ -61,19 +66,23 @@ extension MeshSecret {
     /// A peer that has proved that it knows the secret.
     package struct Member: Equatable, Sendable {
         package let name: String
+        /// The host and port that the peer has dialled. The caller has to check that they are this node's.
+        package let host: String
         /// Whether this node has dialled itself, or somebody has sent its own proof back.
         package let isItself: Bool
         /// The value of `Authentication-Info`, which proves the same to the peer.
         package let answer: String
     }
 
-    /// Returns the value of `WWW-Authenticate`. The nonce must be used for a single connection.
-    package func challenge(nonce: String) -> String {
+    /// Returns the value of `WWW-Authenticate`.
+    func challenge(nonce: String) -> String {
         "Mesh node=\"\(name)\", nonce=\"\(nonce)\""
     }
 
-    /// Returns the peer that has sent this `Authorization` for this `Host`; nil if the proof is missing or wrong.
-    package func member(authorization: String, host: String, nonce: String) -> Member? {
+    /// Returns the peer that has sent this `Authorization`; nil if the proof is missing or wrong.
+    ///
+    /// - Parameter host: the Host field, for peers of earlier releases, which do not repeat it.
+    func member(authorization: String, host: String, nonce: String) -> Member? {
         guard let values = AuthenticationValues(authorization, scheme: "Mesh"), let node = values["node"],
             let theirs = values["nonce"], let proof = values["proof"].flatMap(Digest256.init(hexadecimal:)),
             let name = Base64.decode(node)
@@ -81,13 +90,14 @@ extension MeshSecret {
         let opening = Opening(
             dialler: node,
             accepter: self.name,
-            host: host,
+            host: values["host"] ?? host,
             diallerNonce: theirs,
             accepterNonce: nonce
         )
         guard self.proof(of: .dialler, for: opening).isEqualInConstantTime(to: proof) else { return nil }
         return Member(
             name: String(decoding: name, as: UTF8.self),
+            host: opening.host,
             isItself: theirs.hasPrefix(mark),
             answer: "proof=\"\(self.proof(of: .accepter, for: opening))\""
         )
@@ -96,10 +106,32 @@ extension MeshSecret {
 
 /// The dialling node.
 extension MeshSecret {
+    struct Challenge {
+        /// The accepting node's name in base64.
+        let node: String
+        let nonce: String
+
+        /// Returns nil if the response has no challenge.
+        init?(in response: HTTPResponseHead) {
+            let values = response.fields["WWW-Authenticate"].flatMap { AuthenticationValues($0, scheme: "Mesh") }
+            guard let node = values?["node"], let nonce = values?["nonce"] else { return nil }
+            self.node = node
+            self.nonce = nonce
+        }
+
+        /// Identifies the process that can check the answer. Nonces of earlier releases have no mark, and identify a
+        /// connection.
+        var issuer: Substring { nonce.prefix { $0 != "-" } }
+    }
+
+    func hasIssued(_ challenge: Challenge) -> Bool { challenge.nonce.hasPrefix(mark) }
+
     /// What the accepting node has to send to prove that it knows the secret.
     struct Expectation: Sendable {
         let name: String
         let proof: Digest256
+        /// The ``Challenge/issuer`` of the answered challenge.
+        let issuer: Substring
 
         func isMet(by response: HTTPResponseHead) -> Bool {
             let values = response.fields["Authentication-Info"].flatMap { AuthenticationValues($0, scheme: nil) }
@@ -111,20 +143,27 @@ extension MeshSecret {
     /// The `Authorization` that asks for a challenge.
     var request: String { "Mesh node=\"\(name)\"" }
 
-    /// Returns the `Authorization` that answers a challenge; nil if the response has no challenge.
+    /// Returns the `Authorization` that answers a challenge; nil if the response has none from another node.
     func answer(to response: HTTPResponseHead, host: String, using generator: inout some RandomNumberGenerator)
         -> (authorization: String, expectation: Expectation)?
     {
-        guard let values = response.fields["WWW-Authenticate"].flatMap({ AuthenticationValues($0, scheme: "Mesh") }),
-            let node = values["node"], let theirs = values["nonce"], let accepter = Base64.decode(node)
+        guard let challenge = Challenge(in: response), !hasIssued(challenge),
+            let accepter = Base64.decode(challenge.node)
         else { return nil }
-        let nonce = mark + "\(Digest256(generator.next(), generator.next(), generator.next(), generator.next()))"
-        let opening = Opening(dialler: name, accepter: node, host: host, diallerNonce: nonce, accepterNonce: theirs)
+        let nonce = makeNonce(using: &generator)
+        let opening = Opening(
+            dialler: name,
+            accepter: challenge.node,
+            host: host,
+            diallerNonce: nonce,
+            accepterNonce: challenge.nonce
+        )
         return (
-            "\(request), nonce=\"\(nonce)\", proof=\"\(proof(of: .dialler, for: opening))\"",
+            "\(request), host=\"\(host)\", nonce=\"\(nonce)\", proof=\"\(proof(of: .dialler, for: opening))\"",
             Expectation(
                 name: String(decoding: accepter, as: UTF8.self),
-                proof: proof(of: .accepter, for: opening)
+                proof: proof(of: .accepter, for: opening),
+                issuer: challenge.issuer
             )
         )
     }

@@ -1,3 +1,4 @@
+import Basics
 import HTTP1
 import Hashing
 import Transport
@@ -20,27 +21,27 @@ struct AccessPolicy {
         case refused(status: Int, HTTPFields, reason: String)
     }
 
-    private let secret: MeshSecret
     private let clientToken: Digest256?
     private let requiresToken: Bool
     private let requestGuard: RequestGuard
-    /// Makes the nonce of each connection. The key is random, so nobody can predict a nonce.
-    private let nonces: HMAC
+    private var verifier: ProofVerifier
 
     /// Returns nil if the mesh has no secret.
     init?(_ settings: WorkerSettings, _ requestGuard: RequestGuard) {
         guard let secret = settings.secret else { return nil }
-        self.secret = secret
         clientToken = settings.clientToken
         requiresToken = settings.requiresToken
         self.requestGuard = requestGuard
-        var random = SystemRandomNumberGenerator()
-        nonces = HMAC(key: (0..<32).map { _ in random.next() })
+        verifier = ProofVerifier(secret)
     }
 
     /// Returns why a request is refused; nil if the sender may make it.
     func refusal(of request: HTTPRequestHead, on connection: Connection) -> (status: Int, reason: String)? {
-        if request.isUpgrade ? hasProof(request) : request.path == "/healthz" { return nil }
+        if hasProof(request) {
+            return request.isUpgrade
+                ? nil : (400, "a node's request lacks the field Upgrade; a proxy has to forward it")
+        }
+        if !request.isUpgrade, request.path == "/healthz" { return nil }
         if connection.isLocal { return nil }
         guard hasToken(request) else { return (401, missingTokenReason) }
         guard request.path != "/handshake", request.path != "/gossip", request.fields[HTTPLink.field] == nil else {
@@ -58,19 +59,21 @@ struct AccessPolicy {
     }
 
     /// Checks the proof in an opening handshake. Returns nil if the client has not sent any.
-    func proof(in request: HTTPRequestHead, on connection: Connection) -> Proof? {
+    mutating func checkProof(in request: HTTPRequestHead, now: Instant) -> Proof? {
         guard hasProof(request), let authorization = request.fields["Authorization"] else { return nil }
-        let host = request.fields["Host"] ?? ""
-        let nonce = "\(nonces.code(for: Array("\(connection.id)".utf8)))"
-        guard let member = secret.member(authorization: authorization, host: host, nonce: nonce) else {
-            let fields = HTTPFields([
-                ("Content-Type", "application/json"), ("WWW-Authenticate", secret.challenge(nonce: nonce)),
-            ])
+        guard let member = verifier.accept(authorization, host: request.fields["Host"] ?? "", now: now) else {
+            var random = SystemRandomNumberGenerator()
+            var fields = HTTPFields.json
+            fields.add("WWW-Authenticate", verifier.challenge(now: now, using: &random))
             return .refused(status: 401, fields, reason: "prove that you know the mesh's secret")
         }
         // The peer may have dialled a stranger, who forwards the connection to this node.
-        guard !member.isItself, requestGuard.isOwnAddress(host) else {
-            return .refused(status: 403, .json, reason: "\(host) is not the address that this node tells its peers")
+        guard !member.isItself, requestGuard.isOwnAddress(member.host) else {
+            return .refused(
+                status: 403,
+                .json,
+                reason: "\(member.host) is not the address that this node tells its peers"
+            )
         }
         return .accepted(member)
     }

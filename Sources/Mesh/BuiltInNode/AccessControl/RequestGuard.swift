@@ -15,20 +15,22 @@ struct RequestGuard {
     init(_ settings: WorkerSettings) {
         allowedOrigins = settings.allowedOrigins
         let address = settings.address
-        names = ["localhost"] + [address?.host].compactMap(\.self).filter { $0 != "localhost" } + settings.allowedHosts
+        let allowedNames = settings.allowedHosts.map { String(Self.withoutPort($0)) }
+        names = ["localhost"] + [address?.host].compactMap(\.self).filter { $0 != "localhost" } + allowedNames
         let bound = settings.listen.filter { !$0.isLoopback && !$0.isAny }.map { "\($0)" }
-        let allowed = settings.allowedHosts.map { "\($0):\(address?.port ?? settings.port)" }
+        let port = address?.port ?? settings.port
+        let allowed = settings.allowedHosts.map { Self.withoutPort($0) == $0 ? "\($0):\(port)" : $0 }
         places = Set((bound + allowed + [address?.hostField].compactMap(\.self)).compactMap(Self.place))
     }
 
     /// Returns why a request is rejected; nil if the request is allowed.
-    func refusal(of head: HTTPRequestHead) -> String? {
+    func refusal(of head: HTTPRequestHead, checksHost: Bool = true) -> String? {
         let origins = head.fields.values("Origin")
         if let origin = origins.first(where: { !allowedOrigins.contains($0) }) {
             return "requests from the origin \(origin) are not allowed; "
                 + "mesh.allowed_origins in cluster.yaml, or ALLOWED_ORIGINS, lists those that are"
         }
-        guard let host = head.fields["Host"] else { return nil }
+        guard checksHost, let host = head.fields["Host"] else { return nil }
         let name = Self.withoutPort(host).lowercased()
         // A full name may end with the dot of the DNS root.
         let isKnown = names.contains(name) || name.hasSuffix(".") && names.contains(String(name.dropLast()))

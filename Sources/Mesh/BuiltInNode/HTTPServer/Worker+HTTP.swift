@@ -9,7 +9,8 @@ import WebSocket
 extension Worker {
     /// Refuses web pages, strangers, and clients beyond the limit on connections.
     func refusal(of request: HTTPRequestHead, on connection: Connection) -> HTTPResponse? {
-        if let reason = requestGuard.refusal(of: request) {
+        // A proxy may write any Host into a peer's request. The proof covers the address that the peer has dialled.
+        if let reason = requestGuard.refusal(of: request, checksHost: accessPolicy?.hasProof(request) != true) {
             return .refusal(status: 403, code: "forbidden", reason)
         }
         // Let a preflight request pass, because browsers send no token with it.
@@ -72,7 +73,7 @@ extension Worker {
             connection.respondError(status: isStopping || awaitsFaults ? 503 : 403, code: "unavailable", reason)
             return
         }
-        switch accessPolicy?.proof(in: request, on: connection) {
+        switch accessPolicy?.checkProof(in: request, now: loop.now) {
         case .accepted(let member): connection.upgrade(to: member)
         case .refused(let status, let fields, let reason):
             connection.respondError(status: status, code: "unauthorized", reason, fields: fields)

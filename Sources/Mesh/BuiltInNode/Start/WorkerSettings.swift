@@ -21,7 +21,7 @@ struct WorkerSettings {
     var topology: Topology
     var durability: PoolFile.Durability
     var allowedOrigins: [String]
-    /// Further names by which clients may ask for the node.
+    /// Further names by which clients may ask for the node. A name has a port if peers dial another than the node's.
     var allowedHosts: [String]
     /// What the nodes of the mesh prove to each other; nil if it has no secret.
     var secret: MeshSecret?

@@ -113,6 +113,7 @@ extension Connection {
                 guard case .head(let head) = event else { continue }
                 if (100..<200).contains(head.status), head.status != 101 { continue }
                 if dial?.handshake?.answer(head, using: &transport.maskingKeys) == true {
+                    guard head.keepsAlive else { return reconnect() }
                     repeatHandshake()
                     continue
                 }
@@ -132,6 +133,14 @@ extension Connection {
 }
 
 extension Connection {
+    /// Sends the answer to a challenge on a new connection to the same address, because a proxy is closing this one.
+    private func reconnect() {
+        transport.loop.deregister(self)
+        phase = .connecting
+        dial?.responses = HTTPResponseParser(limits: transport.limits.http)
+        connectToNextCandidate()
+    }
+
     /// Sends the request again, with the answer to the server's challenge.
     private func repeatHandshake() {
         guard let request = dial?.handshake?.request else { return }

@@ -41,14 +41,71 @@ struct MeshSecretTests {
         #expect(try handshake.check(opening(handshake, answer: member.answer)) == "node \"2\"\n")
     }
 
-    @Test func aProofHoldsForOneConnectionAndAddress() throws {
+    @Test func aProofHoldsForOneNonceAndAddress() throws {
         let (_, proof) = try answering(challenge(accepter))
         #expect(accepter.member(authorization: proof, host: "b.example:4000", nonce: "n2") == nil)
-        #expect(accepter.member(authorization: proof, host: "stranger.example:4000", nonce: "n1") == nil)
+        #expect(accepter.member(authorization: proof, host: "upstream", nonce: "n1")?.host == "b.example:4000")
+        let redirected = proof.replacing("b.example", with: "c.example")
+        #expect(accepter.member(authorization: redirected, host: "b.example:4000", nonce: "n1") == nil)
         let namesake = MeshSecret(Self.secret, nodeName: "node-3")
         #expect(namesake.member(authorization: proof, host: "b.example:4000", nonce: "n1") == nil)
         let renamed = proof.replacing("bm9kZS0x", with: "bm9kZS0y")
         #expect(accepter.member(authorization: renamed, host: "b.example:4000", nonce: "n1") == nil)
+    }
+
+    @Test func theProofOfAnEarlierReleaseCoversTheHostField() throws {
+        let proof = try answering(challenge(accepter)).proof.replacing(#"host="b.example:4000", "#, with: "")
+        #expect(accepter.member(authorization: proof, host: "b.example:4000", nonce: "n1") != nil)
+        #expect(accepter.member(authorization: proof, host: "c.example:4000", nonce: "n1") == nil)
+    }
+
+    /// Returns the `Authorization` with which node-1 answers a verifier's challenge.
+    private func proof(for verifier: inout ProofVerifier, at now: Instant) throws -> String {
+        var random = SystemRandomNumberGenerator()
+        let fields = HTTPFields([("WWW-Authenticate", verifier.challenge(now: now, using: &random))])
+        let answer = dialler.answer(to: HTTPResponseHead(status: 401, fields: fields), host: "b", using: &random)
+        return try #require(answer).authorization
+    }
+
+    @Test func aProofIsNeverAcceptedAgain() throws {
+        var verifier = ProofVerifier(accepter)
+        var recorded: [String] = []
+        for second in 0..<30 {
+            let now = Instant.origin + .seconds(second)
+            let fresh = try proof(for: &verifier, at: now)
+            #expect(verifier.accept(fresh, host: "b", now: now) != nil)
+            recorded += [fresh, fresh + #", more="1""#, fresh.dropLast(65) + fresh.suffix(65).uppercased()]
+            for replayed in recorded { #expect(verifier.accept(replayed, host: "b", now: now) == nil) }
+        }
+    }
+
+    @Test func aProofOutlivesTheRenewalOfItsNonceAndThenExpires() throws {
+        var verifier = ProofVerifier(accepter)
+        let slow = try proof(for: &verifier, at: .origin)
+        let late = try proof(for: &verifier, at: .origin)
+        let renewal = Instant.origin + ProofVerifier.renewalInterval
+        _ = try proof(for: &verifier, at: renewal)
+        #expect(verifier.accept(slow, host: "b", now: renewal) != nil)
+        #expect(verifier.accept(late, host: "b", now: .origin + ProofVerifier.lifetime) == nil)
+    }
+
+    @Test func onlyTheChallengerCanShowThatTheSecretsDiffer() throws {
+        let (handshake, _) = try answering(challenge(accepter, nonce: "a-1"))
+        #expect(throws: HandshakeResponseError.otherSecret) { try handshake.check(challenge(accepter, nonce: "a-2")) }
+        #expect(throws: HandshakeResponseError.otherChallenger) {
+            try handshake.check(challenge(accepter, nonce: "b-1"))
+        }
+        #expect(throws: HandshakeResponseError.noChallenge) {
+            try handshake.check(HTTPResponseHead(status: 401, fields: HTTPFields()))
+        }
+    }
+
+    @Test func aNodeDoesNotAnswerItsOwnChallenge() {
+        var generator = SeededGenerator(seed: 1)
+        var handshake = ClientHandshake(to: url, secret: dialler, using: &generator)
+        let own = challenge(dialler, nonce: dialler.makeNonce(using: &generator))
+        #expect(!handshake.answer(own, using: &generator))
+        #expect(throws: HandshakeResponseError.ownAddress) { try handshake.check(own) }
     }
 
     /// A stranger gives a node its own proof back, as if it were that of the accepting node.
@@ -65,7 +122,7 @@ struct MeshSecretTests {
         let stranger = MeshSecret(Array(repeating: 7, count: 32), nodeName: "node-2")
         let (handshake, proof) = try answering(challenge(stranger))
         #expect(stranger.member(authorization: proof, host: "b.example:4000", nonce: "n1") == nil)
-        #expect(throws: HandshakeResponseError.otherSecret) { try handshake.check(opening(handshake, answer: nil)) }
+        #expect(throws: HandshakeResponseError.unproved) { try handshake.check(opening(handshake, answer: nil)) }
         var generator = SeededGenerator(seed: 2)
         var repeated = handshake
         #expect(!repeated.answer(challenge(accepter), using: &generator), "only one challenge is answered")

@@ -17,6 +17,8 @@ package struct TransportLimits: Sendable {
     package var keepAliveTimeout: Duration = .seconds(60)
     /// From dialling to the answered opening handshake, or to the connection that carries requests.
     package var dialTimeout: Duration = .seconds(5)
+    /// How long a dial waits for one address of a host before it also tries the next (RFC 8305, section 5).
+    package var connectionAttemptDelay: Duration = .milliseconds(250)
     /// From sending a request to the end of its response.
     package var responseTimeout: Duration = .seconds(10)
     /// How long to wait for the other side to close once all output is written.

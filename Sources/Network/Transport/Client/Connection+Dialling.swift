@@ -6,8 +6,12 @@ import WebSocket
 
 /// The state of a client until it is connected and, for WebSocket, its session is open.
 final class DialState {
-    /// The addresses left to try, in order.
+    /// The addresses left to try, in order. The connection's socket belongs to the first.
     var candidates: [SocketAddress]
+    /// The earlier attempts that have neither connected nor failed yet.
+    var slowAttempts: [SlowAttempt] = []
+    /// When to try the next address as well.
+    var nextAttemptAt = Instant.distantFuture
     /// The opening handshake for WebSocket; nil on a connection for HTTP requests.
     var handshake: ClientHandshake?
     /// The first message to the server. If the server has not read it in the opening request, the client sends it once the
@@ -26,6 +30,9 @@ final class DialState {
 }
 
 /// Connecting to the first address that accepts.
+///
+/// An address may drop packets instead of refusing them, and would use up the dial's timeout. So the attempts start one
+/// after the other and then race, as in Happy Eyeballs (RFC 8305).
 extension Connection {
     /// Handles the result of connecting to an address.
     func finishConnecting() {
@@ -36,6 +43,42 @@ extension Connection {
         transport.loop.deregister(self)
         passOver(error)
         connectToNextCandidate()
+    }
+
+    /// Handles the result of an earlier attempt. If it has connected, its socket replaces that of the latest attempt.
+    func finishConnecting(_ attempt: SlowAttempt) {
+        transport.loop.deregister(attempt)
+        dial?.slowAttempts.removeAll { $0 === attempt }
+        guard let made = attempt.socket.take() else { return }
+        do throws(SystemCallError) {
+            if let error = try made.pendingError(about: "\(attempt.address)") { throw error }
+            transport.loop.deregister(self)
+            dial?.candidates = [attempt.address]
+            try watch(made, isConnected: true)
+        } catch {
+            dial?.lastError = error
+            if !isRegistered { connectToNextCandidate() }
+        }
+    }
+
+    /// Tries the next address, and lets the current attempt go on.
+    func raceNextCandidate() {
+        transport.loop.deregister(self)
+        guard let dial, let slow = socket.take() else { return }
+        do {
+            dial.slowAttempts.append(try SlowAttempt(slow, to: dial.candidates.removeFirst(), for: self))
+        } catch {
+            dial.lastError = error
+        }
+        connectToNextCandidate()
+    }
+
+    /// Closes the earlier attempts, and starts no further one.
+    func endRace() {
+        guard let dial else { return }
+        for attempt in dial.slowAttempts { transport.loop.deregister(attempt) }
+        dial.slowAttempts = []
+        dial.nextAttemptAt = .distantFuture
     }
 
     private func connectError(_ candidate: SocketAddress) -> SystemCallError? {
@@ -50,15 +93,19 @@ extension Connection {
     func found(_ answer: NameResolver.Answer) {
         switch answer {
         case .success(let addresses):
-            dial?.candidates = addresses
+            dial?.candidates = HostAddresses.interleavingFamilies(addresses)
             connectToNextCandidate()
         case .failure(let error): finish(.dialFailed("\(error)"))
         }
     }
 
-    /// Connects to the next address, and reports the last error when none is left.
+    /// Connects to the next address, and reports the last error when every attempt has failed.
     func connectToNextCandidate() {
-        while let candidate = dial?.candidates.first {
+        guard let dial else { return }
+        defer { rearmTimer() }
+        while let candidate = dial.candidates.first {
+            let isLast = dial.candidates.count == 1
+            dial.nextAttemptAt = isLast ? .distantFuture : transport.loop.now + transport.limits.connectionAttemptDelay
             do throws(SystemCallError) {
                 try connect(to: candidate)
                 return
@@ -66,17 +113,22 @@ extension Connection {
                 passOver(error)
             }
         }
-        finish(.dialFailed(dial?.lastError.map { "\($0)" } ?? "no address to connect to"))
+        guard dial.slowAttempts.isEmpty else { return }
+        finish(.dialFailed(dial.lastError.map { "\($0)" } ?? "no address to connect to"))
     }
 
     private func connect(to candidate: SocketAddress) throws(SystemCallError) {
         let made = try StreamSocket.make(for: candidate)
-        let number = made.rawValue
         let progress = try made.connect(to: candidate)
+        try watch(made, isConnected: progress == .connected)
+    }
+
+    private func watch(_ made: consuming FileDescriptor, isConnected: Bool) throws(SystemCallError) {
+        let number = made.rawValue
         socket = consume made
-        interest = progress == .connected ? .readable : .writable
+        interest = isConnected ? .readable : .writable
         try transport.loop.register(number, source: self, interest: interest)
-        if progress == .connected { connected() }
+        if isConnected { connected() }
     }
 
     private func passOver(_ error: SystemCallError) {
@@ -85,6 +137,10 @@ extension Connection {
     }
 
     private func connected() {
+        endRace()
+        // The timer may be set for the next attempt, and would wake the process in vain.
+        cancelTimer()
+        rearmTimer()
         if case .unix = dial?.candidates.first {} else { setNoDelay() }
         guard let request = dial?.handshake?.request else {
             beginExchanging()
@@ -159,7 +215,16 @@ package enum HostAddresses {
         if let address = SocketAddress(literal: url.host, port: url.port) {
             return [address]
         }
-        return hostsFile(url.host, port: url.port)
+        return interleavingFamilies(hostsFile(url.host, port: url.port))
+    }
+
+    /// Returns the addresses with IPv4 and IPv6 taking turns, so that a broken family delays a dial only once (RFC 8305,
+    /// section 4).
+    static func interleavingFamilies(_ addresses: [SocketAddress]) -> [SocketAddress] {
+        let preferred = addresses.filter { $0.ipFamily == addresses.first?.ipFamily }
+        let others = addresses.filter { $0.ipFamily != addresses.first?.ipFamily }
+        let pairs = zip(preferred, others).flatMap { [$0, $1] }
+        return pairs + preferred.dropFirst(others.count) + others.dropFirst(preferred.count)
     }
 
     private static func hostsFile(_ host: String, port: UInt16) -> [SocketAddress] {

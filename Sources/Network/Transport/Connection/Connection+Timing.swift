@@ -25,7 +25,7 @@ extension Connection {
         let limits = transport.limits
         switch phase {
         case .connecting, .opening:
-            return dial.map { $0.began + limits.dialTimeout } ?? .distantFuture
+            return dial.map { min($0.began + limits.dialTimeout, $0.nextAttemptAt) } ?? .distantFuture
         case .webSocket:
             return min(session?.pointee.nextTick ?? .distantFuture, overdueSince + limits.overdueTimeout)
         case .readingRequest:
@@ -48,6 +48,7 @@ extension Connection {
             return
         }
         switch phase {
+        case .connecting where deadline == dial?.nextAttemptAt: raceNextCandidate()
         case .connecting, .opening: finish(.dialFailed("no answer within \(transport.limits.dialTimeout)"))
         case .webSocket: tickSession(now)
         case .readingRequest where stalledSince == .distantFuture: requestTimedOut()

@@ -224,6 +224,7 @@ extension Connection {
         guard phase != .closed else { return }
         phase = .closed
         cancelTimer()
+        endRace()
         transport.loop.deregister(self)
         socket = nil
         exchange?.heldInput = []

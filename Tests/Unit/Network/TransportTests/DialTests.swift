@@ -1,4 +1,5 @@
 import Basics
+import Glibc
 import HTTP1
 import Posix
 import Testing
@@ -42,6 +43,59 @@ import WebSocket
         _ = bench.transport.dial(try WebSocketURL("ws://localhost:\(port)/"))
         try bench.turn(until: bench.observer.opened.count == 2)
         #expect(bench.observer.ends.isEmpty)
+    }
+
+    /// A listener whose queue is full, so that the kernel drops further attempts to connect.
+    private final class BlackHole {
+        let listener: FileDescriptor
+        let address: SocketAddress
+        private let queued: FileDescriptor
+
+        init() throws {
+            let socket = try StreamSocket.listen(on: .loopbackIPv4(port: 0))
+            _ = Glibc.listen(socket.rawValue, 0)
+            address = try socket.localAddress()
+            queued = try StreamSocket.connectBlocking(to: address)
+            listener = socket
+        }
+    }
+
+    @Test func passesAddressesThatAreSilentOrRefuse() throws {
+        let bench = try Bench()
+        let hole = try BlackHole()
+        let server = try bench.listen()
+        _ = bench.transport.dial(try server.url, via: [hole.address, .loopbackIPv4(port: 1), hole.address, server])
+        try bench.turn(until: bench.observer.opened.count == 2)
+        withExtendedLifetime(hole) { #expect(bench.observer.ends.isEmpty) }
+    }
+
+    @Test func aSlowAddressWinsAfterTheOthersHaveFailed() throws {
+        let bench = try Bench()
+        let hole = try BlackHole()
+        let client = bench.transport.dial(
+            requestsTo: try hole.address.url,
+            via: [hole.address, .loopbackIPv4(port: 1)]
+        )
+        try bench.turn(until: client.dial?.lastError != nil)
+        _ = try hole.listener.accept()
+        try bench.turn(until: bench.observer.opened.count == 1)
+        withExtendedLifetime(hole) { #expect(bench.observer.ends.isEmpty) }
+    }
+
+    @Test func aDroppedDialClosesItsSlowAttempts() throws {
+        let bench = try Bench()
+        let hole = try BlackHole()
+        let client = bench.transport.dial(try hole.address.url, via: [hole.address, hole.address])
+        try bench.turn(until: client.dial?.slowAttempts.count == 1)
+        weak let attempt = client.dial?.slowAttempts.first
+        client.drop()
+        try bench.turn(until: attempt == nil)
+        withExtendedLifetime(hole) {}
+    }
+
+    @Test func familiesTakeTurns() {
+        let addresses = (1...3).map(SocketAddress.loopbackIPv6) + [.loopbackIPv4(port: 4)]
+        #expect(HostAddresses.interleavingFamilies(addresses).map(\.port) == [1, 4, 2, 3])
     }
 
     @Test func tellsOfASocketThatIsNotThere() throws {

@@ -43,16 +43,6 @@ extension Worker: ConnectionDelegate {
         return connection.isLocal ? .local : .client
     }
 
-    /// Warns once of a known peer that cannot be reached several times in a row: its address may be wrong.
-    private func noteFailure(to address: NodeAddress, _ end: ConnectionEnd) {
-        guard settings.knownPeers.contains(where: { $0.key == address.key }) else { return }
-        failedDials[address.key, default: 0] += 1
-        guard failedDials[address.key] == Self.failuresBeforeWarning else { return }
-        log.write(.warn, "cannot reach a known peer; trying again", ["address": address.text, "reason": "\(end)"])
-    }
-
-    private static let failuresBeforeWarning = 5
-
     /// Tells the state machine that a dial has opened a link.
     func opened(_ dial: DialID, as link: LinkID, _ privilege: LinkTable.Privilege, isGreeted: Bool = false) {
         let actions = node.opened(dial, as: link, privilege, isGreeted: isGreeted, now: loop.now)

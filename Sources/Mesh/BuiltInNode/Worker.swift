@@ -15,6 +15,7 @@ import WireModel
 //     Pool/             keeps the transactions in transactions.json; Worker+Pool schedules its work
 //     HTTPServer/       answers HTTP requests, among them those for health and metrics
 //     HTTPLinks/        carries links over HTTP instead of WebSocket
+//     KnownPeers/       finds the nodes that share a name, and warns of peers that cannot be reached
 //     AccessControl/    refuses web pages, and strangers in a mesh with a secret
 //     SupervisorLink/   reports to the daemon, and receives its requests
 //     Faults/           cuts links, and delays or drops their messages
@@ -73,8 +74,8 @@ final class Worker {
     var flow = FlowControl()
     lazy var flowTimer = DeadlineTimer(loop) { [unowned self] in flowTimedOut() }
     var synchroniseTimer: TimerID?
-    /// How often known peers could not be reached since the last time.
-    var failedDials: [NodeAddress.Key: Int] = [:]
+    /// How often and why known peers could not be reached since the last time.
+    var failedDials: [NodeAddress.Key: DialFailures] = [:]
     var recoveryTimer: TimerID?
 
     /// The limits of the connections. Some are reserved for peers and health checks, however many clients there are.
@@ -169,7 +170,7 @@ final class Worker {
         )
         if let failure = poolFile.failure { poolFailed(failure) }
         checkPoolRegularly()
-        if !awaitsFaults { execute(node.start(now: loop.now)) }
+        if !awaitsFaults { joinMesh() }
     }
 
     /// Returns the end of an error message that names the process using a port.
@@ -185,7 +186,7 @@ final class Worker {
     func joinWithFaults() {
         guard awaitsFaults else { return }
         awaitsFaults = false
-        if !isStopping { execute(node.start(now: loop.now)) }
+        if !isStopping { joinMesh() }
     }
 
     /// Closes every link, and stops the loop once all links are closed or ``stopGrace`` has passed.

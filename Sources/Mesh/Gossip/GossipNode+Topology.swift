@@ -117,6 +117,20 @@ extension GossipNode {
         }
     }
 
+    /// Replaces some known peers, because the addresses of a name have changed. Open links stay.
+    package mutating func replaceKnownPeers(_ old: [NodeAddress], with new: [NodeAddress], now: Instant)
+        -> [GossipAction]
+    {
+        for peer in old where !new.contains(peer) { addresses.removeKnownPeer(peer) }
+        let added = new.filter { !old.contains($0) }
+        for peer in added { addresses.addKnownPeer(peer, now: now) }
+        switch settings.topology {
+        case .full: break
+        case .partial: postponeMost(of: added, now: now)
+        }
+        return dueDials(now: now)
+    }
+
     /// Dials these addresses now, because the fault that kept them unreachable has been healed.
     package mutating func redial(_ texts: [String], now: Instant) -> [GossipAction] {
         let known = texts.compactMap { try? NodeAddress($0) }

@@ -199,6 +199,16 @@ package final class Transport {
         return connection
     }
 
+    /// Looks up the addresses of a URL's host. The answer comes in a later turn, and is empty if the lookup fails.
+    package func lookUp(_ url: WebSocketURL, answer: @escaping ([SocketAddress]) -> Void) {
+        let candidates = HostAddresses.candidates(for: url)
+        if candidates.isEmpty {
+            resolver.find(url.host, port: url.port, isWanted: { true }) { answer((try? $0.get()) ?? []) }
+        } else {
+            loop.schedule(at: loop.now) { answer(candidates) }
+        }
+    }
+
     /// Dials a host. Its name is looked up at each call, because the host's address may change.
     private func dial(_ url: WebSocketURL, _ handshake: ClientHandshake?) -> Connection {
         let candidates = HostAddresses.candidates(for: url)

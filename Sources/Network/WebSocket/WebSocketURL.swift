@@ -34,6 +34,8 @@ package struct WebSocketURL: Sendable {
     /// The common form of all addresses of the same listener, as far as their text shows: ``normalized`` with the
     /// scheme `ws`, and with `localhost` for the loopback addresses.
     package var place: String { parts.place }
+    /// The IP address to connect to instead of looking up the host; see ``pinned(to:)``.
+    package var pinnedIP: String? { parts.pinnedIP }
 
     /// Whether the address leads to the machine that dials it.
     package var isLoopback: Bool {
@@ -63,6 +65,14 @@ package struct WebSocketURL: Sendable {
         )
     }
 
+    private init(parts: Parts) {
+        self.parts = parts
+    }
+
+    /// Returns an address that leads to one IP address of the host, while requests still name the host. It equals no
+    /// other address, and its ``text`` is only for people.
+    package func pinned(to ip: String) -> WebSocketURL { WebSocketURL(parts: Parts(parts, pinnedTo: ip)) }
+
     private final class Parts: Sendable {
         let text: String
         let scheme: Scheme
@@ -72,6 +82,19 @@ package struct WebSocketURL: Sendable {
         let path: String
         let normalized: String
         let place: String
+        let pinnedIP: String?
+
+        init(_ other: Parts, pinnedTo ip: String) {
+            text = "\(other.text) at \(ip)"
+            scheme = other.scheme
+            host = other.host
+            hostField = other.hostField
+            port = other.port
+            path = other.path
+            normalized = "\(other.normalized) at \(ip)"
+            place = "\(other.place) at \(ip)"
+            pinnedIP = ip
+        }
 
         /// Reads the form in which nodes write their own address, `ws://host:port`, with the least work: nodes read many
         /// addresses while a mesh forms. Returns nil for any other form.
@@ -92,6 +115,7 @@ package struct WebSocketURL: Sendable {
             self.port = port
             hostField = String(Substring(authority))
             path = "/"
+            pinnedIP = nil
             normalized = text
             place = WebSocketURL.isLocalIPv4(self.host) ? "ws://localhost:\(port)" : text
         }
@@ -102,6 +126,7 @@ package struct WebSocketURL: Sendable {
             self.host = host
             self.port = port
             self.path = path
+            pinnedIP = nil
             hostField = WebSocketURL.hostField(host, port)
             let end = WebSocketURL.withoutLastSlash(path)
             let form = "\(scheme.rawValue)://\(hostField)\(end)"

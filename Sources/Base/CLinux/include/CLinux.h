@@ -444,7 +444,7 @@ int linux_synchronise(int file);
 // Host names.
 
 /// The most addresses that a lookup returns.
-enum { LINUX_HOST_ADDRESSES = 16 };
+enum { LINUX_HOST_ADDRESSES = 128 };
 
 /// What a lookup writes into its pipe: an address, or why there is none.
 struct linux_host_address {

@@ -47,6 +47,11 @@ package struct AddressBook: Sendable {
         contacts[address.key]?.retryPolicy = .known
     }
 
+    /// Treats a known peer like a learned address from now on, so that it is given up if it keeps failing.
+    mutating func removeKnownPeer(_ address: NodeAddress) {
+        contacts[address.key]?.retryPolicy = .learned
+    }
+
     /// Marks an address as the node's own, so that it is never dialled. A node may have several spellings of its
     /// address.
     package mutating func markOwn(_ address: NodeAddress) {

@@ -66,9 +66,9 @@ extension WebSocketURL {
         self = address
     }
 
-    /// Whether the node may share the address with peers. An address with a path is only for the node that has it in
-    /// its settings.
-    package var canBeNamed: Bool { path == "/" && text.utf8.count <= GossipLimits.nameBytes }
+    /// Whether the node may share the address with peers. An address that has a path or is pinned is only for the node
+    /// that has it from its settings.
+    package var canBeNamed: Bool { path == "/" && pinnedIP == nil && text.utf8.count <= GossipLimits.nameBytes }
 
     /// Whether the host is a name for a name server to resolve, and neither an IP address nor `localhost`.
     package var isHostName: Bool {

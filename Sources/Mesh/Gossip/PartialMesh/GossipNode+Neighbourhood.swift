@@ -12,10 +12,15 @@ import WebSocket
 extension GossipNode {
     /// Dials a few random known peers when the node starts, and postpones the others.
     mutating func enterNeighbourhood(now: Instant) {
-        let others = addresses.waitingKnownPeers.shuffled(using: &random).dropFirst(limits.neighboursOfPrivateNode)
-        for address in others { addresses.postpone(address, until: nextVisit(now: now)) }
+        postponeMost(of: addresses.waitingKnownPeers, now: now)
         let shufflesAt = now + limits.shuffleInterval * Double.random(in: 0.5...1.5, using: &random)
         neighbourhood?.shufflesAt = shufflesAt
+    }
+
+    /// Postpones the dials of all but a few random ones of these known peers.
+    mutating func postponeMost(of peers: [NodeAddress], now: Instant) {
+        let others = peers.shuffled(using: &random).dropFirst(limits.neighboursOfPrivateNode)
+        for address in others { addresses.postpone(address, until: nextVisit(now: now)) }
     }
 
     /// Returns a time with jitter, so that nodes that have started together do not all visit a known peer at once.
@@ -161,7 +166,8 @@ extension GossipNode {
         if node.details.neighbour != .no {
             return becomeNeighbour(of: node, on: link, now: now) + compare(with: node.pool, on: link, now: now)
         }
-        if suspectsSplit(with: node, at: address, after: request, now: now) {
+        let isKnownPeer = names.contains(where: addresses.isKnownPeer)
+        if suspectsSplit(with: node, at: address, isKnownPeer: isKnownPeer, after: request, now: now) {
             neighbourhood?.insistedAt = now
             _ = neighbourhood?.recordRequest(.neighbour(.need), to: address)
             return [.send(link, greeting([]) { $0.neighbour = .need })]
@@ -180,6 +186,7 @@ extension GossipNode {
     private func suspectsSplit(
         with node: Handshake.NativeNode,
         at address: NodeAddress,
+        isKnownPeer: Bool,
         after request: Neighbourhood.Request?,
         now: Instant
     ) -> Bool {
@@ -188,7 +195,7 @@ extension GossipNode {
         if let last = place.insistedAt, now - last < limits.visitInterval { return false }
         if place.lost[address.key] == node.identity { return true }
         switch request {
-        case .neighbour(.meet), .neighbour(.want): return addresses.isKnownPeer(address) && node.pool != pool.summary
+        case .neighbour(.meet), .neighbour(.want): return isKnownPeer && node.pool != pool.summary
         case .neighbour, .place, nil: return false
         }
     }

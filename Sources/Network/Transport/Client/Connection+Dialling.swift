@@ -212,7 +212,7 @@ package enum HostAddresses {
         if url.host == "localhost" {
             return [.loopbackIPv4(port: url.port), .loopbackIPv6(port: url.port)]
         }
-        if let address = SocketAddress(literal: url.host, port: url.port) {
+        if let address = SocketAddress(literal: url.pinnedIP ?? url.host, port: url.port) {
             return [address]
         }
         return interleavingFamilies(hostsFile(url.host, port: url.port))

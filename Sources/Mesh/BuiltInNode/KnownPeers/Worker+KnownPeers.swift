@@ -1,0 +1,60 @@
+import Gossip
+import Posix
+import Transport
+import WebSocket
+
+/// Follows the addresses of the known peers' names, and warns of known peers that cannot be reached.
+extension Worker {
+    /// The pause between two lookups of a name, which gains and loses addresses as nodes come and go.
+    private static let lookupInterval: Duration = .seconds(5)
+
+    /// Dials the known peers, and starts to look up their names.
+    func joinMesh() {
+        execute(node.start(now: loop.now))
+        for peer in settings.knownPeers where peer.isHostName { follow(KnownName(peer)) }
+    }
+
+    private func follow(_ name: KnownName) {
+        transport.lookUp(name.address) { [weak self] answer in
+            guard let self, !isStopping else { return }
+            var updated = name
+            updated.resolved(to: answer, isOwn: listens)
+            for peer in name.peers where !updated.peers.contains(peer) { failedDials[peer.key] = nil }
+            execute(node.replaceKnownPeers(name.peers, with: updated.peers, now: loop.now))
+            loop.schedule(after: Self.lookupInterval) { [weak self] in self?.follow(updated) }
+        }
+    }
+
+    private func listens(at address: SocketAddress) -> Bool {
+        guard address.port == settings.port else { return false }
+        let wildcard = address.ipFamily.any.with(port: settings.port)
+        return settings.listen.contains(address) || settings.listen.contains(wildcard) && address.isOfThisMachine
+    }
+
+    /// Warns of a known peer that cannot be reached several times in a row: its address may be wrong.
+    func noteFailure(to address: NodeAddress, _ end: ConnectionEnd) {
+        guard node.addresses.isKnownPeer(address) else { return }
+        let warns = failedDials[address.key, default: DialFailures()].failed(reason: "\(end)")
+        guard warns else { return }
+        log.write(.warn, "cannot reach a known peer; trying again", ["address": address.text, "reason": "\(end)"])
+    }
+}
+
+/// The failed dials of a known peer since it was last reached.
+///
+/// Each reason gets one warning, because the first may hide the lasting one: a proxy answers 502 until its node runs.
+struct DialFailures {
+    private static let failuresBeforeWarning = 5
+    /// Further reasons appear only in the debug log.
+    private static let maxWarnings = 4
+
+    private var count = 0
+    private var reported: Set<String> = []
+
+    /// Records a failure, and returns whether to warn of it.
+    mutating func failed(reason: String) -> Bool {
+        count += 1
+        guard count >= Self.failuresBeforeWarning, reported.count < Self.maxWarnings else { return false }
+        return reported.insert(reason).inserted
+    }
+}

@@ -50,6 +50,11 @@ import Testing
         #expect(settings.listen.count == 2)
     }
 
+    @Test func onlyANodeWithATokenCanRequireIt() throws {
+        let error = try #require(throws: WorkerFailure.self) { try read(["PORT": "1", "REQUIRE_TOKEN": "true"]) }
+        #expect(error.description.contains("CLIENT_TOKEN_FILE"))
+    }
+
     @Test func aSecretLetsOtherMachinesIn() throws {
         try folder.write("secret", String(repeating: "s", count: 32) + "\n")
         let secret = "\(folder.path)/secret"

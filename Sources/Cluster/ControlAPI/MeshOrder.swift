@@ -1,3 +1,4 @@
+import Basics
 import JSON
 import Supervision
 
@@ -62,6 +63,6 @@ package struct PoolDetails: Equatable, Sendable {
 
     init(_ fields: FieldReader) throws(DocumentError) {
         fileBytes = try fields.optionalInteger("file_bytes", in: 0...Int.max)
-        problems = try fields.optional("problems", fields.strings) ?? []
+        problems = try fields.optional("problems", fields.strings)?.map { ReadableText.harmless($0) } ?? []
     }
 }

@@ -10,8 +10,7 @@ struct NodeProblems {
     /// Whether somebody has changed the pool file, and the node has not been able to put the pool back.
     var isPoolDisplaced = false
     var wasPoolMissing = false
-    /// The names under which changed pool files were set aside. They are reported until the user removes them.
-    var keptEdits: [String] = []
+    var leftovers = PoolFolder.Leftovers()
     private var incident: (text: String, until: Instant)?
 
     /// Records a failure that may or may not happen again, such as a lack of descriptors.
@@ -21,11 +20,16 @@ struct NodeProblems {
     func sentences(about pool: borrowing PoolFile, now: Instant) -> [String] {
         var sentences = [Self.sentence(about: pool, isDisplaced: isPoolDisplaced)].compactMap(\.self)
         if let incident, now < incident.until { sentences.append(incident.text) }
-        if let latest = keptEdits.last {
+        for path in leftovers.rescues {
             sentences.append(
-                "transactions.json was changed while the node ran, so the node has put its pool back. The changed file "
-                    + "is \(latest)\(keptEdits.count > 1 ? ", beside \(keptEdits.count - 1) more" : ""); move it away to "
-                    + "end this note. Stop a node before you edit its pool"
+                "may lack transactions, because it ended before it had put its pool back. Send that pool again, then delete "
+                    + "the file:\n" + "supervisor send - < \(ReadableText.forShell(path))"
+            )
+        }
+        if !leftovers.edits.isEmpty {
+            sentences.append(
+                "transactions.json was changed while the node ran, so the node has put its pool back. Stop a node before you "
+                    + "edit its pool. This note ends when you remove the changed version: \(ReadableText.few(leftovers.edits))"
             )
         }
         if wasPoolMissing {
@@ -54,5 +58,5 @@ struct NodeProblems {
 }
 
 extension Worker {
-    var problemSentences: [String] { problems.sentences(about: poolFile, now: loop.now) }
+    var problemSentences: [String] { problems.sentences(about: poolFile, now: loop.now) + knownPeerProblems }
 }

@@ -89,7 +89,7 @@ extension Worker: ConnectionDelegate {
             dialConnections[attempt.dial] = nil
             log.write(.debug, "dial failed", ["reason": "\(end)"])
             count(connection.byteCounts, with: attempt.address.key)
-            noteFailure(to: attempt.address, end)
+            noteFailure(to: attempt.address, end, wasAnswered: connection.bytesReceived > 0)
             execute(node.failed(attempt.dial, now: loop.now))
         } else {
             let link = LinkID(number: connection.id)

@@ -85,7 +85,7 @@ extension Worker {
             problems.wasPoolMissing = true
             log.write(.warn, "transactions.json was deleted or moved; wrote it again", ["transactions": count])
         case .keptAs(let name):
-            problems.keptEdits = folder.keptEdits
+            problems.leftovers = folder.leftovers
             log.write(
                 .warn,
                 "another program has changed transactions.json; set that file aside, and wrote the pool again",
@@ -96,7 +96,7 @@ extension Worker {
 
     /// Checks the pool file although there is nothing to write, and updates the node's problems.
     func checkPool() {
-        if !problems.keptEdits.isEmpty { problems.keptEdits = folder.keptEdits }
+        if !problems.leftovers.isEmpty { problems.leftovers = folder.leftovers }
         // A failed pool is checked before each attempt to recover it.
         guard poolFile.failure == nil else { return }
         do throws(SystemCallError) {

@@ -16,7 +16,7 @@ import WireModel
 //     HTTPServer/       answers HTTP requests, among them those for health and metrics
 //     HTTPLinks/        carries links over HTTP instead of WebSocket
 //     KnownPeers/       finds the nodes that share a name, and warns of peers that cannot be reached
-//     AccessControl/    refuses web pages, and strangers in a mesh with a secret
+//     AccessControl/    refuses web pages, other clusters, and strangers in a mesh with a secret
 //     SupervisorLink/   reports to the daemon, and receives its requests
 //     Faults/           cuts links, and delays or drops their messages
 
@@ -108,13 +108,14 @@ final class Worker {
         transport.trustsLoopback = !settings.requiresToken
         started = loop.now
         awaitsFaults = settings.awaitsFaults
+        cluster = settings.cluster
         transport.delegate = self
         transport.turnEnds = { [unowned self] in endTurn() }
         transport.report = { [unowned self] problem in
             log.write(.warn, problem)
             problems.noteIncident(problem, now: self.loop.now)
         }
-        problems.keptEdits = self.folder.keptEdits
+        problems.leftovers = self.folder.leftovers
     }
 
     /// Creates the worker of a node with its own event loop, and loads the pool.

@@ -104,6 +104,7 @@ extension HTTPResponseHead {
         case 413: return "Content Too Large"
         case 414: return "URI Too Long"
         case 417: return "Expectation Failed"
+        case 421: return "Misdirected Request"
         case 422: return "Unprocessable Content"
         case 426: return "Upgrade Required"
         case 431: return "Request Header Fields Too Large"

@@ -175,11 +175,16 @@ package final class Transport {
     ///   - addresses: where to connect, if not to the URL's host and port.
     ///   - firstMessage: a text message to send first. The opening request contains it if it is short. So do not pass a
     ///     message that only members of a mesh with a secret may read: the server has proved nothing yet.
-    package func dial(_ url: WebSocketURL, via addresses: [SocketAddress]? = nil, firstMessage: [UInt8]? = nil)
+    package func dial(
+        _ url: WebSocketURL,
+        via addresses: [SocketAddress]? = nil,
+        fields: [(name: String, value: String)] = [],
+        firstMessage: [UInt8]? = nil
+    )
         -> Connection
     {
-        let fields = firstMessage.flatMap(FirstMessage.fieldValue).map { [(name: FirstMessage.field, value: $0)] } ?? []
-        let handshake = ClientHandshake(to: url, fields: fields, secret: secret, using: &maskingKeys)
+        let early = firstMessage.flatMap(FirstMessage.fieldValue).map { [(name: FirstMessage.field, value: $0)] } ?? []
+        let handshake = ClientHandshake(to: url, fields: fields + early, secret: secret, using: &maskingKeys)
         let connection = addresses.map { dial($0, handshake) } ?? dial(url, handshake)
         connection.dial?.firstMessage = firstMessage
         return connection

@@ -42,7 +42,7 @@ def test_a_copy_of_a_folder_stays_the_users(mesh):
 
 
 def test_folders_keep_their_roles_and_no_job_runs_again(new_cluster):
-    roles = ["  store: {nodes: 1}\n", "  seed: {job: true, worker: {command: [sh, -c, 'echo ran >> ../runs']}}\n"]
+    roles = ["  store: {nodes: 1}\n", "  seed: {job: true, command: [sh, -c, 'echo ran >> ../runs']}\n"]
     cluster = new_cluster("roles:\n" + "".join(roles))
     cluster.do("up")
     cluster.do("down", "--keep")

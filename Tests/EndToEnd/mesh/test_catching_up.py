@@ -52,10 +52,11 @@ def test_a_pool_in_the_order_of_its_identities_opens_and_spreads(cluster):
 
 
 def test_every_verb_says_how_far_a_node_has_come(cluster):
-    cluster.do("up", 1)
+    cluster.do("up", 2)
+    cluster.do("link", 1, 2, "--rate", "10kB/s")
+    cluster.do("stop", 2)
     fill(cluster, {1: orders(COUNT)})
-    cluster.do("link", "all", "--rate", "10kB/s")
-    added = cluster.run("add").stderr
+    added = cluster.run("up", 2).stderr
     assert re.search(rf"node-2 is still catching up, and has \d+ of {COUNT} transactions", added)
     assert re.search(rf"catching up: \d+ of {COUNT}", cluster.do("status"))
     assert cluster.node(2)["catching_up_to"] == COUNT

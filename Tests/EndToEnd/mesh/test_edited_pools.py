@@ -8,7 +8,7 @@ import pytest
 
 from cluster import SUPERVISOR
 from eventually import eventually
-from growing import assert_each_once, fill, orders, steady_writes
+from growing import assert_each_once, fill, orders, steady_writes, type_advice
 
 pytestmark = pytest.mark.guards_data
 
@@ -63,6 +63,16 @@ def test_an_edit_before_a_restart_is_reported_until_its_file_is_gone(alone):
     assert alone.pool(1) == [{"text": "helo"}] and edit.name in alone.node(1)["problems"][0]
     edit.unlink()
     eventually(lambda: "problems" not in alone.node(1), "the note has ended")
+
+
+def test_a_pool_that_cannot_be_put_back_outlasts_its_node(alone):
+    change(alone, "rm transactions.json && mkdir transactions.json")
+    assert alone.run("send", '{"text":"helo"}').returncode == 1
+    alone.do("stop", 1)
+    change(alone, "rmdir transactions.json")
+    alone.do("start", 1)
+    assert type_advice(alone, alone.do("status")).returncode == 0
+    assert alone.pool(1) == [{"text": "helo"}]
 
 
 def test_a_change_of_the_metadata_is_no_edit(alone):

@@ -21,17 +21,17 @@ def kept_pools(cluster):
 
 @pytest.fixture
 def lagging(cluster):
-    """node-1 has 30,000 transactions, and node-2 gets them very slowly."""
+    """node-1 has 5,000 transactions, and node-2 gets them very slowly."""
     cluster.do("up", 2)
-    cluster.do("link", 1, 2, "--rate", "10kB/s")
-    fill(cluster, {1: orders(30_000)})
+    cluster.do("link", 1, 2, "--rate", "1kB/s")
+    fill(cluster, {1: orders(5_000)})
     return cluster
 
 
 @pytest.mark.parametrize("options", [[], ["--keep"]])
 def test_the_heir_has_everything_when_remove_returns(lagging, options):
     assert lagging.run("remove", 1, *options).stderr == "removed node-1\n"
-    assert lagging.pool(2) == orders(30_000)
+    assert lagging.pool(2) == orders(5_000)
     assert kept_pools(lagging) == []
 
 
@@ -95,7 +95,7 @@ def test_a_kill_during_the_handover_leaves_the_pool(lagging, victim):
         kill_and_wait(heir)
     lagging.do("up", 1)
     assert type_advice(lagging, lagging.do("status")).returncode == 0
-    assert lagging.pool(2) == orders(30_000)
+    assert lagging.pool(2) == orders(5_000)
 
 
 def test_send_reads_a_pool_in_any_layout_up_to_its_damage(mesh):

@@ -151,10 +151,11 @@ final class HTTPLink {
     }
 
     func transmit(_ post: HTTPPost) {
-        let fields = HTTPFields([
+        var fields = HTTPFields([
             ("Host", address.hostField), (Self.field, name),
             ("Content-Type", isKept ? "application/x-ndjson" : "application/json"),
         ])
+        for (name, value) in worker.clusterFields(for: address) { fields.add(name, value) }
         scheduleProbe(after: Self.silenceBeforeProbe)
         let connection = connection ?? worker.transport.dial(requestsTo: address)
         attach(connection)

@@ -18,7 +18,7 @@ extension Worker {
     ///   Nor may HTTP lead to another machine in a mesh with a secret, since only WebSocket links prove it.
     func dialledConnection(to address: NodeAddress, greeting: [UInt8]?) -> Connection? {
         if address.scheme == .webSocket && settings.usesWebSocket {
-            return transport.dial(address, firstMessage: greeting)
+            return transport.dial(address, fields: clusterFields(for: address), firstMessage: greeting)
         }
         let isLocal = address.isLoopback && transport.trustsLoopback
         guard settings.address != nil, accessPolicy == nil || isLocal else { return nil }

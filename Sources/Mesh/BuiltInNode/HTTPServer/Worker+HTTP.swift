@@ -7,7 +7,7 @@ import WebSocket
 
 /// Answers HTTP requests. Handshakes and transactions take the same path as WebSocket messages.
 extension Worker {
-    /// Refuses web pages, strangers, and clients beyond the limit on connections.
+    /// Refuses web pages, strangers, other clusters, and clients beyond the limit on connections.
     func refusal(of request: HTTPRequestHead, on connection: Connection) -> HTTPResponse? {
         // A proxy may write any Host into a peer's request. The proof covers the address that the peer has dialled.
         if let reason = requestGuard.refusal(of: request, checksHost: accessPolicy?.hasProof(request) != true) {
@@ -18,6 +18,7 @@ extension Worker {
         if let (status, reason) = accessPolicy?.refusal(of: request, on: connection) {
             return .refusal(status: status, code: "unauthorized", reason)
         }
+        if let refusal = refusal(ofOtherCluster: request) { return refusal }
         guard connection.isSurplus, !mayUseReservedConnection(request) else { return nil }
         let limit = connection.listener?.maxConnections ?? 0
         return .refusal(
@@ -144,7 +145,7 @@ extension Worker {
                 connection.stream(piece)
             }
         } catch {
-            log.write(.error, "cannot read transactions.json", ["error": "\(error)"])
+            poolCannotBeRead(error)
             downloads[connection.id] = nil
             connection.drop()
             return

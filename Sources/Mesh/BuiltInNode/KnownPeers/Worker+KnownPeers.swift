@@ -32,11 +32,23 @@ extension Worker {
     }
 
     /// Warns of a known peer that cannot be reached several times in a row: its address may be wrong.
-    func noteFailure(to address: NodeAddress, _ end: ConnectionEnd) {
+    func noteFailure(to address: NodeAddress, _ end: ConnectionEnd, wasAnswered: Bool) {
         guard node.addresses.isKnownPeer(address) else { return }
         let warns = failedDials[address.key, default: DialFailures()].failed(reason: "\(end)")
+        // A silent port of this machine is usually a member that the user has stopped, which is no problem.
+        let isProblem = wasAnswered || !address.isLoopback
+        failedDials[address.key]?.problem = isProblem ? "cannot link with the known peer \(address.text): \(end)" : nil
         guard warns else { return }
         log.write(.warn, "cannot reach a known peer; trying again", ["address": address.text, "reason": "\(end)"])
+    }
+
+    /// Why dials of known peers keep failing, unless those peers have reached this node.
+    var knownPeerProblems: [String] {
+        failedDials.compactMap { key, failures in
+            guard failures.isLasting, let problem = failures.problem else { return nil }
+            return node.links.all.contains { $0.addresses.contains { $0.key == key } } ? nil : problem
+        }
+        .sorted()
     }
 }
 
@@ -50,11 +62,15 @@ struct DialFailures {
 
     private var count = 0
     private var reported: Set<String> = []
+    /// The latest failure, as `status` tells it; nil if it is not worth telling.
+    var problem: String?
+
+    var isLasting: Bool { count >= Self.failuresBeforeWarning }
 
     /// Records a failure, and returns whether to warn of it.
     mutating func failed(reason: String) -> Bool {
         count += 1
-        guard count >= Self.failuresBeforeWarning, reported.count < Self.maxWarnings else { return false }
+        guard isLasting, reported.count < Self.maxWarnings else { return false }
         return reported.insert(reason).inserted
     }
 }

@@ -335,26 +335,22 @@ extension PoolFile {
         return true
     }
 
-    /// Writes the whole pool under a new name, and returns that file. It takes no time and no space, because the copy
-    /// becomes that file.
-    mutating func writeOut(to path: String) throws(SystemCallError) -> FileDescriptor {
-        if !copy.exists { makeCopy(in: File.split(path).folder) }
+    /// Leaves the open file, and continues in a new one with the whole pool. The copy becomes that file, so the pool is
+    /// safe at once, even on a full disk.
+    mutating func move(to path: String) throws(SystemCallError) {
+        let folder = File.split(path).folder
+        if !copy.exists { makeCopy(in: folder) }
+        try File.remove(path)
         try copy.name(path, endingWith: recent + ending, at: synchronisedEnd)
         // Some file systems have no permissions, and the pool matters more than they do.
         try? File.setMode(of: path, to: FileInfo(of: file, path: Self.name).mode & 0o666 | 0o600)
         let new = try File.open(path, .updating)
         try new.lockAsPool(path)
-        return new
-    }
-
-    /// Continues in the result of ``writeOut(to:)``, which has taken the old file's place in a folder.
-    mutating func continueIn(_ new: consuming FileDescriptor, folder: String) throws(SystemCallError) {
         running = nil
         file = new
         noteOwnWrite()
         makeCopy(in: folder)
         try flushToDisk()
-        try File.open(folder, .folder).synchronise()
     }
 
     /// Refuses appends until ``recover()`` succeeds, without a write to the file, which may be somebody else's now.

@@ -9,10 +9,23 @@ struct PoolFolder: ~Copyable {
         case keptAs(String)
     }
 
+    /// The files beside the pool that the user should look at. They are reported until the user removes them.
+    struct Leftovers {
+        /// The names of changed pool files that were set aside, oldest first.
+        var edits: [String] = []
+        /// The paths of pools that an earlier process could not put back before it ended.
+        var rescues: [String] = []
+
+        var isEmpty: Bool { edits.isEmpty && rescues.isEmpty }
+    }
+
     private static let editPrefix = PoolFile.name + ".edited-"
+    private static let draftPrefix = PoolFile.name + ".rescued-"
 
     let poolPath: String
     private let path: String
+    /// Each process has a name of its own, because the draft of a killed one may hold the only copy of its pool.
+    private let draftName = draftPrefix + String(Timestamp.microsecondsNow())
     /// The lock is on the folder too, because an editor replaces the file and so drops the file's lock.
     private let lock: FileDescriptor
 
@@ -30,8 +43,15 @@ struct PoolFolder: ~Copyable {
     /// The folder for the pool's second copy.
     var targetFolder: String { File.split(target).folder }
 
-    /// The names of the changed files that this node or an earlier one has set aside, oldest first.
-    var keptEdits: [String] { ((try? Directory.list(path)) ?? []).filter { $0.hasPrefix(Self.editPrefix) }.sorted() }
+    /// A folder that cannot be listed has none; the next write reports what is wrong with it.
+    var leftovers: Leftovers {
+        let folder = targetFolder
+        let names = ((try? Directory.list(folder)) ?? []).sorted()
+        return Leftovers(
+            edits: names.filter { $0.hasPrefix(Self.editPrefix) },
+            rescues: names.filter { $0.hasPrefix(Self.draftPrefix) && $0 != draftName }.map { "\(folder)/\($0)" }
+        )
+    }
 
     /// Puts the node's pool in the place of a changed or missing file, and keeps a changed one under another name.
     func restore(_ pool: inout PoolFile) throws(SystemCallError) -> Restoration {
@@ -41,11 +61,11 @@ struct PoolFolder: ~Copyable {
         }
         let target = target
         let folder = File.split(target).folder
-        let draft = "\(folder)/.\(PoolFile.name).restoring"
-        try File.remove(draft)
-        let file = try pool.writeOut(to: draft)
+        // The pool gets its usual name only once it has a new copy, because the other program may strike again at once.
+        let draft = "\(folder)/\(draftName)"
+        if try !pool.isIntact(at: draft) { try pool.move(to: draft) }
         let restoration = try replace(target, by: draft)
-        try pool.continueIn(file, folder: folder)
+        try File.open(folder, .folder).synchronise()
         return restoration
     }
 
@@ -57,11 +77,12 @@ struct PoolFolder: ~Copyable {
             return .wasMissing
         }
         let name = Self.editPrefix + String(Timestamp.microsecondsNow())
+        let kept = "\(File.split(target).folder)/\(name)"
         do throws(SystemCallError) {
-            try File.share(target, as: "\(path)/\(name)")
+            try File.share(target, as: kept)
             try File.rename(draft, to: target)
         } catch {
-            try File.remove("\(path)/\(name)")
+            try File.remove(kept)
             throw error
         }
         return .keptAs(name)

@@ -1,5 +1,6 @@
 import Basics
 import ClusterConfig
+import ControlAPI
 import Gossip
 import Hashing
 import JSON
@@ -34,6 +35,8 @@ struct WorkerSettings {
     var supervisorSocket: String?
     /// Whether to wait for the supervisor's welcome, with its faults, before opening links.
     var awaitsFaults: Bool
+    /// Nil when the node runs on its own.
+    var cluster: ClusterMark?
     /// The odd lines of `.env`, for the log.
     var remarks: [DotEnv.Remark] = []
 
@@ -76,6 +79,7 @@ struct WorkerSettings {
             logLevel: try values.logLevel(),
             supervisorSocket: values["SUPERVISOR_SOCKET"],
             awaitsFaults: values["SUPERVISOR_SOCKET"] != nil && environment["SUPERVISOR_FAULTS"] == "wait",
+            cluster: environment[ClusterMark.variable].map(ClusterMark.init),
             remarks: values.file.remarks
         )
     }

@@ -55,7 +55,7 @@ struct HelpText {
         self.init(console.style, width: console.width)
     }
 
-    /// All verbs, the global options and the exit codes.
+    /// All verbs, the global options, the exit codes and the control socket.
     var overview: String {
         let examples = [
             ("supervisor up 3", "three linked nodes on the ports 4001 to 4003"),
@@ -73,6 +73,7 @@ struct HelpText {
             Self.nodes,
             section("Options of every verb:", CommandOption.global.map { ($0.synopsis, $0.summary) }),
             section("Exit codes:", ExitCode.allCases.map { ("\($0.rawValue)", $0.meaning) }),
+            section("Control socket:", [Self.socketExample]),
             section("Examples:", examples),
         ]
         return (beginning + verbs + end).joined(separator: "\n\n")
@@ -95,6 +96,10 @@ struct HelpText {
     }
 
     private static let nodes = "A NODE is node-3, 3 or all; 2-5 names several."
+    private static let socketExample = (
+        "curl --unix-socket .supervisor/control.sock http://localhost/v1/status",
+        "the status as JSON, if you run this in the cluster's directory; /v1/openapi.json describes all routes"
+    )
 
     private func wrapped(_ paragraph: some StringProtocol) -> String {
         ReadableText.lines(of: paragraph, width: width).joined(separator: "\n")

@@ -18,9 +18,17 @@ struct OpenAPIAnswer {
         OpenAPIAnswer(description: description, content: OpenAPI.json(OpenAPI.reference(schema)))
     }
 
+    /// Returns the answer of a route whose `{name}` may stand for several nodes.
+    static func perNode(_ schema: String, _ description: String) -> OpenAPIAnswer {
+        OpenAPIAnswer(
+            description: "\(description) For a role or a list, `nodes` has the result of each node.",
+            content: OpenAPI.json(["oneOf": [OpenAPI.reference(schema), OpenAPI.reference("\(schema)Results")]])
+        )
+    }
+
     /// A text body.
     static func text(_ type: String, _ description: String) -> OpenAPIAnswer {
-        OpenAPIAnswer(description: description, content: .object([type: ["schema": ["type": "string"]]]))
+        OpenAPIAnswer(description: description, content: .object([type: OpenAPI.plainText]))
     }
 }
 
@@ -35,7 +43,12 @@ extension Route.Operation {
     var parameters: [JSONValue] {
         let flag: JSONValue = ["type": "boolean", "default": false]
         let seconds: JSONValue = ["type": "number", "minimum": 0, "maximum": .integer(APICall.maxSeconds)]
-        let node = OpenAPI.parameter("node", in: "query", "A node by its name or number.", ["type": "string"])
+        let node = OpenAPI.parameter(
+            "node",
+            in: "query",
+            "A node by its name or number, or a role.",
+            ["type": "string"]
+        )
         switch self {
         case .status:
             let summary = "For how many seconds to wait until every node has reported its present pool."
@@ -191,26 +204,30 @@ extension Route.Operation {
     var answer: OpenAPIAnswer {
         switch self {
         case .status: .json("Status", "The status.")
-        case .node: .json("Node", "The node.")
+        case .node: .perNode("Node", "The node.")
         case .nodes: .json("Nodes", "The nodes, ordered by number.")
-        case .environment: .json("NodeSurroundings", "What the node's next process would start with.")
+        case .environment: .perNode("NodeSurroundings", "What the node's next process would start with.")
         case .start, .stop, .restart, .kill, .pause, .resume, .clock, .wipe, .rebind:
-            .json("Node", "The node, once it is so.")
+            .perNode("Node", "The node, once it is so.")
         case .join, .leave: .json("HookProgress", "How far the node had come before this request.")
         case .setCommand: .json("NodeNames", "The nodes that get the command.")
-        case .disk: .json("NodeWithDisk", "The node, and how many calls were affected since the last such request.")
+        case .disk: .perNode("NodeWithDisk", "The node, and how many calls were affected since the last such request.")
         case .fileCalls: .json("FileCalls", "The calls since the last such request, or since the reset.")
         case .cutPower: .json("PowerCut", "The processes have exited, and the files are as on the disk.")
         case .writeBack: .json("NodeNames", "The nodes whose files are written back.")
         case .reset: .json("ResetResult", "The new nodes are ready.")
         case .addNodes: .json("NodeNames", "The nodes that are being started.")
         case .compare: .json("Comparison", "The differences.")
-        case .removeNode: .json("NodeNames", "The node that is gone.")
-        case .events: .text("text/event-stream", "Server-sent events; the data of each is an Event.")
+        case .removeNode: .perNode("NodeNames", "The node that is gone.")
+        case .events:
+            .text(
+                "text/event-stream",
+                "Server-sent events; the data of each is an Event, or with `messages` also a Message, SkippedMessages or UnwatchedTime."
+            )
         case .messages:
             .text(
                 "text/event-stream",
-                "Server-sent events; the data of each is a Message, SkippedMessages or UnwatchedTime."
+                "Server-sent events; the data of each is a Message, SkippedMessages, UnwatchedTime, or an Event that warns of an unknown cursor."
             )
         case .logs: .text("application/x-ndjson", "A LogLine a line.")
         case .submit: .json("Submitted", "The transaction is stored.")
@@ -229,27 +246,28 @@ extension Route.Operation {
     }
 
     /// The possible errors. Any request can be refused for another user or a client with too many connections.
+    /// The page's port also demands a session.
     var errors: [APIError.Code] {
-        [.forbidden, .unavailable] + ownErrors
+        [.forbidden, .unavailable] + (isForPage ? [.noSession] : []) + ownErrors
     }
 
     private var ownErrors: [APIError.Code] {
         switch self {
         case .metrics, .openAPI, .link, .page, .nodes, .faults, .fileCalls: []
-        case .environment: [.nodeNotFound, .configuration]
-        case .node: [.nodeNotFound]
+        case .environment: [.badRequest, .nodeNotFound, .configuration]
+        case .node: [.badRequest, .nodeNotFound]
         case .addNodes: [.badRequest, .conflict, .portInUse, .configuration, .internalError]
         case .removeNode: [.badRequest, .nodeNotFound, .conflict]
         case .start, .restart: [.badRequest, .nodeNotFound, .conflict, .portInUse, .configuration, .internalError]
         case .wipe: [.badRequest, .nodeNotFound, .conflict, .configuration, .internalError]
         case .setCommand: [.badRequest, .conflict, .configuration]
-        case .resume, .join: [.nodeNotFound, .conflict]
         case .reset: [.badRequest, .conflict, .configuration, .internalError]
-        case .stop, .pause, .kill, .clock, .disk, .setTrap, .leave, .rebind: [.badRequest, .nodeNotFound, .conflict]
-        case .status, .events, .down, .submitBatch, .releaseTrap, .reportWave, .compare: [.badRequest]
-        case .messages: [.badRequest, .conflict]
+        case .stop, .pause, .resume, .kill, .clock, .disk, .setTrap, .join, .leave, .rebind:
+            [.badRequest, .nodeNotFound, .conflict]
+        case .status, .down, .submitBatch, .releaseTrap, .reportWave, .compare: [.badRequest]
+        case .events, .messages: [.badRequest, .conflict]
         case .logs: [.badRequest, .nodeNotFound, .internalError]
-        case .submit: [.badRequest, .rejected, .nodeNotFound, .notStored]
+        case .submit: [.badRequest, .rejected, .nodeNotFound, .conflict, .notStored]
         case .writeBack: [.conflict]
         case .setFaults, .cutPower: [.badRequest, .nodeNotFound, .conflict, .internalError]
         case .heal: [.badRequest, .internalError]

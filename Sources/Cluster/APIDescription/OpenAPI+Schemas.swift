@@ -33,6 +33,8 @@ extension OpenAPI {
                 ["nodes": list(text), "skipped": list(text), "taken_back": list(text), "restarted": list(text)],
                 optional: ["skipped", "taken_back", "restarted"]
             ),
+            "NodeResults": results(of: "Node"), "NodeWithDiskResults": results(of: "NodeWithDisk"),
+            "NodeSurroundingsResults": results(of: "NodeSurroundings"), "NodeNamesResults": results(of: "NodeNames"),
             "ShellVariables": object(["environment": variables], optional: ["environment"]), "Comparison": comparison,
             "AddNodes": addNodes,
             "DownRequest": object(["keep": flag], optional: ["keep"]),
@@ -78,6 +80,11 @@ extension OpenAPI {
             "UnwatchedTime": object(["cursor": count, "unwatched_since": time, "until": time]),
             "Event": event, "MeshProgress": mesh(with: ["ready": count, "nodes": count]), "Error": error,
         ]
+    }
+
+    /// Returns the schema of the answer for a role or a list, given the name of the schema for one node.
+    private static func results(of schema: String) -> JSONValue {
+        object(["nodes": list(["oneOf": [reference(schema), reference("Error")]])])
     }
 
     private static var status: JSONValue {

@@ -17,7 +17,7 @@ package enum OpenAPI {
                 "name": parameter(
                     "name",
                     in: "path",
-                    "A node by its name or number: node-2 or 2. A role stands for its nodes, and the answer then lists them under `nodes`. So does a list such as 1,3, whose answer may have an error in the place of a node. For a trap, any name.",
+                    "A node by its name or number: node-2 or 2. A role stands for its nodes, and the answer then lists them under `nodes`. So does a list such as 1,3, whose answer may have an error in the place of a node. A removal takes no role, and `join` and `leave` take only one node. For a trap, any name.",
                     ["type": "string"]
                 )
             ],
@@ -45,8 +45,7 @@ package enum OpenAPI {
             operation["requestBody"] = ["required": .bool(schema.isRequired), "content": json(reference(schema.name))]
         }
         if route.operation == .submitBatch {
-            let lines: JSONValue = ["application/x-ndjson": ["schema": ["type": "string"]]]
-            operation["requestBody"] = ["required": true, "content": lines]
+            operation["requestBody"] = ["required": true, "content": ["application/x-ndjson": plainText]]
         }
         operation["responses"] = .object(responses(to: route.operation))
         return .object(operation)
@@ -58,14 +57,23 @@ package enum OpenAPI {
         responses[String(answer.status)] = .object(answer.response)
         for status in Set(operation.errors.map(\.status)).sorted() {
             let codes = operation.errors.filter { $0.status == status }.map(\.rawValue)
+            let content = json(reference("Error"))
+            // A listed status overrides the default response, and a violation of HTTP can have the status 400 too.
             responses[String(status)] = [
-                "description": .string(codes.joined(separator: ", ")), "content": json(reference("Error")),
+                "description": .string(codes.joined(separator: ", ")),
+                "content": status == 400 ? content.adding("text/plain", plainText) : content,
             ]
         }
+        responses["default"] = [
+            "description": "The request violates HTTP or a size limit, or its WebSocket handshake is invalid.",
+            "content": ["text/plain": plainText],
+        ]
         return responses
     }
 
     // MARK: Pieces
+
+    static let plainText: JSONValue = ["schema": ["type": "string"]]
 
     static func parameter(_ name: String, in place: String, _ description: String, _ schema: JSONValue) -> JSONValue {
         [

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterator
+from contextlib import closing
 from pathlib import Path
 
 import pytest
 
+from api_description import APIDescription
 from cluster import SUPERVISOR, Cluster, MakeCluster
+from control import Control
 from processes import untouched_base_port
 
 #: Files that take long although they have few tests.
@@ -35,6 +38,19 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Puts long files first, so that no worker begins one when the others are about to finish."""
     counts = Counter(item.path for item in items)
     items.sort(key=lambda item: (item.path.name not in SLOW_FILES, -counts[item.path]))
+
+
+@pytest.fixture(scope="session", autouse=True)
+def api_description(tmp_path_factory: pytest.TempPathFactory) -> APIDescription:
+    """Makes every test check the daemon's answers against the OpenAPI description.
+
+    The description comes from a cluster of its own, because a test's daemon may be suspended, or out of connections.
+    """
+    with closing(Cluster(tmp_path_factory.mktemp("api"))) as cluster, Control(cluster.directory) as control:
+        cluster.do("up", 1)
+        description = APIDescription(control.ask("GET", "/v1/openapi.json")[1])
+    Control.check = description.check
+    return description
 
 
 @pytest.fixture

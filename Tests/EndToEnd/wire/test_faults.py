@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import http.client
 import json
 import os
 import signal
-import socket
 import urllib.request
 from collections.abc import Callable
 from pathlib import Path
@@ -14,29 +12,12 @@ from pathlib import Path
 import pytest
 
 from cluster import Cluster
+from control import Control
 from eventually import eventually
 from http_node import post
 from transactions import transaction
 
 FAILED, WRONG_USAGE, TIME_RAN_OUT = 1, 2, 5
-
-
-class Control(http.client.HTTPConnection):
-    """HTTP over a cluster's control socket, as any program may speak it."""
-
-    def __init__(self, cluster: Cluster) -> None:
-        super().__init__("localhost", timeout=20)
-        self._path = cluster.directory / ".supervisor/control.sock"
-
-    def connect(self) -> None:
-        self.sock = socket.socket(socket.AF_UNIX)
-        self.sock.settimeout(self.timeout)
-        self.sock.connect(str(self._path))
-
-    def ask(self, method: str, body: object = None) -> tuple[int, dict]:
-        self.request(method, "/v1/faults", None if body is None else json.dumps(body))
-        response = self.getresponse()
-        return response.status, json.loads(response.read())
 
 
 @pytest.fixture
@@ -198,7 +179,7 @@ class TestPartition:
         messages = [event["message"] for event in told if event["event"] == "faults"]
         assert messages == ["set: partitioned 1 | 2,3", "healed: partitioned 1 | 2,3"]
         mesh.do("partition", 1)
-        control = Control(mesh)
+        control = Control(mesh.directory)
         control.request("GET", "/metrics")
         assert "\nsupervisor_faults 1\n" in control.getresponse().read().decode()
         control.close()
@@ -342,15 +323,15 @@ class TestRefusals:
         assert "supervisor heal" in result.stderr
 
     def test_nobody_overwrites_what_he_has_not_seen(self, mesh: Cluster) -> None:
-        control = Control(mesh)
+        control = Control(mesh.directory)
         seen = mesh.status()["mesh"]["faults"]["revision"]
-        status, faults = control.ask("PUT", {"revision": seen, "down": [["node-1", "node-2"]]})
+        status, faults = control.ask("PUT", "/v1/faults", json.dumps({"revision": seen, "down": [["node-1", "node-2"]]}))
         assert (status, faults["down"]) == (200, [["node-1", "node-2"]])
-        status, answer = control.ask("PUT", {"revision": seen, "down": []})
+        status, answer = control.ask("PUT", "/v1/faults", json.dumps({"revision": seen, "down": []}))
         assert (status, answer["error"]["code"]) == (409, "conflict")
-        status, answer = control.ask("PUT", {"partition": [["node-1"]]})
+        status, answer = control.ask("PUT", "/v1/faults", json.dumps({"partition": [["node-1"]]}))
         assert (status, answer["error"]["code"]) == (400, "bad_request")
-        status, faults = control.ask("DELETE")
+        status, faults = control.ask("DELETE", "/v1/faults")
         assert (status, faults["down"]) == (200, [])
         control.close()
         mesh.wait_until_converged()

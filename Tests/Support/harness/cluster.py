@@ -10,6 +10,7 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
+from control import Answer, Control
 from data_checks import note_data_check
 from eventually import eventually
 from processes import command_line, describe, free_base_port, kill, processes_of
@@ -60,7 +61,10 @@ class Cluster:
         return result.stdout
 
     def status(self) -> dict:
-        return json.loads(self.do("status", "--json"))
+        """The output of `status --json`, which has to be a valid answer of the route, too."""
+        text = self.do("status", "--json")
+        Control.check(Answer("GET", "/v1/status", 200, "application/json", text.encode()))
+        return json.loads(text)
 
     def node(self, number: int) -> dict:
         """One node's entry of `status --json`."""

@@ -5,3 +5,11 @@ extension Sequence where Element: Hashable {
         return filter { seen.insert($0).inserted }
     }
 }
+
+extension Sequence {
+    /// Returns the elements in their order, without those whose key occurs again later.
+    package func keepingLast<Key: Hashable>(ofEach key: (Element) -> Key) -> [Element] {
+        var seen: Set<Key> = []
+        return reversed().filter { seen.insert(key($0)).inserted }.reversed()
+    }
+}

@@ -70,10 +70,15 @@ extension NodeSettings {
 }
 
 extension JSONValue {
+    /// The members of an object. A lookup in the object itself is linear, and `env` may have thousands of members.
+    private var membersByKey: [String: JSONValue]? {
+        object.map { Dictionary($0.members.map { ($0.key, $0.value) }) { _, last in last } }
+    }
+
     /// Returns the dotted paths of the members that differ, sorted. Arrays are compared whole.
     fileprivate func paths(differingFrom other: JSONValue) -> [String] {
-        guard let ours = object, let theirs = other.object else { return [] }
-        return Set((ours.members + theirs.members).map(\.key)).sorted().flatMap { key -> [String] in
+        guard let ours = membersByKey, let theirs = other.membersByKey else { return [] }
+        return Set(ours.keys).union(theirs.keys).sorted().flatMap { key -> [String] in
             if ours[key] == theirs[key] { return [] }
             guard let one = ours[key], let another = theirs[key], one.object != nil, another.object != nil else {
                 return [key]

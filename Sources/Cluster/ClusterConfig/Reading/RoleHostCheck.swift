@@ -10,9 +10,10 @@ struct RoleHostCheck {
         for role in plan.roles {
             let written = files.root["roles"]?[role.name ?? ""]
             let variables = files.variables(of: written).merging(role.worker.environment) { _, own in own }
+            let entries = [files.root["worker"], written].flatMap { $0?["env"]?.entries ?? [] }
+            let places = Dictionary(entries.map { ($0.key, $0.value) }) { _, own in own }
             for (name, value) in variables.sorted(by: <) {
-                let place = written?["env"]?[name] ?? files.root["worker"]?["env"]?[name] ?? written
-                check(value, after: name, in: name, at: place)
+                check(value, after: name, in: name, at: places[name] ?? written)
             }
             let words = ([role.worker.command] + role.commands.map(\.command)).joined()
                 .flatMap { $0.split { $0 == " " || $0 == "=" } }.map(String.init)

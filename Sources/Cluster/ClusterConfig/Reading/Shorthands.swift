@@ -1,3 +1,4 @@
+import Basics
 import YAML
 
 /// Rewrites the forms that people know from Compose into those that the parser reads.
@@ -60,10 +61,9 @@ struct Shorthands {
             let name = String(text.prefix { $0 != "=" })
             if name == text, EnvironmentName.isValid(name), variables[name] == nil { continue }
             let value = name == text ? "${\(name)}" : String(text.dropFirst(name.count + 1))
-            entries.removeAll { $0.key == name }
             entries.append(YAMLEntry(key: name, keyPosition: item.position, value: YAMLNode(value, at: item.position)))
         }
-        return YAMLNode(.mapping(entries), at: node.position)
+        return YAMLNode(.mapping(entries.keepingLast(ofEach: \.key)), at: node.position)
     }
 }
 

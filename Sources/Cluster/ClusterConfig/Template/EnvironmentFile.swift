@@ -17,6 +17,7 @@ package struct EnvironmentFile {
     /// - Parameter variables: the values for `${NAME}` that no earlier line sets.
     package init(_ contents: [UInt8], variables: [String: String]) {
         let text = TextDecoder.decode(contents)
+        var known = variables
         for statement in DotEnvParser(text) {
             guard let key = statement.key, let written = statement.value else {
                 skipped.append((statement.line, (statement.oddity ?? .noSetting).rawValue))
@@ -27,7 +28,6 @@ package struct EnvironmentFile {
                 as: UTF8.self
             )
             let isLiteral = raw.first { !$0.isWhitespace } == "'"
-            let known = variables.merging(values) { _, own in own }
             let value = isLiteral || !written.contains("$") ? written : Self.expand(raw, by: known)
             if let reason = ConfigSection.reservedVariables[key] {
                 skipped.append((statement.line, "\(key) cannot be set: \(reason)"))
@@ -36,6 +36,7 @@ package struct EnvironmentFile {
                 skipped.append((statement.line, DotEnvOddity.strayQuote.rawValue))
             } else if let value {
                 values[key] = value
+                known[key] = value
             } else {
                 skipped.append((statement.line, "it uses a variable that is not set; write ${NAME:-default}"))
             }

@@ -15,7 +15,7 @@ struct Deployment: Sendable {
         var nodes: [ExportedNode] = []
         do throws(TemplateError) {
             for number in 1...plan.nodes { nodes.append(try exporter.node(number)) }
-            notes = try exporter.notes + exporter.omissions(of: nodes)
+            notes = try exporter.notes.distinct + exporter.omissions(of: nodes)
         } catch {
             throw Failure(.configuration, "\(plan.node(min(nodes.count + 1, plan.nodes)).template)/\(error)")
         }
@@ -45,7 +45,7 @@ struct ProgramFiles {
     /// The files of `env_file`, by their paths in cluster.yaml.
     var variableFiles: [String: VariableFile] = [:]
     /// The variables that cluster.yaml mentions, as in `${NAME}`.
-    var mentionedVariables: [String] = []
+    var mentionedVariables: Set<String> = []
 }
 
 /// A node as it runs elsewhere.

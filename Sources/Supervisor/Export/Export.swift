@@ -135,7 +135,7 @@ enum Export {
         if files.variableFiles.isEmpty { return files }
         let config = try reporting(File.read(layout.configFile, limitInBytes: .max - 1))
         files.mentionedVariables =
-            ScriptVariables.names(in: String(decoding: TextDecoder.decode(config), as: UTF8.self)).read
+            Set(ScriptVariables.names(in: String(decoding: TextDecoder.decode(config), as: UTF8.self)).read)
         return files
     }
 

@@ -280,7 +280,7 @@ struct NodeExporter {
     }
 
     private mutating func note(_ text: String) {
-        if !notes.contains(text) { notes.append(text) }
+        notes.append(text)
     }
 
     /// Replaces the ports and hosts of nodes by those of the place.

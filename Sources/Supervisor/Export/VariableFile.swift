@@ -24,12 +24,14 @@ struct VariableFile: Hashable, Sendable {
     /// - Parameters:
     ///   - nodes: the nodes that get the file.
     ///   - mentioned: the variables that cluster.yaml mentions.
-    func notes(for nodes: [ExportedNode], at place: Place, mentioned: [String]) -> [String] {
-        let texts = nodes.flatMap { $0.texts + $0.settings.worker.command + Array($0.settings.environment.values) }
+    func notes(for nodes: [ExportedNode], at place: Place, mentioned: Set<String>) -> [String] {
+        let texts = Set(nodes.flatMap { $0.texts + $0.settings.worker.command + Array($0.settings.environment.values) })
         let copied = note("cluster.yaml uses the value, so the output contains it; keep the output to yourself") {
             name,
             value in
-            mentioned.contains(name) && (value.contains("${") || texts.contains { $0.contains(value) })
+            guard mentioned.contains(name) else { return false }
+            // Most values are passed on whole, and the lookup saves a search of all texts for each of them.
+            return value.contains("${") || texts.contains(value) || texts.contains { $0.contains(value) }
         }
         let misread = note(Self.syntax(of: place.engine)) { name, value in
             let isPlain = lines.contains("\(name)=\(value)") && !value.contains("\\")

@@ -36,7 +36,7 @@ extension ComposeRole {
         var known = declared.filter((dialled + usual).contains) + declared.filter(typed.contains) + declared + dialled
         // A server's image also runs its workers and its clients, with another command.
         if service["command"] == nil, service["entrypoint"] == nil { known += usual }
-        if let variable = service.environment.last(where: { $0.name == "PORT" }) {
+        if let variable = environment["PORT"] {
             if let port = ComposePort.range(file.variables.resolved(variable.value ?? "$PORT")[...])?.first {
                 return (port, known.contains(port))
             }

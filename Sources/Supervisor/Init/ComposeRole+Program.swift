@@ -1,3 +1,4 @@
+import Basics
 import ClusterConfig
 import YAML
 
@@ -7,12 +8,6 @@ extension ComposeRole {
     private static let unknownProgram = "TODO"
     /// The variables that the supervisor sets itself, whatever `env` says.
     private static let overriddenNames = ["PUBLIC", "WEBSOCKET"]
-
-    /// The variables in the service's `env_file`.
-    var variablesOfFiles: [String: String] {
-        file.environmentFiles(of: service)
-            .reduce([:]) { $0.merging(source.variables(in: $1)) { _, later in later } }
-    }
 
     mutating func translateProgram() {
         let command = translateCommand()
@@ -156,9 +151,8 @@ extension ComposeRole {
                 result += translate(fromDockerfile: [value]).map { (name, $0) }
             }
         }
-        for variable in service.environment where variable.name != "PORT" {
+        for variable in service.environment.keepingLast(ofEach: \.name) where variable.name != "PORT" {
             let name = variable.name
-            result.removeAll { $0.name == name }
             if name.isEmpty || name.contains("$") {
                 addGap(variable.origin, "write it as NAME: value in `env`")
             } else if let value = variable.value ?? file.variables.values[name].map({ _ in "${\(name)}" }) {

@@ -20,7 +20,7 @@ extension ComposeRole {
                 reportFixed(reference, of: entry)
                 continue
             }
-            let own = service.environment.last { $0.name == name }?.value ?? variablesOfFiles[name]
+            let own = environment[name]?.value ?? variablesOfFiles[name]
             if let own, !own.contains("$"), own != file.variables.values[name] {
                 addGap(entry, "unlike in Compose, \(name) may have the service's own value here, so check that")
             }

@@ -21,6 +21,10 @@ struct ComposeRole {
     let service: ComposeService
     let file: ComposeFile
     let isJob: Bool
+    /// The last setting of each name in the service's `environment`.
+    let environment: [String: ComposeService.Setting]
+    /// The variables in the service's `env_file`.
+    let variablesOfFiles: [String: String]
     var claims: Claims
     var section = Draft.Section()
     var dockerfile = Dockerfile()
@@ -41,6 +45,9 @@ struct ComposeRole {
         self.file = file
         self.claims = claims
         isJob = file.isAwaited(service, until: "service_completed_successfully")
+        environment = Dictionary(service.environment.map { ($0.name, $0) }) { _, later in later }
+        variablesOfFiles = file.environmentFiles(of: service)
+            .reduce([:]) { $0.merging(file.source.variables(in: $1)) { _, later in later } }
         if service.role != service.name { section.addComment("A role cannot be named \(service.name).") }
         translateCount()
         translateFolders()

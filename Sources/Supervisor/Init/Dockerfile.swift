@@ -102,10 +102,13 @@ struct Dockerfile {
         let words = Self.list(argument) ?? ComposeVariables.words(of: argument) ?? []
         // Splitting has removed the quotes and backslashes that make a `$` literal.
         if !argument.contains("$") || ["'", "\\$", "$$"].contains(where: { argument.contains($0) }) { return words }
-        let values = arguments.merging(environment) { _, ofEnvironment in ofEnvironment }
         return words.map { word in
-            let isKnown = ComposeVariables.references(in: word).allSatisfy { values[$0.name]?.contains("$") == false }
-            let expanded = isKnown ? ComposeVariables(values: values).resolved(word) : word
+            var values: [String: String] = [:]
+            for name in ComposeVariables.references(in: word).map(\.name) {
+                guard let value = environment[name] ?? arguments[name], !value.contains("$") else { return word }
+                values[name] = value
+            }
+            let expanded = ComposeVariables(values: values).resolved(word)
             return expanded.utf8.count <= Self.maxValueLength ? expanded : word
         }
     }

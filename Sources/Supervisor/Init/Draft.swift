@@ -19,7 +19,9 @@ struct Draft {
     struct Section {
         private var settings: [String] = []
         private var comments: [String] = []
-        private(set) var gaps: [String] = []
+        private var addedGaps: [String] = []
+
+        var gaps: [String] { addedGaps.distinct }
 
         /// - Parameter yaml: the value, quoted as YAML requires.
         mutating func set(_ key: String, _ yaml: String, comment: String? = nil) {
@@ -35,8 +37,7 @@ struct Draft {
         }
 
         mutating func addComment(_ text: String) {
-            let line = "# \(Draft.printable(text))"
-            if !comments.contains(line) { comments.append(line) }
+            comments.append("# \(Draft.printable(text))")
         }
 
         mutating func addLeftOut(_ names: [String], of origin: String? = nil) {
@@ -45,7 +46,7 @@ struct Draft {
         }
 
         mutating func addGap(_ text: String) {
-            if !gaps.contains(Draft.printable(text)) { gaps.append(Draft.printable(text)) }
+            addedGaps.append(Draft.printable(text))
         }
 
         fileprivate var lines: [String] {
@@ -53,7 +54,7 @@ struct Draft {
                 let escaped = gap.replacing("${", with: "$${")
                 return "  - \(YAMLText.quoted(escaped))" + (escaped == gap ? "" : "  # $${ stands for ${")
             }
-            return settings + comments + (items.isEmpty ? [] : ["todo:"] + items)
+            return settings + comments.distinct + (items.isEmpty ? [] : ["todo:"] + items)
         }
     }
 

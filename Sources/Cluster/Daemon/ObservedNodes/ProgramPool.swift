@@ -22,6 +22,8 @@ final class ProgramPool {
     private static let maxAttempts = 3
     /// The same for a file that was a pool. A program that rewrites it for each transaction is often caught half-way.
     private static let maxAttemptsAfterPool = 20
+    /// The coarsest resolution of file times, that of FAT. A second write within this time may leave them unchanged.
+    private static let timeResolutionMilliseconds: Int64 = 2_000
 
     /// The node's folder.
     let folder: String
@@ -37,6 +39,8 @@ final class ProgramPool {
     /// received transaction may still appear in the file.
     var lastSynced: Int { unusedTimer.isSet ? 0 : syncOfReport }
     private var syncOfReport = 0
+    /// The file's metadata when the last reading began; nil if that reading failed, or if they may hide a later write.
+    private var infoOfReading: FileInfo?
     private var wantedSync: Int
     /// Fires when the file counts as unused, if it is still empty.
     private lazy var unusedTimer = DeadlineTimer(pools.loop) { [unowned self] in
@@ -68,7 +72,7 @@ final class ProgramPool {
         wantedSync = sync
     }
 
-    /// Reads the file again for a sync request.
+    /// Brings the report up to date for a sync request.
     func sync(request: Int) {
         wantedSync = request
         if file == nil { begin() }
@@ -101,8 +105,12 @@ final class ProgramPool {
 
     fileprivate func begin() {
         timer.cancel()
-        hasChanged = false
         syncOfReading = wantedSync
+        // Each `wait` and each change of faults asks for a sync, and reading a large pool again takes seconds.
+        let info = settledFileInfo()
+        if let report, !hasChanged, info != nil, info == infoOfReading { return finish(report) }
+        infoOfReading = info
+        hasChanged = false
         offset = 0
         cost = .zero
         text = PoolText()
@@ -116,6 +124,13 @@ final class ProgramPool {
             return error.code == ENOENT ? finish(nil) : failed("\(error)")
         }
         continueReading()
+    }
+
+    /// Returns the file's metadata, if it is old enough for any further write to change them (Git's "racily clean" rule).
+    private func settledFileInfo() -> FileInfo? {
+        // The reading reports why a file is inaccessible.
+        guard let info = try? FileInfo(at: path, followingLinks: true) else { return nil }
+        return Timestamp.now().milliseconds - info.modifiedMilliseconds > Self.timeResolutionMilliseconds ? info : nil
     }
 
     private func continueReading() {
@@ -165,6 +180,7 @@ final class ProgramPool {
     }
 
     private func failed(_ reason: String) {
+        infoOfReading = nil
         let limit = report == nil ? Self.maxAttempts : Self.maxAttemptsAfterPool
         failedAttempts = min(failedAttempts + 1, Self.maxAttemptsAfterPool + 1)
         if failedAttempts < limit {

@@ -30,9 +30,13 @@ extension OpenAPI {
             "Nodes": object(["nodes": list(reference("Node"))]),
             "NodeSurroundings": object(["directory": text, "variables": variables]),
             "NodeNames": object(
-                ["nodes": list(text), "skipped": list(text), "taken_back": list(text), "restarted": list(text)],
-                optional: ["skipped", "taken_back", "restarted"]
+                [
+                    "nodes": list(text), "skipped": list(text), "taken_back": list(text), "restarted": list(text),
+                    "kept_pools": list(reference("KeptPool")),
+                ],
+                optional: ["skipped", "taken_back", "restarted", "kept_pools"]
             ),
+            "KeptPool": object(["node": text, "reason": text, "path": text, "command": text]),
             "NodeResults": results(of: "Node"), "NodeWithDiskResults": results(of: "NodeWithDisk"),
             "NodeSurroundingsResults": results(of: "NodeSurroundings"), "NodeNamesResults": results(of: "NodeNames"),
             "ShellVariables": object(["environment": variables], optional: ["environment"]), "Comparison": comparison,
@@ -155,7 +159,7 @@ extension OpenAPI {
     private static let occasionalNodeMembers = [
         "maelstrom_id", "slow_start", "nat", "gateway", "region", "uplink_bytes_per_second",
         "downlink_bytes_per_second", "role", "index",
-        "waits_for", "job", "done", "published",
+        "waits_for", "job", "done", "published", "catching_up_to", "problems",
     ]
 
     private static var node: JSONObject {
@@ -168,6 +172,7 @@ extension OpenAPI {
             "restarts": count, "last_exit": ["anyOf": [reference("LastExit"), ["type": "null"]]],
             "reason": optional("string"), "updated": list(text), "outdated": list(text), "out_of_date": list(text),
             "next_restart_seconds": optional("number"), "stored_nothing": flag, "slow_start": flag,
+            "catching_up_to": count, "problems": list(text),
             "uptime_seconds": optional("number"), "cpu_seconds": optional("number"),
             "memory_bytes": optional("integer"), "directory": text, "maelstrom_id": text, "id": optional("string"),
             "role": text, "index": count, "waits_for": list(text), "job": flag, "done": flag,

@@ -77,9 +77,16 @@ package struct NodeNames: Equatable, Sendable {
     package var takenBack: [String]
     /// The nodes whose running processes an update replaces.
     package var restarted: [String]
-    package var keptPools: [KeptPool] = []
+    package var keptPools: [KeptPool]
 
-    package init(_ names: [String], skipped: [String] = [], takenBack: [String] = [], restarted: [String] = []) {
+    package init(
+        _ names: [String],
+        skipped: [String] = [],
+        takenBack: [String] = [],
+        restarted: [String] = [],
+        keptPools: [KeptPool] = []
+    ) {
+        self.keptPools = keptPools
         self.restarted = restarted
         self.names = names
         self.skipped = skipped

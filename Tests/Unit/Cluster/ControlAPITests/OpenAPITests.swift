@@ -42,6 +42,8 @@ import Testing
         mesh.idle = 1
         var node = NodeStatus(name: "node-1", number: 1, state: .ready, port: 4001, isPublic: true, directory: "/x")
         node.isSlowToStart = true
+        node.catchingUpTo = 9
+        node.problems = ["refuses transactions"]
         node.isJob = true
         node.published = [8004: 8000]
         (node.role, node.index, node.waitsFor) = ("peer", 1, ["node-2"])
@@ -80,7 +82,8 @@ import Testing
             ("Faults", Faults().json(met: [contact])), ("FaultContact", contact.json),
             ("ResetResult", ResetResult(isFormed: true, messageCursor: 1, eventCursor: 2).json),
             ("Event", event.json), ("MeshProgress", progress.json),
-            ("NodeNames", NodeNames([], takenBack: ["node-1"], restarted: ["node-2"]).json),
+            ("NodeNames", NodeNames([], takenBack: ["node-1"], restarted: ["node-2"], keptPools: [keptPool]).json),
+            ("KeptPool", keptPool.json),
             ("Comparison", comparison.json),
             ("ShellVariables", ShellVariables(environment: [:]).json), ("DownRequest", DownRequest(keep: true).json),
             ("NodeSurroundings", NodeSurroundings(directory: "/x", variables: [:]).json),
@@ -93,3 +96,5 @@ import Testing
         }
     }
 }
+
+private let keptPool = KeptPool(node: "node-3", reason: "it was not running", path: "/a", command: "supervisor send")

@@ -143,6 +143,13 @@ static void compress_lanes_anywhere(uint32_t *states[lanes], const uint8_t *bloc
 __attribute__((target("avx2"))) static void compress_lanes_avx2(uint32_t *states[lanes], const uint8_t *blocks[lanes]) {
     compress_lanes(states, blocks);
 }
+
+// AVX-512 rotates a vector in one instruction instead of three. The vectors keep their width, because wider ones would
+// lower the clock of the processors that lack the SHA instructions.
+__attribute__((target("avx512vl,avx512bw"))) static void compress_lanes_avx512(uint32_t *states[lanes],
+                                                                               const uint8_t *blocks[lanes]) {
+    compress_lanes(states, blocks);
+}
 #endif
 
 // Hashes `width` messages at a time. A lane takes the next message as soon as it has finished one.
@@ -181,6 +188,9 @@ void sha256_hash_messages(const uint8_t *blocks, const uint32_t *ends, size_t co
     for (size_t i = 0; i < count; i++) memcpy(states + words * i, initial_state, sizeof initial_state);
 #ifdef __x86_64__
     if (has_instructions) return hash_in_lanes(compress_pair, pair, blocks, ends, count, states);
+    if (__builtin_cpu_supports("avx512vl") && __builtin_cpu_supports("avx512bw")) {
+        return hash_in_lanes(compress_lanes_avx512, lanes, blocks, ends, count, states);
+    }
     if (__builtin_cpu_supports("avx2")) return hash_in_lanes(compress_lanes_avx2, lanes, blocks, ends, count, states);
 #endif
     hash_in_lanes(compress_lanes_anywhere, lanes, blocks, ends, count, states);

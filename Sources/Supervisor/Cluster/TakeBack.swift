@@ -6,12 +6,12 @@ import ControlAPI
 import Posix
 import Supervision
 
-/// `up --take-back`: enters the nodes' folders into the state file again, after that was lost or damaged.
+/// Carries out `up --recover`: enters the nodes' folders into the state file again, after that was lost or damaged.
 ///
 /// A folder with an id may also be a copy that the user has made, and `down` deletes whatever the state file names. So
 /// this happens only on request.
 struct TakeBack {
-    static let option = CommandOption("take-back", "take back the nodes' folders after the state file was lost")
+    static let option = CommandOption("recover", "take back the nodes' folders after the state file was lost")
 
     let layout: Layout
     let plan: ClusterPlan
@@ -24,7 +24,7 @@ struct TakeBack {
             throw Failure(
                 .failed,
                 "folders can be taken back only while the cluster is down",
-                advice: "Type: supervisor down --keep && supervisor up --take-back"
+                advice: "Type: supervisor down --keep && supervisor up --recover"
             )
         case .acquired(let lock):
             try extendRecord()

@@ -1,4 +1,4 @@
-"""`up --take-back` makes a new state file from the nodes' folders."""
+"""`up --recover` makes a new state file from the nodes' folders."""
 
 import shutil
 
@@ -36,7 +36,7 @@ def test_a_copy_of_a_folder_stays_the_users(mesh):
     mesh.do("down", "--keep")
     shutil.rmtree(mesh.directory / ".supervisor")
     shutil.copytree(mesh.folder(1), mesh.folder(9))
-    assert "skipped node-9" in mesh.run("up", "--take-back").stderr
+    assert "skipped node-9" in mesh.run("up", "--recover").stderr
     mesh.do("down")
     assert mesh.leftovers() == ["node-9"]
 
@@ -49,6 +49,6 @@ def test_folders_keep_their_roles_and_no_job_runs_again(new_cluster):
     shutil.rmtree(cluster.directory / ".supervisor")
     file = cluster.directory / "cluster.yaml"
     file.write_text(file.read_text().replace("".join(roles), "".join(reversed(roles))))
-    cluster.do("up", "--take-back")
+    cluster.do("up", "--recover")
     assert [node["role"] for node in cluster.status()["nodes"]] == ["store", "seed"]
     assert (cluster.directory / "runs").read_text() == "ran\n"

@@ -30,7 +30,7 @@ package enum StateFile {
             throw APIError(
                 .internalError,
                 "invalid state file \(path): \(error)\n"
-                    + "Make a new one from the nodes' folders, and keep their data, with: supervisor up --take-back"
+                    + "Make a new one from the nodes' folders, and keep their data, with: supervisor up --recover"
             )
         }
     }

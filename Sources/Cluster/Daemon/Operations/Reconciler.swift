@@ -236,7 +236,7 @@ struct Reconciler {
             "\(ReadableText.few(taken.map { layout.nodePath($0.name) })) \(exist), but \(origin); move \(them) away"
         if let advice = folders.advice { text += ". \(advice)" }
         if !taken.allSatisfy(\.isUsers) {
-            let command = (nodes.isEmpty ? "" : "supervisor down --keep && ") + "supervisor up --take-back"
+            let command = (nodes.isEmpty ? "" : "supervisor down --keep && ") + "supervisor up --recover"
             text += "\nIf the state file was lost, keep the data instead with: \(command)"
         }
         var paths: [String] = []

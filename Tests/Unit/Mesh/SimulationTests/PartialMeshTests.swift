@@ -54,7 +54,7 @@ struct PartialMeshTests {
 
     /// A few networks in a hundred need more copies than that, so the median of several counts.
     @Test func aTreeWithBrokenLinksIsMendedAndComesToRest() throws {
-        let excesses = try seeds(quick: 1, full: 3).map(redundancyAfterBrokenLinks).sorted()
+        let excesses = try seeds(quick: 3, full: 5).map(redundancyAfterBrokenLinks).sorted()
         #expect(excesses[excesses.count / 2] < 0.2, "\(excesses)")
     }
 

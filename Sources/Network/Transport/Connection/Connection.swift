@@ -148,9 +148,11 @@ package final class Connection: EventSource {
     /// Connections from the machine's other addresses may come from anywhere, because some container engines forward
     /// them.
     package var isLocal: Bool {
-        guard transport.trustsLoopback, !isFromProxy else { return false }
         do {
-            return try socket?.peerAddress().isLoopback ?? false
+            guard !isFromProxy, let address = try socket?.peerAddress() else { return false }
+            // Only our own user can use our Unix sockets, such as the supervisor's.
+            if case .unix = address { return true }
+            return transport.trustsLoopback && address.isLoopback
         } catch {
             // The other side has gone already.
             return false

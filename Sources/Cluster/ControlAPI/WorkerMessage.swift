@@ -1,3 +1,4 @@
+import Basics
 import JSON
 import Supervision
 
@@ -7,7 +8,8 @@ package enum WorkerMessage: Equatable, Sendable {
     case register(WorkerRegistration)
     /// The peers linked and lost since the last report.
     case peers(joined: [String], left: [String])
-    case pool(PoolReport, PoolDetails = PoolDetails())
+    /// The problems are what the worker knows to be wrong with it, in sentences for people.
+    case pool(PoolReport, problems: [String] = [])
     /// A message to a peer. The built-in node reports its messages in a ``MessageBatch``, which costs less.
     case sent(to: String, kind: String?, text: String)
     /// The worker is alive.
@@ -20,7 +22,7 @@ package enum WorkerMessage: Equatable, Sendable {
     case faultsApplied(revision: Int)
     /// The answer to ``SupervisorMessage/submit(request:message:)``.
     case submitted(request: Int, SubmissionResult)
-    /// The answer to ``MeshOrder/takeOver(_:)``. Without a failure, every transaction of the file is on the worker's disk.
+    /// The answer to ``MeshOrder/takeOver(path:)``. Without a failure, every transaction of the file is on the worker's disk.
     case tookOver(path: String, failure: String?)
 
     package init(parsing bytes: some Sequence<UInt8>) throws(DocumentError) {
@@ -28,7 +30,9 @@ package enum WorkerMessage: Equatable, Sendable {
         switch try fields.string("type") {
         case "register": self = .register(try WorkerRegistration(fields))
         case "peers": self = .peers(joined: try fields.strings("joined"), left: try fields.strings("left"))
-        case "pool": self = .pool(try PoolReport(fields), try PoolDetails(fields))
+        case "pool":
+            let problems = try fields.optional("problems", fields.strings) ?? []
+            self = .pool(try PoolReport(fields), problems: problems.map(ReadableText.harmless))
         case "sent":
             let kind = try fields.optional("kind", fields.string)
             self = .sent(to: try fields.string("to"), kind: kind, text: try fields.string("text"))
@@ -52,8 +56,8 @@ package enum WorkerMessage: Equatable, Sendable {
                 "type": "peers", "joined": .array(joined.map(JSONValue.string)),
                 "left": .array(left.map(JSONValue.string)),
             ]
-        case .pool(let pool, let details):
-            pool.message(with: details)
+        case .pool(let pool, let problems):
+            pool.message(with: problems)
         case .tookOver(let path, let failure):
             ["type": "took_over", "path": .string(path), "failure": .optional(failure, JSONValue.string)]
         case .sent(let to, let kind, let text):
@@ -81,12 +85,11 @@ extension PoolReport {
         self.init(transactions: try fields.integer("transactions"), fingerprint: try fields.string("fingerprint"))
     }
 
-    fileprivate func message(with details: PoolDetails) -> JSONValue {
+    fileprivate func message(with problems: [String]) -> JSONValue {
         var members: JSONObject = [
             "type": "pool", "transactions": .integer(transactions), "fingerprint": .string(fingerprint),
         ]
-        members["file_bytes"] = details.fileBytes.map(JSONValue.integer)
-        if !details.problems.isEmpty { members["problems"] = .strings(details.problems) }
+        if !problems.isEmpty { members["problems"] = .strings(problems) }
         return .object(members)
     }
 }

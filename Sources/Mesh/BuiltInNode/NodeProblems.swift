@@ -10,6 +10,8 @@ struct NodeProblems {
     /// Whether somebody has changed the pool file, and the node has not been able to put the pool back.
     var isPoolDisplaced = false
     var wasPoolMissing = false
+    /// The repair at the start, if it has left transactions out.
+    var lossyRepair: PoolRepair?
     var leftovers = PoolFolder.Leftovers()
     private var incident: (text: String, until: Instant)?
 
@@ -32,6 +34,7 @@ struct NodeProblems {
                     + "edit its pool. This note ends when you remove the changed version: \(ReadableText.few(leftovers.edits))"
             )
         }
+        if let lossyRepair { sentences.append("\(lossyRepair)") }
         if wasPoolMissing {
             sentences.append(
                 "transactions.json was deleted or moved while the node ran, so the node has written it again"
@@ -44,15 +47,17 @@ struct NodeProblems {
         func cause(_ error: SystemCallError) -> String { error.isDiskFull ? "the disk is full" : "\(error)" }
         if isDisplaced, pool.copyFailure != nil {
             return
-                "refuses transactions, because transactions.json was changed or removed while the node had no second "
+                "cannot store transactions, because transactions.json was changed or removed while the node had no second "
                 + "copy. After a restart it has only what that file and its peers have"
         }
         if let failure = pool.failure {
-            let deed = isDisplaced ? "put back the changed or missing" : "write"
-            return "refuses transactions, because it cannot \(deed) transactions.json: \(cause(failure))"
+            let obstacle =
+                "transactions.json "
+                + (isDisplaced ? "was changed or removed, and cannot be put back" : "cannot be written")
+            return "cannot store transactions, because \(obstacle): \(cause(failure))"
         }
         return pool.copyFailure.map {
-            "could not undo an edit of transactions.json, because it cannot keep a second copy: \(cause($0))"
+            "cannot keep the second copy that protects the pool if somebody edits transactions.json: \(cause($0))"
         }
     }
 }

@@ -15,12 +15,13 @@ extension Worker {
     ///
     /// - Returns: when the next turn has to begin.
     func continueTransfers() -> Instant {
+        if node.transfers.isEmpty { return .distantFuture }
         var hasSent = false
-        for link in node.linksWithTransfers where hasRoomForPiece(link) {
+        for link in Array(node.transfers.keys) where hasRoomForPiece(link) {
             execute(node.takePiece(for: link))
             hasSent = true
         }
-        if node.linksWithTransfers.isEmpty { return .distantFuture }
+        if node.transfers.isEmpty { return .distantFuture }
         return hasSent ? loop.now : loop.now + Self.fullLinkPause
     }
 

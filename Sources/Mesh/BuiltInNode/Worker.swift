@@ -141,6 +141,7 @@ final class Worker {
         for remark in settings.remarks {
             log.write(.warn, "odd line in .env", ["line": "\(remark.line)", "reason": remark.reason])
         }
+        if case .relaidOut(_, duplicates: 1..., _) = repair { problems.lossyRepair = repair }
         if let repair { log.write(.warn, "repaired transactions.json", ["repair": "\(repair)"]) }
     }
 

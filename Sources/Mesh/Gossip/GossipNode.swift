@@ -67,7 +67,7 @@ package struct GossipNode: Sendable {
     var validator: TransactionValidator
     var antiEntropy: AntiEntropy
     /// What the node still has to send to peers that lack transactions.
-    var transfers: [LinkID: Transfer] = [:]
+    package internal(set) var transfers: [LinkID: PoolTransfer] = [:]
     /// Decides which node forwards transactions between nodes that are not linked.
     var relays: Relays
     /// The node's place in a partial mesh; nil in a full one.

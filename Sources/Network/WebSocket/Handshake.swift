@@ -241,6 +241,8 @@ extension HandshakeResponseError: CustomStringConvertible {
         case .notForwarded(let status, let reason):
             "answered \(status) \(reason), expected 101; if that is a proxy, it has to accept plain HTTP, "
                 + "and forward Upgrade and Connection over HTTP/1.1"
+        case .refused(421, let reason):
+            "answered 421 \(reason), as a node of another cluster does that has taken the port"
         case .refused(let status, let reason): "answered \(status) \(reason), expected 101"
         case .notUpgraded(let field):
             "\(field) does not confirm the upgrade, expected \(field == "Upgrade" ? "websocket" : "Upgrade")"

@@ -79,7 +79,8 @@ struct TransactionSender {
                 reader.append(piece ?? [], isLast: hasEnded)
             case .failure(let error):
                 try sendBatch()
-                let problem = "\(error.description(in: "standard input")); nothing after that place was sent"
+                let problem =
+                    "\(error.description(in: "standard input")); only what precedes the first mistake was sent"
                 throw Failure(storedCount == 0 ? .failed : .someOnly, problem)
             }
         }

@@ -106,7 +106,7 @@ def test_status_says_why_a_node_refuses_transactions(alone):
     pid = alone.node(1)["pid"]
     resource.prlimit(pid, resource.RLIMIT_FSIZE, (1000, resource.RLIM_INFINITY))
     assert alone.run("send", json.dumps({"many": orders(200)})).returncode == 1
-    eventually(lambda: "node-1: refuses transactions, because it cannot write" in alone.do("status"), "status says it")
+    eventually(lambda: "node-1: cannot store transactions" in alone.do("status"), "status says it")
     resource.prlimit(pid, resource.RLIMIT_FSIZE, (resource.RLIM_INFINITY, resource.RLIM_INFINITY))
     eventually(lambda: "problems" not in alone.node(1), "the node has recovered")
 
@@ -118,3 +118,10 @@ def test_a_number_that_a_double_cannot_tell_from_a_stored_one_is_refused(alone):
         assert result.returncode == 6 and len(result.stdout.split()) == 3
         assert "line 3: the transaction has 1234567890123456790 where a stored one has 1234567890123456789" in result.stderr
     assert alone.pool(1)[1:] == [{}, {"id": 1234567890123456789}]
+
+
+def test_status_says_that_a_rewrite_has_left_such_a_number_out(alone):
+    alone.do("stop", 1)
+    (alone.folder(1) / "transactions.json").write_text(json.dumps([{"id": 2**53}, {"id": 2**53 + 1}]))
+    alone.do("start", 1)
+    assert "left out 1 " in alone.node(1)["problems"][0]

@@ -77,6 +77,13 @@ def test_the_route_keeps_the_pool_of_the_last_node(mesh):
     assert mesh.pool(1) == [{"a": 1}]
 
 
+def test_a_pool_is_kept_if_it_differs_from_the_heirs_only_beyond_a_double(cluster):
+    cluster.do("up", 2)
+    fill(cluster, {1: [{"id": 2**53}], 2: [{"id": 2**53 + 1}]})
+    assert "9007199254740993 where a stored one has 9007199254740992" in cluster.run("remove", 2).stderr
+    assert [json.loads(file.read_text()) for file in kept_pools(cluster)] == [[{"id": 2**53 + 1}]]
+
+
 def test_nothing_is_kept_of_a_stopped_node_with_the_same_file(mesh):
     mesh.do("send")
     mesh.wait_until_converged()

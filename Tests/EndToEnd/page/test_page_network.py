@@ -9,6 +9,7 @@ import pytest
 
 from browser import CHROMIUM
 from eventually import eventually
+from growing import fill, orders
 from tab import DESKTOP, PHONE, tab
 
 pytestmark = pytest.mark.skipif(CHROMIUM is None, reason="no Chromium here: apt-get install chromium, or set CHROMIUM")
@@ -82,6 +83,16 @@ def test_the_page_shows_roles_and_adds_to_the_selected_one(new_cluster, page):
     page.click("#add")
     page.click("#roles :focus")
     page.wait(f"{shown} === 'hub,peer,peer,hub'")
+
+
+def test_the_page_shows_how_far_a_node_has_caught_up(cluster, page):
+    cluster.do("up", 2)
+    cluster.do("link", 1, 2, "--rate", "10kB/s")
+    fill(cluster, {1: orders(10_000)})
+    page.open(cluster.do("ui").strip())
+    page.wait("/2 catching up [0-9]+%/.test(document.body.innerText)")
+    cluster.do("heal")
+    page.wait("document.body.innerText.includes('Converged')")
 
 
 def test_the_live_page_shows_the_network_and_a_value(world, page):

@@ -46,7 +46,8 @@ class Control(http.client.HTTPConnection):
     def connect(self) -> None:
         self.sock = socket.socket(socket.AF_UNIX)
         self.sock.settimeout(self.timeout)
-        self.sock.connect(str(self.path))
+        # A path that is too long for a socket is a link to a shorter one.
+        self.sock.connect(str(self.path.resolve() if self.path.is_symlink() else self.path))
 
     def putrequest(self, method: str, url: str, **options: bool) -> None:
         super().putrequest(method, url, **options)

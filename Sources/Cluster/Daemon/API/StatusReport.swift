@@ -61,6 +61,18 @@ final class StatusReport {
             + "start it with: supervisor restart all --rolling"
     }
 
+    /// Names the built-in nodes that have outlived an upgrade from 0.21.0 or earlier; nil if there are none.
+    private var noteOnUnguardedWorkers: String? {
+        let old = nodes.filter {
+            $0.state == .ready && $0.settings.traits.comesWithSupervisor
+                && $0.driver.member?.isLinkedWithoutOrders == true
+        }
+        if old.isEmpty { return nil }
+        return
+            "the program of \(ReadableText.few(old.map(\.name))) is of an earlier release, which guards its pool neither "
+            + "against edits nor against other clusters. Replace it with:\n" + "supervisor restart all --rolling"
+    }
+
     /// Names the nodes of one role that have separate hosts, and yet the same host name; nil if there are none.
     private var noteOnHostNames: String? {
         guard parts.plan.hosts == .separate else { return nil }
@@ -112,7 +124,7 @@ final class StatusReport {
         // In a partial mesh, other links may have replaced the lost ones.
         let formation = parts.mesh.current.formation
         if !formation.isPartial || !formation.isFormed { status.notes += network.notesOnLostLinks }
-        status.notes += hooks.notes + [noteOnOldWorkers, noteOnHostNames].compactMap(\.self)
+        status.notes += hooks.notes + [noteOnOldWorkers ?? noteOnUnguardedWorkers, noteOnHostNames].compactMap(\.self)
         if parts.plan.hooks.build != nil, let failure = BuildResult.failure(in: parts.layout) {
             status.notes.append(
                 "the latest build has failed (\(failure)), so the nodes may run older code. "

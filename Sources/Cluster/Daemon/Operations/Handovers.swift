@@ -66,14 +66,13 @@ final class Handovers {
     /// - Throws: if the pool could not be kept. The node's folder must then stay.
     func begin(_ node: Node) throws(SystemCallError) {
         let progress = expected.removeValue(forKey: node.name) ?? Progress(from: .stopped)
-        guard isNeeded, let size = try files.sizeOfPool(of: node.name) else { return }
+        guard isNeeded, try files.sizeOfPool(of: node.name) != nil else { return }
         let staysInPlace = node.keepsFolder || node.folder == .original
         let others = nodes.all.filter { $0 !== node }
         switch heir(of: node, in: progress.state, among: others) {
         case .found(let heir):
             let path = staysInPlace ? layout.poolPath(of: node.name) : try files.keep(of: node.name)
-            let order = HandoverOrder(path: path, pool: node.driver.member?.pool(inFileOf: size))
-            send(order, to: heir, progress) { [self, name = node.name] failure in
+            send(path, to: heir, progress) { [self, name = node.name] failure in
                 if staysInPlace { return }
                 guard let failure else { return DaemonLog.noting { try File.remove(path) } }
                 progress.kept = reportKept(path, of: name, because: failure)
@@ -102,7 +101,7 @@ final class Handovers {
     }
 
     private func send(
-        _ order: HandoverOrder,
+        _ path: String,
         to heir: Node,
         _ progress: Progress,
         done: @escaping (_ failure: String?) -> Void
@@ -110,14 +109,14 @@ final class Handovers {
         var hasAnswered = false
         var failure: String? = "\(heir.name) stopped answering while it took them over"
         progress.isAwaitingHeir = true
-        pathsInUse.insert(order.path)
-        heir.driver.member?.takeOver(order) { [waiters, name = heir.name] problem in
+        pathsInUse.insert(path)
+        heir.driver.member?.takeOver(path) { [waiters, name = heir.name] problem in
             hasAnswered = true
             failure = problem.map { "\(name) could not take them all (\($0))" }
             waiters.hasChanged = true
         }
         waiters.once({ hasAnswered || heir.state != .ready }) { [self] in
-            pathsInUse.remove(order.path)
+            pathsInUse.remove(path)
             done(failure)
             progress.isAwaitingHeir = false
             // The request that waits for this may have been checked already in this turn.

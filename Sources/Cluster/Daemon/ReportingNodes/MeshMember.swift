@@ -3,10 +3,8 @@ import Supervision
 
 /// What a reporting node has said about its pool, and the way to give it a ``ControlAPI/MeshOrder``.
 final class MeshMember {
-    /// The latest report. It outlasts the process, because it may describe the file that the process leaves.
     private(set) var pool: PoolReport?
-    private(set) var details = PoolDetails()
-    /// Nil while the node has no link, and if it takes no orders.
+    private(set) var problems: [String] = []
     private var link: NodeLink?
     /// For each peer that is ahead, how many transactions it had when the two linked. Its present count would not do: while
     /// clients write, some peer is always a little ahead.
@@ -14,34 +12,33 @@ final class MeshMember {
     /// The handovers that the node has not answered, by path.
     private var answers: [String: (_ failure: String?) -> Void] = [:]
 
-    var takesOrders: Bool { link != nil }
+    var takesOrders: Bool { link?.takesMeshOrders == true }
+    var isLinkedWithoutOrders: Bool { link?.takesMeshOrders == false }
     var catchingUpTo: Int? { goals.values.max() }
-    var isUpToDateAndWell: Bool { goals.isEmpty && details.problems.isEmpty }
-
-    /// Returns the pool in the node's file, if the file still has the size that the node has reported last.
-    func pool(inFileOf bytes: Int) -> PoolReport? { details.fileBytes == bytes ? pool : nil }
+    var isUpToDateAndWell: Bool { goals.isEmpty && problems.isEmpty }
 
     // MARK: Orders
 
-    func send(_ order: MeshOrder) { link?.send(.mesh(order)) }
+    func send(_ order: MeshOrder) {
+        if takesOrders { link?.send(.mesh(order)) }
+    }
 
-    func takeOver(_ order: HandoverOrder, answer: @escaping (_ failure: String?) -> Void) {
-        answers[order.path] = answer
-        send(.takeOver(order))
+    func takeOver(_ path: String, answer: @escaping (_ failure: String?) -> Void) {
+        answers[path] = answer
+        send(.takeOver(path: path))
     }
 
     // MARK: Reports
 
-    /// - Parameter link: the new link, if the node takes orders on it.
     func linkChanged(to link: NodeLink?) {
         self.link = link
         goals = [:]
         for answer in exchange(&answers, with: [:]).values { answer("it has exited, or lost its link to the daemon") }
     }
 
-    func reported(_ pool: PoolReport, _ details: PoolDetails) {
+    func reported(_ pool: PoolReport, problems: [String]) {
         self.pool = pool
-        self.details = details
+        self.problems = problems
         if !goals.isEmpty { goals = goals.filter { $0.value > pool.transactions } }
     }
 

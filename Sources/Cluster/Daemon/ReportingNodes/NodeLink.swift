@@ -76,7 +76,7 @@ final class NodeLink: ConnectionOwner {
         switch message {
         case .register: refuse("registered already")
         case .peers(let joined, let left): driver?.reported(joined: joined, left: left)
-        case .pool(let pool, let details): driver?.reported(pool, details)
+        case .pool(let pool, let problems): driver?.reported(pool, problems: problems)
         case .tookOver(let path, let failure): driver?.member?.tookOver(path, failure: failure)
         case .sent(let peer, let kind, let text): try driver?.reported(message: text, kind: kind, to: peer)
         case .heartbeat: driver?.heartbeat()
@@ -156,6 +156,8 @@ final class NodeLink: ConnectionOwner {
             if let self, let driver { send(driver.faults, revision: request) }
         }
     }
+
+    var takesMeshOrders: Bool { registration?.takesMeshOrders == true }
 
     func requestTraffic() {
         if registration?.countsBytes == true { traffic.request(now: loop.now) { send(.reportTraffic) } }

@@ -82,7 +82,7 @@ final class ReportingNode: NodeDriver {
         if link != nil {
             status.peers = peers.elements.map(\.text)
             status.transactions = own.pool?.transactions
-            status.problems = own.details.problems
+            status.problems = own.problems
             // Another program may never fetch what it has missed.
             if program == nil { status.catchingUpTo = own.catchingUpTo }
         }
@@ -143,8 +143,8 @@ final class ReportingNode: NodeDriver {
         (link, complaint) = (new, nil)
         new.welcome(faults, heartbeats: node.settings.lifecycle.health?.interval, reportRate: reportRate)
         if lastSync > 0 { new.sync(request: lastSync) }
-        own.linkChanged(to: registration.takesMeshOrders ? new : nil)
-        reported(registration.pool, PoolDetails())
+        own.linkChanged(to: new)
+        reported(registration.pool, problems: [])
         reported(joined: registration.peers, left: peers.elements.map(\.text))
         node.readinessChanged(true)
     }
@@ -152,11 +152,11 @@ final class ReportingNode: NodeDriver {
     func heartbeat() { node.heartbeat() }
     func answered() { node.report(.answered) }
 
-    func reported(_ pool: PoolReport, _ details: PoolDetails) {
-        for problem in details.problems where !own.details.problems.contains(problem) {
+    func reported(_ pool: PoolReport, problems: [String]) {
+        for problem in problems where !own.problems.contains(problem) {
             drivers.events.record(.warning, node: node.name, message: "\(node.name): \(problem)")
         }
-        own.reported(pool, details)
+        own.reported(pool, problems: problems)
         drivers.mesh.change { $0.formation.poolReported(by: node.name, pool) }
     }
 

@@ -23,7 +23,7 @@ extension Worker {
     func refusal(ofOtherCluster request: HTTPRequestHead) -> HTTPResponse? {
         guard let cluster, let meant = request.fields[Self.clusterField], meant != cluster.id else { return nil }
         problems.noteIncident(
-            "has refused a node of another cluster that uses the same ports. The two clusters stay apart; give one of "
+            "refused a node of another cluster that uses the same ports. The two clusters stay apart; give one of "
                 + "them another base_port",
             now: loop.now
         )

@@ -16,7 +16,7 @@ enum PoolRepair: CustomStringConvertible {
     /// The last line was complete, but the end of the array was missing or wrong.
     case wrongEnd
     /// The file was valid JSON in another layout, and was rewritten with one transaction per line.
-    case relaidOut(transactions: Int, backup: String)
+    case relaidOut(transactions: Int, duplicates: Int, backup: String)
 
     var description: String {
         switch self {
@@ -26,8 +26,11 @@ enum PoolRepair: CustomStringConvertible {
             "removed \(bytes) bytes of a torn last line, which could not be kept: \(error)"
         case .wrongEnd:
             "rewrote the end of the array, which was cut short or edited"
-        case .relaidOut(let transactions, let backup):
+        case .relaidOut(let transactions, 0, let backup):
             "rewrote \(transactions) transactions, one per line; the original file is kept as \(backup)"
+        case .relaidOut(let transactions, let duplicates, let backup):
+            "rewrote \(transactions) transactions, one per line, and left out \(duplicates) that repeat others or differ "
+                + "only beyond the precision of a double; the original file is kept as \(backup)"
         }
     }
 }
@@ -87,7 +90,7 @@ struct PoolLoader {
         try rewrite.run(into: &node, backup: backup)
         return LoadedPool(
             file: try open(end: rewrite.end),
-            repair: .relaidOut(transactions: node.pool.count, backup: backup)
+            repair: .relaidOut(transactions: node.pool.count, duplicates: rewrite.duplicateCount, backup: backup)
         )
     }
 

@@ -14,6 +14,8 @@ struct PoolRewrite {
     private var reader = JSONArrayReader()
     /// The offset in the new file behind its last transaction; 0 if there is none.
     private(set) var end: Int64 = 0
+    /// How many transactions were left out, because an earlier one has their identity.
+    private(set) var duplicateCount = 0
 
     init(path: String, info: FileInfo) {
         self.path = path
@@ -73,7 +75,10 @@ struct PoolRewrite {
                 let restored = try text.withUnsafeBufferPointer { text throws(Rejection) in
                     try node.restore(UnsafeRawBufferPointer(text), at: location)
                 }
-                guard restored.isNew else { continue }
+                guard restored.isNew else {
+                    duplicateCount += 1
+                    continue
+                }
             } catch {
                 throw reader.errorInElement(error.descriptionInPool)
             }

@@ -63,7 +63,7 @@ final class SupervisorLink {
         isOpen = true
         pause = Self.firstPause
         reportedPeers = Array(worker.node.peerNames.prefix(Self.namesPerMessage))
-        let pool = PoolReport(worker.node.pool.summary)
+        let pool = currentPool
         reportedPool = .pool(pool)
         send(
             .register(
@@ -140,7 +140,7 @@ final class SupervisorLink {
     private func carryOut(_ order: MeshOrder) {
         switch order {
         case .member(let port): worker.cluster?.ports.insert(port)
-        case .takeOver(let order): worker.handovers.append(Handover(order))
+        case .takeOver(let path): worker.handovers.append(Handover(of: path))
         case .dial(let address):
             // A user who has emptied the list of known peers wants this node to dial nobody.
             if worker.settings.knownPeers.isEmpty { return }
@@ -200,15 +200,17 @@ final class SupervisorLink {
     /// Reports the pool and the node's problems, if they have changed.
     func reportPool() {
         guard isOpen else { return }
-        let end = worker.poolFile.end
-        let details = PoolDetails(
-            fileBytes: end == 0 ? nil : Int(end) + PoolFile.closing.count,
-            problems: worker.problemSentences
-        )
-        let report = WorkerMessage.pool(PoolReport(worker.node.pool.summary), details)
+        let report = WorkerMessage.pool(currentPool, problems: worker.problemSentences)
         guard report != reportedPool else { return }
         reportedPool = report
         send(report)
+    }
+
+    private var currentPool: PoolReport {
+        PoolReport(
+            transactions: worker.node.pool.count,
+            fingerprint: worker.node.pool.summary.fingerprintText
+        )
     }
 
     /// Schedules the next heartbeat on a multiple of the interval. All workers on a machine then send heartbeats at the

@@ -8,7 +8,7 @@ import Hashing
 ///
 /// A DIGEST compares the roots. Where a range differs, the node answers with the sixteen summaries below it or, once
 /// few enough identities are left, with the identities themselves (IDS). The receiver requests what it lacks (WANT)
-/// and sends what the other lacks. Answers wait in a ``Transfer`` until the link has room, so a difference of any size
+/// and sends what the other lacks. Answers wait in a ``PoolTransfer`` until the link has room, so a difference of any size
 /// takes only as many round trips as the tree has levels.
 ///
 /// Every message stands on its own, so a lost link costs no state. A comparison that is postponed or cut short starts

@@ -1,10 +1,7 @@
 import Hashing
 
-/// Fills the ``Transfer`` of each link, and hands it to the shell piece by piece.
+/// Fills the ``PoolTransfer`` of each link, and hands it to the shell piece by piece.
 extension GossipNode {
-    /// The links for which ``takePiece(for:)`` has something, in order.
-    package var linksWithTransfers: [LinkID] { transfers.isEmpty ? [] : transfers.keys.sorted() }
-
     /// Returns about ``GossipLimits/pieceBytes`` of what the node owes a peer. Call this after the turn's batch, if the
     /// link has room.
     package mutating func takePiece(for link: LinkID) -> [GossipAction] {
@@ -38,7 +35,7 @@ extension GossipNode {
         pool.prepare(for: ids)
         for id in ids {
             if let position = pool.position(of: id) {
-                transfers[link, default: Transfer()].transactions.insert(position)
+                transfers[link, default: PoolTransfer()].transactions.insert(position)
             }
         }
     }
@@ -72,7 +69,7 @@ extension GossipNode {
             payloadSkipped(on: link)
             return false
         }
-        transfers[link, default: Transfer()].visited += count
+        transfers[link, default: PoolTransfer()].visited += count
         return true
     }
 

@@ -54,7 +54,7 @@ extension Simulator {
 
     /// Sends all that a node owes its peers, except over congested links.
     private mutating func sendTransfers(of index: Int) throws(SafetyViolation) {
-        for link in hosts[index].node.linksWithTransfers {
+        for link in hosts[index].node.transfers.keys.sorted() {
             let endPoint = EndPoint(link)
             if connections[endPoint.connection][endPoint.end].isCongested { continue }
             while case let piece = hosts[index].node.takePiece(for: link), !piece.isEmpty {

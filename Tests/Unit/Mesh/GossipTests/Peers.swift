@@ -49,7 +49,7 @@ extension GossipNode {
     /// Takes all that the node owes a peer, as a shell would whose link has room.
     mutating func takeTransfer(for link: LinkID) -> [GossipAction] {
         var actions: [GossipAction] = []
-        while linksWithTransfers.contains(link) { actions += takePiece(for: link) }
+        while transfers[link] != nil { actions += takePiece(for: link) }
         return actions
     }
 

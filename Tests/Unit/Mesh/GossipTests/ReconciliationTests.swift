@@ -1,5 +1,6 @@
 import Basics
 import Hashing
+import TestSupport
 import Testing
 
 @testable import Gossip
@@ -125,7 +126,7 @@ struct ReconciliationTests {
         let request = MessageEncoder.ids(.all, [])
         _ = node.received(request, on: link(1))
         var actions = node.takePiece(for: link(1))
-        #expect(node.linksWithTransfers == [link(1)])
+        #expect(node.transfers[link(1)] != nil)
         for again in [request, MessageEncoder.digest(.empty)] { #expect(node.received(again, on: link(1)).isEmpty) }
         actions += node.takeTransfer(for: link(1))
         let sent = actions.flatMap { if case .sendTransactions(_, let positions) = $0 { positions } else { [Int]() } }

@@ -4,7 +4,7 @@ import Basics
 ///
 /// One small message can ask for the whole pool. So the node only notes here what it owes, and the shell takes piece
 /// after piece as fast as the link carries them. The peer gets a stream, and no text waits in memory.
-struct Transfer: Sendable {
+package struct PoolTransfer: Sendable {
     /// The ranges in which the pools differ, each with the peer's summary.
     var ranges = FIFOQueue<(range: IDPrefix, theirs: PoolSummary)>()
     var transactions = PositionSet()

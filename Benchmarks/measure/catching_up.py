@@ -34,7 +34,8 @@ def write_pool(path: Path, lines: list[str]) -> None:
 
 def _seconds(pools: list[list[str]], verb: str) -> float:
     """Starts a node with each pool, apart from each other, and times a verb until all files have everything."""
-    with SupervisorMesh(len(pools)) as mesh:
+    mesh = SupervisorMesh(len(pools))
+    with mesh:
         mesh.run("stop", "all")
         for path, lines in zip(mesh.pools(), pools):
             write_pool(path, lines)

@@ -5,7 +5,8 @@ import Transport
 
 /// Streams stored transactions to the peers that lack them.
 extension Worker {
-    /// The most bytes between two transactions that share a read. To copy them costs less than another system call.
+    /// The largest gap in the file across which two transactions are fetched with a single read. Reading the unneeded
+    /// bytes of such a gap is cheaper than a second system call.
     private static let maxGapBytes: Int64 = 1024
     /// The pause before a full link is tried again. Its next event usually comes sooner, but there is none if the write at
     /// the end of this turn empties the backlog.

@@ -184,7 +184,8 @@ enum HTTPVersion {
 }
 
 extension HTTPRequestHead {
-    /// The fields that proxies add, in lower case: those of RFC 7239, RFC 9110 and RFC 8586, then the customary ones.
+    /// The lower-case names of the header fields that reveal a proxy. The first three are standard (RFC 7239, RFC 9110
+    /// and RFC 8586); the others are conventions of common proxies and CDNs.
     private static let proxyFields: Set = [
         "forwarded", "via", "cdn-loop", "forwarded-for", "x-original-forwarded-for", "x-real-ip", "client-ip",
         "x-client-ip", "x-cluster-client-ip", "true-client-ip", "cf-connecting-ip", "fastly-client-ip", "fly-client-ip",

@@ -14,9 +14,9 @@ import Hashing
 ///                                          ←     101  Authentication-Info: proof=…
 ///
 /// A proof is an HMAC of the sender's side (dialler or accepter), the names of both nodes, the dialled address,
-/// and both nonces. A node accepts a proof only once (``ProofVerifier``), and never its own. A stranger in between cannot
-/// pass a proof on, because the accepting node knows that the dialled address is not its own. The dialler repeats that
-/// address as `host`, since proxies rewrite the Host field.
+/// and both nonces. A node accepts a proof only once (``ProofVerifier``), and never its own. A malicious server cannot
+/// relay a dialler's proof to a real node, because the proof covers the server's address, which that node rejects. The
+/// dialler also sends the dialled address in the parameter `host`, since proxies rewrite the Host field.
 package struct MeshSecret: Sendable {
     /// The fewest bytes of a secret. Whoever a node dials can try to guess the secret from the proof, offline.
     package static let minBytes = 32

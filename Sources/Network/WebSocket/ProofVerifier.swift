@@ -2,10 +2,11 @@ import Basics
 
 /// Challenges the nodes that dial this one, and accepts each of their proofs once.
 ///
-/// A proxy may carry a challenge and its answer on different connections, so a nonce cannot belong to a connection.
-/// Nor is there one for each challenge, because strangers could then fill the table. Instead, all challenges share a
-/// nonce for a few seconds, and the verifier remembers the accepted proofs until that nonce expires. The proofs of
-/// honest nodes never repeat, since each also covers a random nonce of the dialler.
+/// A proxy may forward the two requests of a handshake over different connections, so the verifier cannot bind a nonce
+/// to a connection. Storing a nonce for each challenge would let unauthenticated clients exhaust its memory. Instead,
+/// all challenges share a nonce for a few seconds, and the verifier prevents replays by remembering the accepted proofs
+/// until that nonce expires. The proofs of honest nodes never repeat, since each also covers a random nonce of the
+/// dialler.
 package struct ProofVerifier: Sendable {
     /// How long a nonce goes into new challenges.
     static let renewalInterval: Duration = .seconds(5)

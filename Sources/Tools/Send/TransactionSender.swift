@@ -68,7 +68,8 @@ struct TransactionSender {
         while true {
             switch Result(catching: { () throws(JSONFileError) in try reader.next() }) {
             case .success(let element?):
-                // The explicit message keeps the daemon from unwrapping a transaction that looks like a message itself.
+                // Wrap each element in a TRANSACTION message. The daemon would otherwise mistake an element with
+                // `"type":"TRANSACTION"` and `data` for such a message, and store only its `data`.
                 let data = element.map { $0 == UInt8(ascii: "\n") ? UInt8(ascii: " ") : $0 }
                 try add(#"{"type":"TRANSACTION","data":"#.utf8 + data + "}".utf8, number)
                 number += 1

@@ -5,7 +5,8 @@ import Supervision
 
 // Mesh decides whether the nodes have all expected links and the same transactions. It only computes; MeshWatch passes in
 // the time and the links. The links come from the wire process if one runs, and otherwise from KernelLinks.
-// With several roles, IdleNodes excuses the nodes that nobody calls. Introductions helps built-in nodes to meet.
+// With several roles, IdleNodes lets the mesh count as formed although some nodes have no links. Introductions gives an
+// isolated built-in node the address of a running member.
 
 /// The links and pools of the nodes, and how many links to expect.
 ///

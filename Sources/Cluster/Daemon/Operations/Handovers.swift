@@ -22,7 +22,8 @@ final class Handovers {
         }
     }
 
-    /// The states in which a node counts as a part of the mesh. The user has taken any other node out of it.
+    /// The states in which a node hands over its pool automatically. The pool of a stopped, paused or failed node is
+    /// only kept, and the user decides whether to send it.
     private static let activeStates: [NodeState] = [.starting, .ready, .unready, .backoff]
 
     private let layout: Layout

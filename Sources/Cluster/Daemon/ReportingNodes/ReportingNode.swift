@@ -166,7 +166,8 @@ final class ReportingNode: NodeDriver {
             drivers.reporting[peer]?.own.peerLeft(node.name)
         }
         for peer in joined {
-            // Both ends are told, because the peer may have reported the link before this node had registered.
+            // Update the catch-up goals of both nodes. The peer may have reported this link before this node
+            // registered, when the size of this pool was still unknown.
             guard let other = drivers.reporting[peer], other.link != nil else { continue }
             own.peerJoined(peer, with: other.own.pool)
             other.own.peerJoined(node.name, with: own.pool)

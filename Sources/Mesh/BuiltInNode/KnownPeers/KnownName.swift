@@ -4,11 +4,13 @@ import WebSocket
 
 /// Decides which known peers a host name in the settings stands for.
 ///
-/// Several nodes may share a name, as in a headless service of Kubernetes. One link for that name is not enough: a node
-/// may reach itself, and four nodes may form two pairs. So each address of a shared name is a known peer of its own.
+/// Several nodes may share a host name, as in a headless service of Kubernetes. If each node dialled only one address
+/// of that name, it could reach itself, or the mesh could split into unconnected groups. So the node treats every IP
+/// address of the name as a separate known peer.
 struct KnownName {
     let address: NodeAddress
-    /// The name itself until a lookup shows that it is shared; then the name pinned to each of its addresses.
+    /// The peers to dial. At first this is only the host name. Once a DNS lookup shows that several nodes share the
+    /// name, there is one entry for each of their IP addresses.
     private(set) var peers: [NodeAddress]
 
     init(_ address: NodeAddress) {
@@ -16,7 +18,8 @@ struct KnownName {
         peers = [address]
     }
 
-    /// Records the answer of a lookup. An empty answer changes nothing, since the name server may just be down.
+    /// Updates ``peers`` from the result of a DNS lookup. An empty result is ignored, because the name server may be
+    /// temporarily unavailable.
     ///
     /// - Parameter isOwn: returns whether this node seems to listen at an address.
     mutating func resolved(to answer: [SocketAddress], isOwn: (SocketAddress) -> Bool) {

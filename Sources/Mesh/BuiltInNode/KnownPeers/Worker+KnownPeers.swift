@@ -35,7 +35,8 @@ extension Worker {
     func noteFailure(to address: NodeAddress, _ end: ConnectionEnd, wasAnswered: Bool) {
         guard node.addresses.isKnownPeer(address) else { return }
         let warns = failedDials[address.key, default: DialFailures()].failed(reason: "\(end)")
-        // A silent port of this machine is usually a member that the user has stopped, which is no problem.
+        // `status` omits unanswered dials to the loopback, because their target is usually a node that the user has
+        // stopped.
         let isProblem = wasAnswered || !address.isLoopback
         failedDials[address.key]?.problem = isProblem ? "cannot link with the known peer \(address.text): \(end)" : nil
         guard warns else { return }

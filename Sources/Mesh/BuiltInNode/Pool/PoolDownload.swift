@@ -1,6 +1,7 @@
 import Posix
 
-/// The progress of one client's download. The client receives the pool as it was when the download began.
+/// The state of one response to `GET /transactions`. The client receives a snapshot of the pool from the time of its
+/// request.
 struct PoolDownload {
     private var offset: Int64 = 0
     private let end: Int64

@@ -281,8 +281,9 @@ struct PoolFile: ~Copyable {
         return bytes
     }
 
-    /// Reads synchronised bytes from the copy, since somebody may be editing the file. Reads newer ones from ``recent``,
-    /// since the kernel may have dropped those.
+    /// Fills a buffer with bytes of the pool. Synchronised bytes come from the second copy if there is one, because
+    /// another program may be editing the file. Newer bytes come from ``recent``, because the kernel may drop dirty
+    /// pages after a failed fdatasync.
     private func fill(_ space: UnsafeMutableRawBufferPointer, from offset: Int64) throws(SystemCallError) {
         let stored = Int(min(Int64(space.count), max(0, synchronisedEnd - offset)))
         let older = UnsafeMutableRawBufferPointer(rebasing: space[..<stored])
@@ -364,7 +365,8 @@ extension PoolFile {
         return found.sizeInBytes == written.sizeInBytes && found.modifiedMilliseconds == written.modifiedMilliseconds
     }
 
-    /// Whether the file still has the last synchronised transaction's brace, or else the first one's.
+    /// Whether a one-byte spot check of the file succeeds. It reads the closing brace of the last synchronised
+    /// transaction or, if nothing is synchronised yet, the opening brace of the first transaction.
     ///
     /// If somebody truncates the file between a check and the write that follows it, that write restores the size and
     /// leaves a hole. The metadata then show nothing.
@@ -373,7 +375,8 @@ extension PoolFile {
         return (try? file.read(offset..<offset + 1)) == [UInt8(ascii: synchronisedEnd == 0 ? "{" : "}")]
     }
 
-    /// A read that fails counts as a difference, because the other program may still be truncating the file.
+    /// Returns whether the file has exactly the bytes that this node has written. Returns false after a read error too,
+    /// because another program may be truncating the file during the comparison.
     private func hasOwnContent(size: Int64) -> Bool {
         let endings = [ending, ending.dropLast()]
         guard let ending = endings.first(where: { end + Int64($0.count) == size }) else { return false }

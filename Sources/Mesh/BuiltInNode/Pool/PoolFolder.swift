@@ -1,7 +1,8 @@
 import Glibc
 import Posix
 
-/// The folder of a running node. It is locked against other nodes, and gets the pool back if somebody changes the file.
+/// Locks the folder of a running node against other nodes, and restores transactions.json if another program changes or
+/// deletes it.
 struct PoolFolder: ~Copyable {
     /// What has become of the file that was in the pool's place.
     enum Restoration: Equatable {
@@ -24,7 +25,8 @@ struct PoolFolder: ~Copyable {
 
     let poolPath: String
     private let path: String
-    /// Each process has a name of its own, because the draft of a killed one may hold the only copy of its pool.
+    /// The temporary file name of a pool that is being restored. It includes a timestamp, so that this process never
+    /// overwrites the temporary file of a killed predecessor, which may be the only copy of the pool.
     private let draftName = draftPrefix + String(Timestamp.microsecondsNow())
     /// The lock is on the folder too, because an editor replaces the file and so drops the file's lock.
     private let lock: FileDescriptor
@@ -37,7 +39,7 @@ struct PoolFolder: ~Copyable {
         lock = folder
     }
 
-    /// The pool file itself, which may be behind a link. A missing file has no canonical path.
+    /// The path of the pool file with symbolic links resolved, or the unresolved path if the file is missing.
     private var target: String { (try? Directory.canonicalPath(poolPath)) ?? poolPath }
 
     /// The folder for the pool's second copy.
@@ -53,7 +55,7 @@ struct PoolFolder: ~Copyable {
         )
     }
 
-    /// Puts the node's pool in the place of a changed or missing file, and keeps a changed one under another name.
+    /// Restores transactions.json from the node's own copy. An edited file is kept as `transactions.json.edited-TIME`.
     func restore(_ pool: inout PoolFile) throws(SystemCallError) -> Restoration {
         // The path may lead to another node's folder by now.
         guard try FileInfo(at: path, followingLinks: true).identity == FileInfo(of: lock, path: path).identity else {

@@ -22,7 +22,8 @@ struct WorkerSettings {
     var topology: Topology
     var durability: PoolFile.Durability
     var allowedOrigins: [String]
-    /// Further names by which clients may ask for the node. A name has a port if peers dial another than the node's.
+    /// Additional host names that the node accepts in requests. An entry has the form `name:port` if peers dial a port
+    /// that differs from the node's own, such as a proxy's.
     var allowedHosts: [String]
     /// What the nodes of the mesh prove to each other; nil if it has no secret.
     var secret: MeshSecret?

@@ -4,7 +4,8 @@ import Gossip
 import JSON
 import Posix
 
-/// Reads the pool file of a removed node into this one, a piece in each turn.
+/// Imports the pool file of a removed node. It reads one piece in each turn of the event loop, so that this node keeps
+/// answering clients.
 ///
 /// While clients write, two pools are never equal, so no comparison could show that a leaving node has nothing of its
 /// own. Its file can: once its process has exited, the file has exactly what the node has acknowledged.

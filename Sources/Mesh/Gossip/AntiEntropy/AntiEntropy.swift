@@ -125,8 +125,8 @@ struct AntiEntropy: Sendable {
     ///   written.
     mutating func claimSession(_ link: LinkID, lacking: Int, now: Instant) -> Bool {
         if isPoolUnwritable { return false }
-        // A silent peer may only be far away, and its transactions would then arrive twice. So the more the node lacks,
-        // the longer it waits.
+        // The timeout grows with the number of missing transactions. The current peer may be silent only because of
+        // high latency, and asking a second peer would then download all of them twice.
         let timeout = min(limits.sessionTimeout + limits.sessionTimePerTransaction * lacking, limits.maxSessionTimeout)
         if let session, session.link != link, now - session.lastProgress < timeout { return false }
         session = (link, now)

@@ -64,7 +64,8 @@ extension GossipNode {
 
     // MARK: Exchanging
 
-    /// Handles the peer's list of a range (IDS): requests what this node lacks, and queues what the peer lacks.
+    /// Handles IDS, in which a peer lists all its identities in a range. Requests the transactions that this node
+    /// lacks, and queues those that the peer lacks.
     mutating func exchange(_ range: IDPrefix, with theirs: [TransactionID], on link: LinkID, now: Instant)
         -> [GossipAction]
     {

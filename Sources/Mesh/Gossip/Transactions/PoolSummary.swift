@@ -79,7 +79,7 @@ package struct IDPrefix: Hashable, Sendable {
         Int(truncatingIfNeeded: digits >> UInt64(60 - 4 * index)) & 15
     }
 
-    /// Returns the prefix with one more digit, 0 to 15. The prefix must be shorter than ``maxDepth``.
+    /// Returns this prefix with a hexadecimal digit (0 to 15) appended. Traps if it already has ``maxDepth`` digits.
     func child(_ digit: Int) -> IDPrefix {
         precondition(depth < Self.maxDepth)
         return IDPrefix(digits: digits | UInt64(digit) << UInt64(60 - 4 * depth), depth: depth + 1)

@@ -84,7 +84,8 @@ struct RangeTree: Sendable {
         nodes[leaf].firstChild = Int32(firstChild)
     }
 
-    /// Returns the node of a prefix or, if the tree is not that deep, the leaf that contains the prefix.
+    /// Returns the index of the tree node that covers a prefix. If the search reaches a leaf before the last digit,
+    /// `isExact` is false: that leaf may also hold identities without the prefix.
     private func find(_ prefix: IDPrefix) -> (node: Int, isExact: Bool) {
         var node = 0
         for depth in 0..<prefix.depth {

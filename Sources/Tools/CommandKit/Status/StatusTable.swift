@@ -34,7 +34,7 @@ package struct StatusTable {
         return (lines(of: shown) + rest + [""] + end).joined(separator: "\n")
     }
 
-    /// Wraps a note, except for a line with only a command, which the user has to be able to copy.
+    /// Wraps a note to the width of the terminal. Shell commands stay on one line, so that the user can copy them.
     private func wrapped(_ note: String) -> [String] {
         note.split(separator: "\n").flatMap {
             $0.hasPrefix("supervisor ") ? [String($0)] : ReadableText.lines(of: $0, width: width ?? 120)

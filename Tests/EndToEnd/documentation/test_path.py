@@ -19,6 +19,15 @@ GUIDE = REPOSITORY / "docs/guide"
 MESH, PROGRAM, SEE, BREAK, FIND, TESTS = sorted(GUIDE.glob("[0-9]-*.md"))
 ROLES = GUIDE / "roles-and-ports.md"
 CLIENT = '#!/bin/bash -e\nexec 3<>"/dev/tcp/${1/://}"\necho "${@:2}" >&3\nhead -n 1 <&3\n'
+JSON_CLIENT = """import json, socket, sys
+
+server = socket.create_connection((sys.argv[1], int(sys.argv[2]))).makefile("rw")
+for request in map(json.loads, sys.stdin):
+    is_write = request["kind"] == "write"
+    print(f"add {request['value']}" if is_write else "list", file=server, flush=True)
+    words = server.readline().split()
+    print(json.dumps({"outcome": "acknowledged", "values": [] if is_write else words}), flush=True)
+"""
 
 
 @pytest.fixture
@@ -84,16 +93,19 @@ def test_each_fault_of_the_table_can_be_made(type_command):
             type_command("supervisor up")
 
 
-@pytest.mark.parametrize(("hosts", "form"), [("shared", "http"), ("shared", "line"), ("separate", "http"), ("separate", "command")])
+@pytest.mark.parametrize(
+    ("hosts", "form"), [("shared", "http"), ("shared", "line"), ("shared", "client"), ("separate", "http"), ("separate", "command")]
+)
 @pytest.mark.long
 def test_the_files_of_the_guide_show_a_bug_in_the_readers_program(cluster, type_command, hosts, form):
     shared, health = blocks(PROGRAM, "yaml")
     _, separate = blocks(ROLES, "yaml")
-    (requests,) = (text for text in blocks(FIND, "yaml") if text.startswith(f"write: {{{form}:"))
+    (requests,) = (text for text in blocks(FIND, "yaml") if text.startswith((f"write: {{{form}:", f"{form}:")))
     files = {
         "cluster.yaml": {"shared": shared, "separate": separate}[hosts] + health,
         "hunt.yaml": requests if "settle:" in requests else requests + "settle: 1s\n",
         "client": CLIENT,
+        "client.py": JSON_CLIENT,
         "cut.story": "nodes 3\n0ms cut node-3 for 2s\n300ms write v1 at node-1\n",
     }
     for name, text in files.items():

@@ -42,7 +42,7 @@ def repository(tmp_path):
 
 def test_each_step_guards_paths_that_exist():
     steps = listed(ROOT)
-    assert {"engines", "fuzz", "real-bugs"} <= set(steps) and all(steps.values())
+    assert {"engines", "findings", "fuzz", "real-bugs"} <= set(steps) and all(steps.values())
     assert [path for paths in steps.values() for path in paths if not (ROOT / path).exists()] == []
 
 
@@ -81,3 +81,16 @@ def test_a_step_that_fails_or_skips_fails_the_run_after_the_others(repository, m
     times = [line.split()[1:3] for line in (repository / ".build/ci-long/times").read_text().splitlines()]
     assert times[2:] == [["fuzz", word], ["conformance", "passed"], ["processes", "passed"]]
     assert result.returncode == (word == "FAILED")
+
+
+@pytest.mark.parametrize("code", [0, 1])
+def test_each_finding_is_reproduced_even_after_one_has_failed(repository, monkeypatch, code):
+    for path in "bin/swift", "bin/ip", "Tests/Support/install":
+        write_script(repository, path, "true")
+    write_script(repository, "bin/unshare", 'shift; exec "$@"')
+    write_script(repository, ".build/findings/bin/python3", 'exec sh "$@"')
+    write(repository, "Examples/RealBugs/first/reproduce.py", f"exit {code}")
+    write(repository, "Examples/RealBugs/second/reproduce.py", "touch reproduced")
+    monkeypatch.setenv("PATH", str(repository / "bin"), prepend=":")
+    assert subprocess.run([repository / ".ci/long", "findings"], check=False).returncode == code
+    assert (repository / "reproduced").exists()

@@ -35,7 +35,8 @@ INSTALLED = {
         ("ETCD_3_5_1", "etcd-3.5.1/etcd"),
         ("CONSUL", "consul/bin/consul"),
         ("REDIS_8_8", "redis-8.8.0/bin/redis-server"),
-        ("PYSYNCOBJ", "pysyncobj/bin/python3"),
+        ("PYSYNCOBJ", "findings/bin/python3"),
+        ("ROCKSDICT", "findings/bin/python3"),
     )
 }
 
@@ -72,7 +73,7 @@ class Timeline:
             self.found_by = line.split()[2:]
         elif line.startswith("shrunk by:"):
             self.shrunk_by = line.split()[2:]
-        elif match := re.match(r"  (?:a better story: )?\d+ faults? → (\d+), \d+ writes? → (\d+)", line):
+        elif match := re.match(r"  (?:a better story: )?\d+ faults? → (\d+), \d+ (?:write|transaction)s? → (\d+)", line):
             self.story = self.story or now - self.breach
             self.faults, self.writes = map(int, match.groups())
         elif match := re.match(r" +(\d+)  \S", line):
@@ -162,13 +163,21 @@ class Server:
 
 
 SERVERS = [
+    Server("beanstalkd-clock", ("beanstalkd",), ("[usual, power]", "[kill, power]"), search_seconds=120),
     Server("consul-stale", (INSTALLED["CONSUL"],), ("&stale", "&consistent")),
     Server("etcd-serializable", ("etcd", "curl"), ('"serializable":true', '"serializable":false')),
     Server("etcd-single-node", ("etcd", "curl", INSTALLED["OLD_ETCD"]), ("${OLD_ETCD:-etcd}", "etcd")),
+    Server(
+        "mariadb-isolation",
+        ("/usr/sbin/mariadbd", "/usr/lib/python3/dist-packages/pymysql/__init__.py"),
+        ('"repeatable read"]', "serializable]"),
+        source=REPOSITORY / "Examples/MariaDB",
+    ),
     Server("nats-jetstream", ("nats-server",), search_seconds=300, burst_seconds=300),
     Server("redis-everysec", ("redis-server", "redis-cli"), ("appendfsync, everysec", "appendfsync, always")),
     Server("redis-migration", (INSTALLED["REDIS_8_8"], "redis-cli"), search_seconds=300, burst_seconds=300),
     Server("redis-sentinel", ("redis-server", "redis-cli", "redis-sentinel")),
+    Server("rocksdict-config", (INSTALLED["ROCKSDICT"],), search_seconds=300),
     Server(
         "zookeeper-stale-read",
         ("java", "/usr/share/java/zookeeper.jar"),

@@ -12,7 +12,8 @@ import pytest
 from cluster import REPOSITORY as ROOT
 
 MANUAL = sorted(ROOT.glob("docs/**/*.md"))
-PAGES = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", ROOT / "Examples/README.md", ROOT / "Packaging/README.md", *MANUAL]
+FINDINGS = sorted(folder / "README.md" for folder in ROOT.glob("Examples/RealBugs/*") if folder.is_dir())
+PAGES = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", ROOT / "Examples/README.md", ROOT / "Packaging/README.md", *MANUAL, *FINDINGS]
 MAX_WORDS = 2500
 MAX_REFERENCE_WORDS = 3500
 
@@ -88,3 +89,9 @@ def test_pages_name_sources_that_exist() -> None:
         if not (ROOT / name).exists() and name not in swift
     ]
     assert missing == []
+
+
+def test_each_unreported_finding_has_a_script() -> None:
+    unreported = [page for page in FINDINGS if "We know no report" in page.read_text()]
+    assert unreported
+    assert [page.parent.name for page in unreported if not page.with_name("reproduce.py").exists()] == []

@@ -84,6 +84,14 @@ def test_a_pool_is_kept_if_it_differs_from_the_heirs_only_beyond_a_double(cluste
     assert [json.loads(file.read_text()) for file in kept_pools(cluster)] == [[{"id": 2**53 + 1}]]
 
 
+def test_pool_files_that_the_node_had_set_aside_are_kept(mesh):
+    for suffix, pool in {"edited-1": [{"a": 1}], "edited-2": [], "rescued-3": [{"b": 2}]}.items():
+        (mesh.folder(3) / f"transactions.json.{suffix}").write_text(json.dumps(pool))
+    advice = [line for line in mesh.run("remove", 3).stderr.splitlines() if "supervisor send" in line]
+    assert [type_advice(mesh, line).returncode for line in advice] == [0, 0]
+    mesh.eventually_all_store([{"a": 1}, {"b": 2}])
+
+
 def test_nothing_is_kept_of_a_stopped_node_with_the_same_file(mesh):
     mesh.do("send")
     mesh.wait_until_converged()

@@ -5,6 +5,8 @@ import Posix
 /// The pool files of removed nodes. Each stays in `.supervisor` until another node has taken it over, or until `down`.
 package struct RemovedPools {
     private static let infix = ".removed-"
+    /// How the names of the files begin that a built-in node sets aside; see its `PoolFolder`.
+    private static let setAsidePrefixes = ["transactions.json.edited-", "transactions.json.rescued-"]
     /// Larger files are not compared, because reading them would block the daemon.
     private static let maxComparedBytes = 4 << 20
     /// A file of at most this size has no room for a transaction; the smallest is `[{}]`.
@@ -27,16 +29,34 @@ package struct RemovedPools {
 
     /// Returns the size of the pool in a node's folder; nil if there is none, or if it is empty.
     package func sizeOfPool(of node: String) throws(SystemCallError) -> Int? {
-        guard let info = try FileInfo.ifExists(at: layout.poolPath(of: node), followingLinks: true),
+        try size(ofPoolAt: layout.poolPath(of: node))
+    }
+
+    /// Returns the paths of the edited and rescued pool files in a node's folder. They may hold transactions that no
+    /// node has.
+    package func setAsidePools(of node: String) throws(SystemCallError) -> [String] {
+        let folder = layout.nodePath(node)
+        guard try FileInfo.ifExists(at: folder, followingLinks: true)?.kind == .folder else { return [] }
+        var paths: [String] = []
+        for name in try Directory.list(folder) where Self.setAsidePrefixes.contains(where: name.hasPrefix) {
+            if try size(ofPoolAt: "\(folder)/\(name)") != nil { paths.append("\(folder)/\(name)") }
+        }
+        return paths.sorted()
+    }
+
+    private func size(ofPoolAt path: String) throws(SystemCallError) -> Int? {
+        guard let info = try FileInfo.ifExists(at: path, followingLinks: true),
             info.kind == .regular, info.sizeInBytes > Self.maxEmptyBytes
         else { return nil }
         return Int(info.sizeInBytes)
     }
 
-    /// Keeps a node's pool beyond its folder, and returns the new path. It is a hard link, so a full disk has room for it.
-    package func keep(of node: String) throws(SystemCallError) -> String {
-        let path = "\(layout.stateFolder)/\(node)\(Self.infix)\(Timestamp.now().milliseconds).json"
-        try File.share(try Directory.canonicalPath(layout.poolPath(of: node)), as: path)
+    /// Keeps a pool file beyond its node's folder, and returns the new path. It is a hard link, so a full disk has room
+    /// for it.
+    package func keep(_ pool: String, of node: String) throws(SystemCallError) -> String {
+        let suffix = pool.trimmingPrefix(layout.poolPath(of: node))
+        let path = "\(layout.stateFolder)/\(node)\(Self.infix)\(Timestamp.now().milliseconds)\(suffix).json"
+        try File.share(try Directory.canonicalPath(pool), as: path)
         return path
     }
 

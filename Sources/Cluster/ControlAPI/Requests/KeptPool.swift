@@ -28,7 +28,7 @@ package struct KeptPool: Equatable, Sendable {
     }
 
     package var text: String {
-        "\(node) could not hand over its transactions, because \(reason). The other nodes may lack some, so its pool is "
+        "\(node) could not hand over its transactions, because \(reason). The other nodes may lack some, so the file is "
             + "kept until `down`\nSend it again with: \(command)"
     }
 }

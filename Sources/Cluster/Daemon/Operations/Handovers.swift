@@ -15,7 +15,7 @@ final class Handovers {
         /// The node's state before the removal stopped it.
         fileprivate let state: NodeState
         fileprivate(set) var isAwaitingHeir = false
-        fileprivate(set) var kept: KeptPool?
+        fileprivate(set) var kept: [KeptPool] = []
 
         fileprivate init(from state: NodeState) {
             self.state = state
@@ -67,20 +67,30 @@ final class Handovers {
     /// - Throws: if the pool could not be kept. The node's folder must then stay.
     func begin(_ node: Node) throws(SystemCallError) {
         let progress = expected.removeValue(forKey: node.name) ?? Progress(from: .stopped)
-        guard isNeeded, try files.sizeOfPool(of: node.name) != nil else { return }
+        guard isNeeded else { return }
         let staysInPlace = node.keepsFolder || node.folder == .original
+        if !staysInPlace { progress.kept = try keepSetAsidePools(of: node.name) }
+        guard try files.sizeOfPool(of: node.name) != nil else { return }
+        let pool = layout.poolPath(of: node.name)
         let others = nodes.all.filter { $0 !== node }
         switch heir(of: node, in: progress.state, among: others) {
         case .found(let heir):
-            let path = staysInPlace ? layout.poolPath(of: node.name) : try files.keep(of: node.name)
+            let path = staysInPlace ? pool : try files.keep(pool, of: node.name)
             send(path, to: heir, progress) { [self, name = node.name] failure in
                 if staysInPlace { return }
                 guard let failure else { return DaemonLog.noting { try File.remove(path) } }
-                progress.kept = reportKept(path, of: name, because: failure)
+                progress.kept.append(reportKept(path, of: name, because: failure))
             }
         case .missing(let reason):
             if staysInPlace || files.hasTwin(node.name, among: others.map(\.name)) { return }
-            progress.kept = reportKept(try files.keep(of: node.name), of: node.name, because: reason)
+            progress.kept.append(reportKept(try files.keep(pool, of: node.name), of: node.name, because: reason))
+        }
+    }
+
+    /// These files get no heir, because only the user knows whether an edited transaction belongs in the mesh.
+    private func keepSetAsidePools(of node: String) throws(SystemCallError) -> [KeptPool] {
+        try files.setAsidePools(of: node).map { pool throws(SystemCallError) in
+            reportKept(try files.keep(pool, of: node), of: node, because: "it had set \(File.split(pool).name) aside")
         }
     }
 

@@ -177,7 +177,7 @@ struct NodeRequests {
         JSONValue, APIError
     >? {
         guard node.lifecycle.isRemoved, !handover.isAwaitingHeir else { return nil }
-        let removed = NodeNames([node.name], keptPools: handover.kept.map { [$0] } ?? [])
+        let removed = NodeNames([node.name], keptPools: handover.kept)
         let kept = node.keepsFolder && !keepingFolder ? "\(node.folderPath): \(Disposal.keptByOther)" : nil
         guard let left = disposal.leftBehind[node.name] ?? kept else { return .success(removed.json) }
         return .failure(APIError(.conflict, "\(node.name) is removed, but its folder was not deleted: \(left)"))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ctypes
+import fcntl
 import json
 import os
 import signal
@@ -106,6 +107,20 @@ def test_up_names_the_deadline_that_a_slow_program_missed(own_program: MakeClust
         errors = cluster.run("up", nodes).stderr
         assert "after 1 restart in 30 s: not ready within 500 ms, as health.startup demands" in errors
     assert "it was asleep" in cluster.do("events")
+
+
+@pytest.mark.long
+def test_a_built_in_node_may_take_longer_than_the_default_to_read_its_pool(cluster):
+    cluster.do("up", 1)
+    cluster.do("down", "--keep")
+    with open(cluster.folder(1) / "transactions.json") as pool:
+        # A lease blocks the node's `open` for up to 45 s. The kernel tells its holder by a signal, here a harmless one.
+        fcntl.fcntl(pool, fcntl.F_SETSIG, signal.SIGURG)
+        fcntl.fcntl(pool, fcntl.F_SETLEASE, fcntl.F_RDLCK)
+        assert cluster.run("up", 1).returncode == TIME_RAN_OUT
+        eventually(lambda: cluster.node(1).get("slow_start"), "the slow start is reported")
+    cluster.do("wait")
+    assert cluster.node(1)["restarts"] == 0
 
 
 #: Serves its port until it is told to compute for ever.

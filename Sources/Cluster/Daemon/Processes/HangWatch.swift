@@ -3,9 +3,9 @@ import ClusterFiles
 import Posix
 import Supervision
 
-/// Examines a user's program while it is silent, and reports it if the ``HangDetector`` finds no reason to kill it.
+/// Examines a program while it is silent, and reports it if the ``HangDetector`` finds no reason to kill it.
 ///
-/// A program that answers its health check is never examined, and neither is the built-in node.
+/// A program that answers its health check is never examined, and the built-in node only during its start.
 final class HangWatch {
     private struct Examination {
         /// The beginning of the silence, which tells it from the next one.
@@ -33,9 +33,12 @@ final class HangWatch {
         self.log = log
     }
 
+    /// A built-in node sends no heartbeats until it has read its pool, and a large pool can take minutes.
+    private var silenceProvesHang: Bool { node.settings.traits.isSilentOnlyIfHung && node.state != .starting }
+
     /// When to call ``sampleIfDue()``; nil while no deadline of `health` applies.
     var nextSample: Instant? {
-        node.settings.traits.isSilentOnlyIfHung ? nil : current?.nextSample ?? node.lifecycle.silence?.suspectFrom
+        silenceProvesHang ? nil : current?.nextSample ?? node.lifecycle.silence?.suspectFrom
     }
 
     var activity: String? { overdue?.pid == node.process?.pid ? overdue?.activity : nil }
@@ -57,7 +60,7 @@ final class HangWatch {
             // A debugger holds the process.
             if ProcessActivity.of(pid: pid)?.state == "t" { return .zero }
         }
-        return node.settings.traits.isSilentOnlyIfHung ? nil : current?.detector.hungTime ?? .zero
+        return silenceProvesHang ? nil : current?.detector.hungTime ?? .zero
     }
 
     func sampleIfDue() {

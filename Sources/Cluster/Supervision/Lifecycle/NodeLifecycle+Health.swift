@@ -88,8 +88,8 @@ extension NodeLifecycle {
 
     /// Handles the armed deadline. If called too early, arms it again.
     ///
-    /// - Parameter hungTime: for how long a ``HangDetector`` has seen the process hang; nil for the built-in node, whose
-    ///   silence is evidence enough.
+    /// - Parameter hungTime: for how long a ``HangDetector`` has seen the process hang; nil for a built-in node that
+    ///   has started, whose silence is evidence enough.
     package mutating func deadlineReached(at now: Instant, hungTime: Duration? = nil) -> [LifecycleAction] {
         guard let reached = deadline else { return [] }
         guard now >= reached.at else { return [.arm(reached)] }

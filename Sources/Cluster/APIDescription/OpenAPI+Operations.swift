@@ -222,12 +222,14 @@ extension Route.Operation {
         case .events:
             .text(
                 "text/event-stream",
-                "Server-sent events; the data of each is an Event, or with `messages` also a Message, SkippedMessages or UnwatchedTime."
+                "A stream of server-sent events. Each carries JSON of the schema Event. With the parameter `messages`, "
+                    + "the schemas Message, SkippedMessages and UnwatchedTime occur too."
             )
         case .messages:
             .text(
                 "text/event-stream",
-                "Server-sent events; the data of each is a Message, SkippedMessages, UnwatchedTime, or an Event that warns of an unknown cursor."
+                "A stream of server-sent events. Each carries JSON of the schema Message, SkippedMessages or "
+                    + "UnwatchedTime. If the cursor is unknown, an Event warns of that."
             )
         case .logs: .text("application/x-ndjson", "A LogLine a line.")
         case .submit: .json("Submitted", "The transaction is stored.")

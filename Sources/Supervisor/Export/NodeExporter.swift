@@ -54,7 +54,9 @@ struct NodeExporter {
             variables[name] = placed(value, label: name, use: AddressUse(name: name), of: settings)
         }
         let options = command.flatMap { $0.split(whereSeparator: \.isWhitespace) }.filter { $0.hasPrefix("-") }
-        for name in variables.keys.sorted() + options.map({ String($0.prefix { $0 != "=" }) })
+        // A switch such as REQUIRE_TOKEN=true holds no secret, whatever its name.
+        let names = variables.filter { !["true", "false"].contains($0.value) }.keys.sorted()
+        for name in names + options.map({ String($0.prefix { $0 != "=" }) })
         where Self.secretWords.contains(where: name.uppercased().replacing("-", with: "_").contains) {
             note("\(name): the output contains its value; keep the file to yourself if that is a secret")
         }

@@ -176,9 +176,10 @@ class TestNotes:
             assert new_cluster(base_port=4000).run("export", target).stderr == ""
 
     def test_values_that_may_be_secret_are_named(self, new_cluster: Callable[..., Cluster]) -> None:
-        cluster = new_cluster("worker: {env: {API_KEY: abc, INSECURE: 'true'}}")
+        cluster = new_cluster("worker: {env: {API_KEY: abc, INSECURE: 'true', REQUIRE_TOKEN: 'true'}}")
         result = cluster.run("export", "compose")
         assert "API_KEY: the output contains its value" in result.stderr
+        assert "REQUIRE_TOKEN" not in result.stderr
         assert "INSECURE" in result.stderr and "INSECURE" not in result.stdout
 
     def test_nodes_on_several_hosts_can_prove_the_secret(self, new_cluster: Callable[..., Cluster]) -> None:

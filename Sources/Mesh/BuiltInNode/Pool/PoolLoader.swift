@@ -29,8 +29,8 @@ enum PoolRepair: CustomStringConvertible {
         case .relaidOut(let transactions, 0, let backup):
             "rewrote \(transactions) transactions, one per line; the original file is kept as \(backup)"
         case .relaidOut(let transactions, let duplicates, let backup):
-            "rewrote \(transactions) transactions, one per line, and left out \(duplicates) that repeat others or differ "
-                + "only beyond the precision of a double; the original file is kept as \(backup)"
+            "rewrote \(transactions) transactions, one per line, and left out \(duplicates) as duplicates (numbers "
+                + "are compared with the precision of a double); the original file is kept as \(backup)"
         }
     }
 }

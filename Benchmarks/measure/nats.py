@@ -53,12 +53,23 @@ class NatsCluster(Mesh):
             if number > 1:
                 command += ["--routes", self._route(1)]
             self._processes.append(subprocess.Popen(list(map(str, command)), cwd=self.directory))
+            if number == 1:
+                self._wait_for_first_server()
         deadline = time.monotonic() + 120
         for number in range(1, self.nodes + 1):
             while self._linked(number) < self.nodes - 1:
                 if time.monotonic() > deadline:
                     raise TimeoutError(f"NATS of {self.nodes}: not formed within 120 s")
                 time.sleep(0.002)
+
+    def _wait_for_first_server(self) -> None:
+        """A server that dials the first one too early retries only after a second."""
+        log = self.directory / "node-1.log"
+        deadline = time.monotonic() + 60
+        while not (log.exists() and "Listening for route connections" in log.read_text()):
+            if time.monotonic() > deadline:
+                raise TimeoutError("the first NATS server did not listen within 60 s")
+            time.sleep(0.001)
 
     def _options(self, number: int) -> list[object]:
         """Further options of a server."""

@@ -33,6 +33,9 @@ class SerfCluster(ChildMesh):
             if number > 1:
                 command += ["-retry-join", f"127.0.0.1:{self.port(1)}", "-retry-interval", "1s"]
             self._start(command, cwd=self.directory, stderr=subprocess.STDOUT)
+            if number == 1:
+                # An agent that dials the first one too early retries only after a second.
+                self._read_until(lambda: b"EventMemberJoin: " in self._logs[0], timeout=60)
         self._read_until(lambda: all(log.count(b"EventMemberJoin: ") >= self.nodes for log in self._logs), timeout=180)
 
     def _said(self, index: int, chunk: bytes) -> None:

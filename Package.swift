@@ -1,15 +1,18 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// A target is named after its folder. It lists the targets directly below it, and may import what those may import.
+// A target is named after its folder. It lists the targets that it imports, except those that they depend on.
 // docs/internals/architecture.md says what each one contains.
 
 let executables: [Target] = [
     // `supervisor` depends on `node-worker` only so that running one builds both.
     .executable(
         "Sources/Supervisor",
-        on: ["BenchRunner", "CExamples", "Check", "Daemon", "NodeWorker", "Send", "Simulate", "Wait", "WireProcess"],
-        .unoptimised
+        on: [
+            "BenchRunner", "CExamples", "Check", "Daemon", "HuntRunner", "NodeWorker", "Send", "Simulate", "Wait",
+            "WireProcess",
+        ],
+        optimised: .never
     ),
     .executable("Sources/NodeWorker", on: ["BuiltInNode"]),
     // An example of Transport and WebSocket, which the conformance tests drive.
@@ -18,23 +21,23 @@ let executables: [Target] = [
 
 /// What a person does with a cluster.
 let tools: [Target] = [
-    .library("Tools/Send", on: ["LiveValues"]),
-    .library("Tools/Wait", on: ["LiveValues"], .unoptimised),
-    .library("Tools/Bench/BenchRunner", on: ["BenchLoad", "LiveValues"], .unoptimised),
-    .library("Tools/LiveValues", on: ["HuntRunner"], .unoptimised),
-    .library("Tools/Hunt/HuntRunner", on: ["Copies", "HuntSearch", "Inspect", "Workload"], .unoptimised),
-    .library("Tools/Hunt/HuntSearch", on: ["HuntModel"], .unoptimised),
-    .library("Tools/Hunt/Workload", on: ["HuntModel", "MaelstromLines", "Submitting", "WireCalls"]),
+    .library("Tools/Send", on: ["Inspect", "LiveValues"]),
+    .library("Tools/Wait", on: ["LiveValues"], optimised: .never),
+    .library("Tools/Bench/BenchRunner", on: ["BenchLoad", "Copies", "LiveValues", "PageFiles"], optimised: .never),
+    .library("Tools/LiveValues", on: ["Workload"], optimised: .never),
+    .library("Tools/Hunt/HuntRunner", on: ["Copies", "HuntSearch", "Inspect", "Workload"], optimised: .never),
+    .library("Tools/Hunt/HuntSearch", on: ["HuntModel"], optimised: .never),
+    .library("Tools/Hunt/Workload", on: ["CommandKit", "HuntModel", "MaelstromLines", "Submitting", "WireCalls"]),
     .library("Tools/Hunt/HuntModel", on: ["HuntStories", "MaelstromModel"]),
     // The optimiser of Swift 6.3.1 has crashed here, when it inlined `Fault.Kind.direction` into `FaultLedger`.
-    .library("Tools/Hunt/HuntStories", on: ["ClusterConfig", "ControlAPI"], .unoptimised),
+    .library("Tools/Hunt/HuntStories", on: ["ClusterConfig", "ControlAPI"], optimised: .never),
     // `check` sends the transactions of `bench`.
-    .library("Tools/Check", on: ["BenchLoad", "Copies"], .unoptimised),
+    .library("Tools/Check", on: ["BenchLoad", "Copies"], optimised: .never),
     .library("Tools/Bench/BenchLoad", on: ["CommandKit", "Submitting"]),
-    .library("Tools/Simulate", on: ["Inspect"], .unoptimised),
+    .library("Tools/Simulate", on: ["Inspect"], optimised: .never),
     .library("Tools/Inspect", on: ["CommandKit", "PageFiles", "Simulation"]),
-    .library("Tools/Copies", on: ["CommandKit"], .unoptimised),
-    .library("Tools/CommandKit", on: ["WireCalls"]),
+    .library("Tools/Copies", on: ["CommandKit", "WireCalls"], optimised: .never),
+    .library("Tools/CommandKit", on: ["ClusterFiles", "EventLoop", "HTTP1"]),
 ]
 
 /// What keeps a cluster running, whatever program its nodes run.
@@ -54,32 +57,32 @@ let cluster: [Target] = [
     .cLibrary("Cluster/CExamples"),
     .library("Cluster/ClusterFiles", on: ["ClusterConfig", "ControlAPI", "Hashing", "Posix"]),
     .library("Cluster/ClusterConfig", on: ["JSON", "Supervision", "YAML"]),
-    .library("Cluster/APIDescription", on: ["ControlAPI"], .unoptimised),
+    .library("Cluster/APIDescription", on: ["ControlAPI"], optimised: .never),
     .library("Cluster/ControlAPI", on: ["JSON", "Supervision"]),
     .library("Cluster/Supervision", on: ["Basics"]),
 ]
 
 /// The built-in node.
 let mesh: [Target] = [
-    .library("Mesh/BuiltInNode", on: ["ClusterConfig", "Gossip", "Transport", "WireModel"]),
+    .library("Mesh/BuiltInNode", on: ["ControlAPI", "Gossip", "Transport"]),
     .library("Mesh/Submitting", on: ["JSON", "Transport"]),
-    .library("Mesh/Simulation", on: ["Gossip"], .alwaysOptimised),
-    .library("Mesh/Gossip", on: ["JSON", "WebSocket"]),
+    .library("Mesh/Simulation", on: ["Gossip"]),
+    .library("Mesh/Gossip", on: ["JSON", "WebSocket"], optimised: .always),
 ]
 
 let network: [Target] = [
     .library("Network/Transport", on: ["EventLoop", "WebSocket"]),
-    .library("Network/WebSocket", on: ["Basics", "HTTP1", "Hashing"]),
+    .library("Network/WebSocket", on: ["Basics", "HTTP1", "Hashing"], optimised: .always),
     .library("Network/HTTP1"),
 ]
 
 let base: [Target] = [
     .library("Base/EventLoop", on: ["Posix"]),
     .library("Base/Posix", on: ["Basics", "CLinux"]),
-    .library("Base/JSON", on: ["Basics"]),
+    .library("Base/JSON", on: ["Basics"], optimised: .always),
     .library("Base/YAML", on: ["Basics"]),
-    .library("Base/Hashing", on: ["CIntrinsics"]),
-    .library("Base/Basics"),
+    .library("Base/Hashing", on: ["CIntrinsics"], optimised: .always),
+    .library("Base/Basics", optimised: .always),
     .cLibrary("Base/CIntrinsics"),
     .cLibrary("Base/CLinux"),
 ]
@@ -105,7 +108,7 @@ let tests: [Target] =
             name: "TestSupport",
             dependencies: ["Posix"],
             path: "Tests/Support/TestSupport",
-            swiftSettings: Build.usual.settings,
+            swiftSettings: Optimisation.inRelease.settings,
             // Swift Build passes an executable's linker flags on to its tests, even in a debug build. The last flag wins.
             linkerSettings: [.unsafeFlags(["-no-static-executable"])]
         ),
@@ -141,65 +144,82 @@ func withIndirectDependencies(_ targets: [Target]) -> [Target] {
     return targets
 }
 
-/// Warnings are errors only in `.ci/run`, so that a later compiler can still build this package.
-enum Build {
-    /// Optimised in a release.
-    case usual
-    /// For code that runs once for each command, or waits for nodes. It compiles five times as fast, and every newcomer
-    /// waits for the first build.
-    case unoptimised
-    /// For code whose tests save more time than the optimiser takes.
-    case alwaysOptimised
-    /// One run of the compiler for all files, because each further run would expand the macros of the tests again.
-    case inOneBatch
+/// Says when the optimiser runs on a target. An optimised target takes about five times as long to compile.
+enum Optimisation {
+    /// For the code that reads every byte of every transaction.
+    case always
+    case inRelease
+    /// For code that runs once for each command, or waits for nodes.
+    case never
 
+    /// Warnings are errors only in `.ci/run`, so that a later compiler can still build this package.
     var settings: [SwiftSetting] {
-        let inRelease = [
+        [
+            .unsafeFlags(isForDebugger ? [] : quickFlags, .when(configuration: .debug)),
+            .unsafeFlags(releaseFlags, .when(configuration: .release)),
+        ]
+    }
+
+    /// The debug configuration is the *quick build*, which `swift run` and `swift test` share.
+    private var quickFlags: [String] {
+        let flags = [
+            // Each run of the compiler parses the whole target, so use only one run for each core. Whole-module mode
+            // is faster still, but it is not incremental, and Swift Build fails with it in this configuration.
+            "-driver-batch-size-limit", "1000",
+            // Neither the program nor its tests need debug information, an index of the standard library, or LLVM's
+            // check of the compiler's own output.
+            "-Xfrontend", "-gnone", "-index-ignore-system-modules", "-Xfrontend", "-disable-llvm-verify",
+        ]
+        // `-O` alone would remove the assertions, and the bounds checks of unsafe buffers.
+        return self == .always ? flags + ["-O", "-assert-config", "Debug"] : flags
+    }
+
+    private var releaseFlags: [String] {
+        let flags = [
             // The checks for overlapping accesses cost a node 2 % of its instructions.
             "-enforce-exclusivity=unchecked",
-            // A node starts sooner if it finds generic types by direct calls instead of by their names.
+            // A process starts a third sooner if it finds generic types by direct calls instead of by their names.
             "-Xfrontend", "-disable-concrete-type-metadata-mangled-name-accessors",
             // A profile or a stack trace needs no more than the line tables.
             "-Xfrontend", "-gline-tables-only",
         ]
-        // Swift Build does not expect the output of `-whole-module-optimization` in a debug build.
-        let oneBatch = [
-            "-driver-batch-count", "1", "-driver-batch-size-limit", "1000", "-no-emit-module-separately-wmo",
-        ]
-        let always: [String] =
-            switch self {
-            case .usual: []
-            case .unoptimised: ["-Onone", "-no-emit-module-separately-wmo"]
-            case .alwaysOptimised: oneBatch + ["-O"]
-            case .inOneBatch: oneBatch
-            }
-        return [.unsafeFlags(inRelease, .when(configuration: .release)), .unsafeFlags(always)]
+        return self == .never ? flags + ["-Onone"] : flags
     }
 }
+
+/// `FOR_DEBUGGER=1 swift build` makes an ordinary debug build instead of the quick one.
+nonisolated var isForDebugger: Bool { Context.environment["FOR_DEBUGGER"] == "1" }
 
 extension Target {
     var dependencyNames: [String] {
         dependencies.compactMap { if case .byNameItem(let name, _) = $0 { name } else { nil } }
     }
 
-    static func library(_ folder: String, on below: [Dependency] = [], _ build: Build = .usual) -> Target {
-        .target(name: name(of: folder), dependencies: below, path: "Sources/\(folder)", swiftSettings: build.settings)
+    static func library(_ folder: String, on below: [Dependency] = [], optimised: Optimisation = .inRelease) -> Target {
+        .target(
+            name: name(of: folder),
+            dependencies: below,
+            path: "Sources/\(folder)",
+            swiftSettings: optimised.settings
+        )
     }
 
     static func cLibrary(_ folder: String, exclude: [String] = []) -> Target {
-        .target(name: name(of: folder), path: "Sources/\(folder)", exclude: exclude)
+        // The C code hashes and masks every transaction, and takes only seconds to optimise.
+        let settings: [CSetting] = isForDebugger ? [] : [.unsafeFlags(["-O2"])]
+        return .target(name: name(of: folder), path: "Sources/\(folder)", exclude: exclude, cSettings: settings)
     }
 
     /// A release executable carries the Swift runtime and the C library, so that a node starts sooner and touches less
     /// memory. Debug builds stay dynamic, because the test bundle links against them.
-    static func executable(_ path: String, on below: [Dependency], _ build: Build = .usual) -> Target {
+    static func executable(_ path: String, on below: [Dependency], optimised: Optimisation = .inRelease) -> Target {
         // Without `nostart-stop-gc`, lld drops the tables of protocol conformances from the objects of Swift Build.
         let flags = ["-static-executable", "-use-ld=lld", "-Xlinker", "-z", "-Xlinker", "nostart-stop-gc"]
         return .executableTarget(
             name: name(of: path),
             dependencies: below,
             path: path,
-            swiftSettings: build.settings,
+            swiftSettings: optimised.settings,
             linkerSettings: [.unsafeFlags(flags, .when(configuration: .release))]
         )
     }
@@ -210,11 +230,13 @@ extension Target {
     }
 
     static func tests(_ name: String, in path: String, on below: [Dependency]) -> Target {
-        .testTarget(
+        // One run of the compiler does all the work, because each further run would expand the test macros again.
+        let inOneRun = SwiftSetting.unsafeFlags(["-driver-batch-count", "1", "-no-emit-module-separately"])
+        return .testTarget(
             name: name,
             dependencies: below + ["TestSupport"],
             path: path,
-            swiftSettings: Build.inOneBatch.settings
+            swiftSettings: Optimisation.inRelease.settings + [inOneRun]
         )
     }
 

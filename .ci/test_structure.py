@@ -65,6 +65,16 @@ def test_a_target_imports_only_what_is_below_it(targets):
     assert [(name, other) for name, (path, _) in targets.items() for other in imports(path) - allowed[name]] == []
 
 
+def test_a_target_depends_only_on_what_it_uses(targets):
+    """A needless dependency makes the build wait, and compiles the target again without a reason."""
+    needless = set()
+    for name, (path, below) in targets.items():
+        imported = imports(path) & below
+        used = imported.union(*(targets[other][1] for other in imported))
+        needless |= {(name, other) for other in below - used}
+    assert needless == {("Supervisor", "NodeWorker")}
+
+
 def test_only_the_built_in_node_depends_on_a_higher_folder(targets):
     def level(name):
         return LEVELS[targets[name][0].parts[1]]

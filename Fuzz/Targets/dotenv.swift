@@ -1,7 +1,5 @@
 import Basics
 
-@testable import ClusterConfig
-
 /// Reads the input as a `.env` file.
 @_cdecl("LLVMFuzzerTestOneInput")
 func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {

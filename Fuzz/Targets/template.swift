@@ -1,3 +1,5 @@
+import Basics
+
 @testable import ClusterConfig
 
 /// Expands the input as a file of a node template.

@@ -5,4 +5,5 @@
 //     Signal            a Linux signal by number and name; ExitStatus says how a process ended
 //     FIFOQueue         a first-in, first-out queue
 //     Sequence+Sorting  sorts by a key
-//     Text/             TextDecoder reads text however it was saved; ReadableText writes numbers and lists for people
+//     Text/             TextDecoder reads text however it was saved, and DotEnv a `.env`;
+//                       ReadableText writes numbers and lists for people

@@ -5,4 +5,5 @@
 //     Processes/   SpawnRequest starts a process, ProcessHandle holds it by its pidfd, ProcessStat reads /proc
 //     Sockets/     addresses, stream and packet sockets, host names, and the kernel's tables of connections
 //     Time/        MonotonicClock for deadlines, Timestamp for output
+//     Machine      the idle processor time and the available memory
 //     Matching/    regular expressions, by the C library

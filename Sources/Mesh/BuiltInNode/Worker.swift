@@ -5,7 +5,6 @@ import Gossip
 import Posix
 import Transport
 import WebSocket
-import WireModel
 
 // The program `node-worker`. Worker passes the events of its connections to a GossipNode (Worker+Connections), carries
 // out the node's actions (Worker+Gossip), stores each turn's transactions (Worker+Transactions), and streams stored ones to

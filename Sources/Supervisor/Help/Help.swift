@@ -24,10 +24,9 @@ extension Verb {
         summary: "print the version",
         examples: [("version", "the version of this program")],
         run: { invocation throws(Failure) in
-            guard invocation.wantsJSON else {
-                return try invocation.console.print("supervisor \(Version.current)")
-            }
-            try invocation.console.print(["version": .string(Version.current)])
+            if invocation.wantsJSON { return try invocation.console.print(["version": .string(Version.current)]) }
+            try invocation.console.print("supervisor \(Version.current)")
+            invocation.console.noteQuickBuild()
         }
     )
 }

@@ -4,7 +4,6 @@ import ClusterFiles
 import CommandKit
 import ControlAPI
 import HuntModel
-import HuntRunner
 import Posix
 import WireCalls
 import Workload

@@ -6,7 +6,6 @@ import YAML
 //     NodeTemplate       holds the files, and renders them for a node; DefaultTemplate is the built-in one
 //     TemplateRenderer   finds the placeholders in a text
 //     TemplateValues     gives their values for the node; NodeList defines those that list other nodes
-//     DotEnv             reads a `.env`, and sets the node's PORT in it
 
 /// The files from which every node's folder is made.
 package struct NodeTemplate: Equatable, Sendable {

@@ -1,3 +1,4 @@
+import Basics
 import ClusterConfig
 import ControlAPI
 import JSON
@@ -15,7 +16,7 @@ extension ControlServer {
 
     /// Submits all lines of the body at once, so that a node stores them with one write.
     func submitBatch(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
-        let lines = request.body.split(separator: UInt8(ascii: "\n"))
+        let lines = request.body[...].nonEmptyLines
         guard (1...BatchReceipt.maxLines).contains(lines.count) else {
             throw APIError(.badRequest, "the batch has \(lines.count) lines; expected 1 to \(BatchReceipt.maxLines)")
         }

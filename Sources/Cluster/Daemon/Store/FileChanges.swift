@@ -1,3 +1,4 @@
+import Basics
 import ClusterConfig
 import ClusterFiles
 import Posix

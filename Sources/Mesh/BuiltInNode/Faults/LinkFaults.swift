@@ -2,7 +2,6 @@ import Basics
 import ControlAPI
 import Gossip
 import JSON
-import WireModel
 
 /// The faults of this node's links: which peers are cut off, and which messages to others are delayed or lost.
 ///

@@ -3,7 +3,6 @@ import ControlAPI
 import Gossip
 import JSON
 import Posix
-import WireModel
 
 /// Reports to the supervisor which messages this node sends to its peers. While nobody watches, ``Worker/reports`` is
 /// nil, and callers check only that.

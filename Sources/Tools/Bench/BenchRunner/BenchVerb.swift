@@ -6,7 +6,6 @@ import CommandKit
 import ControlAPI
 import Copies
 import HuntModel
-import HuntRunner
 import LiveValues
 import Posix
 import Workload
@@ -51,6 +50,7 @@ enum BenchVerb {
         let options = try BenchOptions(invocation)
         let layout = try invocation.layout()
         let page = try SpreadPage(invocation, layout)
+        invocation.console.noteQuickBuild()
         if options.churn != nil { return try page.show(measureCopy(of: layout, options, invocation)) }
         if invocation.arguments[TemporaryMesh.copy] != nil {
             throw .usage("--copy needs --churn; without that, the bench measures your own nodes", of: invocation.verb)

@@ -3,7 +3,6 @@ import ClusterConfig
 import CommandKit
 import ControlAPI
 import EventLoop
-import HuntRunner
 import Posix
 
 /// Counts the bytes that nodes send while the bench only waits for values that never come.

@@ -2,7 +2,6 @@ import Basics
 import ClusterConfig
 import CommandKit
 import ControlAPI
-import HuntRunner
 import LiveValues
 
 /// Replaces random nodes of a copy at a steady rate, with the requests of `remove` and `add`.

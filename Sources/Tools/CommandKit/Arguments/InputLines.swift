@@ -21,13 +21,13 @@ package struct InputLines: ~Copyable {
     package var rawValue: Int32 { input.rawValue }
 
     /// Whether ``nextLine()`` returns without waiting for input.
-    package var hasLine: Bool { hasEnded || buffer[start...].contains(UInt8(ascii: "\n")) }
+    package var hasLine: Bool { hasEnded || buffer[start...].indexOfLineFeed != nil }
 
     /// Returns the next line without its end; nil after the last one.
     package mutating func nextLine() throws(Failure) -> [UInt8]? {
         var searched = start
         while true {
-            if let end = buffer[searched...].firstIndex(of: UInt8(ascii: "\n")) {
+            if let end = buffer[searched...].indexOfLineFeed {
                 defer { start = end + 1 }
                 return Array(buffer[start..<end])
             }

@@ -56,6 +56,15 @@ package struct Console: Sendable {
         if !isQuiet { say(ReadableText.harmless(text) + "\n") }
     }
 
+    /// Warns people against quoting the times of an unoptimised executable. Prints nothing in a release build.
+    package func noteQuickBuild() {
+        #if DEBUG
+            note(
+                "this is the quick build, which runs more slowly; for full speed, use: swift run -c release supervisor"
+            )
+        #endif
+    }
+
     package func report(_ failure: Failure) {
         if failure == .silent(failure.exitCode) { return }
         let text = [failure.message, failure.advice].compactMap(\.self).joined(separator: "\n")

@@ -60,6 +60,8 @@ package enum Strategy: String, CaseIterable, Sendable {
     // MARK: Taking small steps
 
     case fewerFaults = "fewer-faults"
+    /// Removes requests from the story. No other strategy does so if a breach has no witnesses, as with a command in
+    /// `keep`.
     case fewerRequests = "fewer-requests"
     case smallerBursts = "smaller-bursts"
     case simplerFaults = "simpler-faults"

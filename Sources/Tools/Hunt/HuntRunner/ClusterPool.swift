@@ -1,3 +1,4 @@
+import Workload
 import Basics
 import ClusterFiles
 import CommandKit
@@ -61,14 +62,5 @@ final class ClusterPool {
     /// Returns the free bytes of memory and of disk space. If `statvfs` fails, the disk counts as full.
     private func freeBytes(on machine: Machine) -> [Double] {
         [Double(machine.availableBytes()), Double((try? FreeSpace(at: TemporaryRoot.parent))?.bytes ?? 0)]
-    }
-}
-
-extension Machine {
-    /// The machine that this process runs on.
-    package static var current: Machine? {
-        Machine { path in
-            (try? File.read(path, limitInBytes: 1 << 20)).map { String(decoding: $0, as: UTF8.self) }
-        }
     }
 }

@@ -115,6 +115,7 @@ final class Hunt {
         var cases: [JUnitFile.Case]?
         let result = Result { () throws(Failure) in
             try checkOptions(invocation)
+            invocation.console.noteQuickBuild()
             if operands.first == "judge" { return try HistoryFiles(invocation).judge { cases = $0 } }
             CurrentProcess.raiseDescriptorLimit()
             try Hunt(try HuntSetup(invocation)).run { cases = $0 }

@@ -1,3 +1,5 @@
+import Basics
+
 @testable import ClusterConfig
 import Testing
 

@@ -1,5 +1,3 @@
-import HuntModel
-
 /// Reads the idle processor time and the available memory from /proc and from the cgroups of this process.
 package struct Machine {
     /// Returns the text of a file; nil if there is none.
@@ -7,6 +5,13 @@ package struct Machine {
 
     /// With less idle time, a program may be slow only because it has to wait for a processor.
     private static let minIdleShare = 0.05
+
+    /// The machine that this process runs on.
+    package static var current: Machine? {
+        Machine { path in
+            (try? File.read(path, limitInBytes: 1 << 20)).map { String(decoding: $0, as: UTF8.self) }
+        }
+    }
 
     private let read: Reader
     /// The limits of memory in this process's cgroups, each with the file that tells how much of it is used.

@@ -3,9 +3,8 @@ import CommandKit
 import EventLoop
 import Posix
 import Transport
-import Workload
 
-/// The event loop that drives all clusters of a hunt, until Ctrl-C or `--timeout` ends it.
+/// The event loop that drives the workload of a hunt, or of `send`, `wait` or `bench`, until Ctrl-C or `--timeout` ends it.
 package final class HuntLoop {
     private final class Interruption: EventSource {
         var hasCome = false
@@ -42,7 +41,7 @@ package final class HuntLoop {
     }
 
     /// Runs an action once a second, for as long as the loop turns.
-    func everySecond(_ action: @escaping () -> Void) {
+    package func everySecond(_ action: @escaping () -> Void) {
         transport.loop.schedule(after: .seconds(1)) { [weak self] in
             action()
             self?.everySecond(action)

@@ -1,19 +1,17 @@
-import Basics
-
 /// A setting in a `.env` file, or a line that fails to be one.
-struct DotEnvStatement {
+package struct DotEnvStatement {
     /// The first line, counted from 1.
-    var line: Int
+    package var line: Int
     /// The offsets in the text, without the last line feed.
-    var range: Range<Int>
-    var key: String?
+    package var range: Range<Int>
+    package var key: String?
     /// Nil if the value is unreadable.
-    var value: String?
-    var oddity: DotEnvOddity?
+    package var value: String?
+    package var oddity: DotEnvOddity?
 }
 
 /// Why a statement may not mean what its author thinks.
-enum DotEnvOddity: String {
+package enum DotEnvOddity: String {
     case noSetting = "expected KEY=VALUE, or '#' before a comment"
     case notText = "the value is not UTF-8 text; save the file as UTF-8"
     case strayQuote = "the value does not end at its closing quote; close it, or use quotes that it does not contain"
@@ -30,7 +28,7 @@ enum DotEnvOddity: String {
 }
 
 /// Divides the decoded text of a `.env` file into statements.
-struct DotEnvParser: Sequence, IteratorProtocol {
+package struct DotEnvParser: Sequence, IteratorProtocol {
     private typealias Text = ArraySlice<UInt8>
     private typealias Value = (text: Text?, oddity: DotEnvOddity?)
 
@@ -39,11 +37,11 @@ struct DotEnvParser: Sequence, IteratorProtocol {
     private var rest: Text
     private var line = 1
 
-    init(_ text: [UInt8]) {
+    package init(_ text: [UInt8]) {
         rest = text[...]
     }
 
-    mutating func next() -> DotEnvStatement? {
+    package mutating func next() -> DotEnvStatement? {
         while !rest.isEmpty, rest.isAtEndOfStatement {
             rest = rest.dropFirst(rest.firstLine.count + 1)
             line += 1

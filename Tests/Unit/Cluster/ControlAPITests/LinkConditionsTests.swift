@@ -1,7 +1,6 @@
 import Basics
 import ControlAPI
 import Testing
-import WireModel
 
 @Suite struct LinkConditionsTests {
     private func conditions(

@@ -1,5 +1,4 @@
 import Basics
-import ControlAPI
 
 /// Decides what a link with faults does to the messages of one direction: which of them are lost, and when the others
 /// arrive.
@@ -11,7 +10,7 @@ package struct LinkConditions {
     /// How many messages of each type in ``LinkImpairment/drops`` were dropped.
     private var dropped: [Int]
     /// When the link has transmitted everything that was sent so far; matters only if its rate is limited.
-    private(set) var freeAt = Instant.origin
+    package private(set) var freeAt = Instant.origin
 
     /// - Parameters:
     ///   - seed: decides, together with the nodes' names, which messages are lost.
@@ -43,7 +42,7 @@ package struct LinkConditions {
     }
 
     /// Decides by ``LinkImpairment/drops`` alone whether a message is lost, and counts it if so.
-    mutating func drops(type: UnsafeRawBufferPointer) -> Bool {
+    package mutating func drops(type: UnsafeRawBufferPointer) -> Bool {
         for (index, drop) in impairment.drops.enumerated() where type.isType(drop.type) {
             guard dropped[index] < drop.limit ?? .max else { break }
             dropped[index] += 1
@@ -56,7 +55,7 @@ package struct LinkConditions {
     package mutating func drawLoss() -> Bool { draw(impairment.loss) }
 
     /// Decides whether something with this probability happens.
-    mutating func draw(_ probability: Double) -> Bool {
+    package mutating func draw(_ probability: Double) -> Bool {
         probability > 0 && Double.random(in: 0..<1, using: &chance) < probability
     }
 
@@ -73,7 +72,7 @@ package struct LinkConditions {
 }
 
 extension Duration {
-    static func transmission(ofBytes count: Int, perSecond rate: Int) -> Duration {
+    package static func transmission(ofBytes count: Int, perSecond rate: Int) -> Duration {
         let (seconds, rest) = count.quotientAndRemainder(dividingBy: rate)
         return .seconds(seconds) + .nanoseconds(Double(rest) / Double(rate) * 1e9)
     }
@@ -81,7 +80,7 @@ extension Duration {
 
 extension UnsafeRawBufferPointer {
     /// Whether these bytes spell the type, in capital or small letters, as for `messages --type`.
-    func isType(_ type: String) -> Bool {
+    package func isType(_ type: String) -> Bool {
         func small(_ byte: UInt8) -> UInt8 {
             (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains(byte) ? byte | 0x20 : byte
         }

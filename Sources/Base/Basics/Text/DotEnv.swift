@@ -1,6 +1,3 @@
-import Basics
-import YAML
-
 /// The settings in a `.env` file.
 ///
 /// The format has no standard, and a node's program may read the same file with Node's `--env-file` or a dotenv
@@ -63,18 +60,5 @@ package struct DotEnv: Equatable, Sendable {
         if DotEnv(result)[key] == value { return result }
         let lacksLineEnd = !result.isEmpty && result.last != UInt8(ascii: "\n")
         return result + "\(lacksLineEnd ? "\n" : "")\(setting)\n".utf8
-    }
-}
-
-package enum EnvironmentName {
-    /// Whether the text matches `[A-Za-z_][A-Za-z0-9_]*`.
-    package static func isValid(_ text: some StringProtocol) -> Bool {
-        guard let first = text.unicodeScalars.first, !("0"..."9").contains(first) else { return false }
-        return text.unicodeScalars.allSatisfy { scalar in
-            switch scalar {
-            case "a"..."z", "A"..."Z", "0"..."9", "_": true
-            default: false
-            }
-        }
     }
 }

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import ClusterConfig
+@testable import Basics
 
 @Suite(".env files")
 struct DotEnvTests {

@@ -1,5 +1,4 @@
 import ClusterFiles
-import CommandKit
 import ControlAPI
 import EventLoop
 import Posix
@@ -47,7 +46,7 @@ package final class ControlQueue {
     }
 
     /// Sends a request once all earlier ones are answered.
-    func send(_ call: APICall, done: @escaping Done) {
+    package func send(_ call: APICall, done: @escaping Done) {
         waiting.append((call, done))
         sendNext()
     }

@@ -1,5 +1,4 @@
 import Basics
-import ControlAPI
 
 /// Gathers the messages that a process reports to the daemon. All its connections share one recorder.
 ///
@@ -106,9 +105,10 @@ package final class MessageRecorder {
     }
 
     private func reportCounted() {
+        let noText = UnsafeRawBufferPointer(start: nil, count: 0)
         for (kind, header) in counted {
             Array(kind.type.utf8).withUnsafeBytes { type in
-                batch.append(header, from: kind.from, to: kind.to, type: type, text: .empty)
+                batch.append(header, from: kind.from, to: kind.to, type: type, text: noText)
             }
         }
         counted.removeAll(keepingCapacity: true)

@@ -56,6 +56,16 @@ def test_a_page_that_begins_in_an_empty_folder(follow, page):
     follow(examples(page))
 
 
+def test_the_readme_quotes_cluster_yaml_and_raising_its_nodes_grows_the_mesh(cluster, type_command):
+    (shown,) = blocks(REPOSITORY / "README.md", "yaml")
+    whole = (REPOSITORY / "cluster.yaml").read_text()
+    assert [line for line in shown.splitlines() if line not in whole] == []
+    shutil.copytree(REPOSITORY / "templates", cluster.directory / "templates")
+    for nodes in 3, 4:
+        (cluster.directory / "cluster.yaml").write_text(shown.replace("nodes: 3", f"nodes: {nodes}"))
+        assert f"formed a mesh of {nodes} nodes" in type_command("supervisor up")
+
+
 @pytest.mark.timeout(300)
 @pytest.mark.long
 def test_the_example_is_run_seen_broken_mended_and_tested(cluster, follow, monkeypatch):

@@ -148,6 +148,7 @@ func withIndirectDependencies(_ targets: [Target]) -> [Target] {
 enum Optimisation {
     /// For the code that reads every byte of every transaction.
     case always
+    /// The default. It includes the daemon and its client, because `status` of 100 nodes would take twice as long.
     case inRelease
     /// For code that runs once for each command, or waits for nodes.
     case never
@@ -230,8 +231,8 @@ extension Target {
     }
 
     static func tests(_ name: String, in path: String, on below: [Dependency]) -> Target {
-        // One run of the compiler does all the work, because each further run would expand the test macros again.
-        let inOneRun = SwiftSetting.unsafeFlags(["-driver-batch-count", "1", "-no-emit-module-separately"])
+        // One run of the compiler takes all files, because each further run would expand the test macros again.
+        let inOneRun = SwiftSetting.unsafeFlags(["-driver-batch-count", "1"])
         return .testTarget(
             name: name,
             dependencies: below + ["TestSupport"],

@@ -105,10 +105,9 @@ package final class MessageRecorder {
     }
 
     private func reportCounted() {
-        let noText = UnsafeRawBufferPointer(start: nil, count: 0)
         for (kind, header) in counted {
             Array(kind.type.utf8).withUnsafeBytes { type in
-                batch.append(header, from: kind.from, to: kind.to, type: type, text: noText)
+                batch.append(header, from: kind.from, to: kind.to, type: type, text: .empty)
             }
         }
         counted.removeAll(keepingCapacity: true)
@@ -121,4 +120,8 @@ extension MessageBatch.Header {
         count += other.count
         bytes += other.bytes
     }
+}
+
+extension UnsafeRawBufferPointer {
+    package static var empty: Self { Self(start: nil, count: 0) }
 }

@@ -28,8 +28,8 @@ package struct KeptPool: Equatable, Sendable {
     }
 
     package var text: String {
-        "\(node) could not hand over its transactions, because \(reason). The other nodes may lack some, so the file is "
-            + "kept until `down`\nSend it again with: \(command)"
+        "\(node) could not hand over a pool file, because \(reason). The other nodes may lack some of its transactions, "
+            + "so the file is kept until `down`\nSend it again with: \(command)"
     }
 }
 

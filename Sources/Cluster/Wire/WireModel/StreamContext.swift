@@ -109,8 +109,6 @@ package struct StreamContext {
 }
 
 extension UnsafeRawBufferPointer {
-    static var empty: Self { Self(start: nil, count: 0) }
-
     /// The type of this JSON text; empty if it has none.
     var messageType: Self { TypeMember.find(in: self) ?? .empty }
 

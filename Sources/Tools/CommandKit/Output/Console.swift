@@ -59,9 +59,7 @@ package struct Console: Sendable {
     /// Warns people against quoting the times of an unoptimised executable. Prints nothing in a release build.
     package func noteQuickBuild() {
         #if DEBUG
-            note(
-                "this is the quick build, which runs more slowly; for full speed, use: swift run -c release supervisor"
-            )
+            note("this is the quick build, which runs more slowly; `swift build -c release` makes the fast one")
         #endif
     }
 

@@ -1,4 +1,3 @@
-import Workload
 import Basics
 import ClusterFiles
 import CommandKit
@@ -6,6 +5,7 @@ import EventLoop
 import HuntModel
 import HuntSearch
 import Posix
+import Workload
 
 /// The clusters of a hunt. It makes another whenever a life needs one, and watches the machine for its ``Crowd``.
 final class ClusterPool {

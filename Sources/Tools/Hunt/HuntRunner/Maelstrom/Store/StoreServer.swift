@@ -1,4 +1,3 @@
-import Workload
 import Basics
 import ClusterFiles
 import CommandKit
@@ -8,6 +7,7 @@ import JSON
 import Posix
 import Transport
 import WebSocket
+import Workload
 
 /// Serves the folder `store` on the loopback, to this user and for reading only.
 final class StoreServer: ConnectionDelegate {

@@ -36,6 +36,7 @@ def survives_kill(label: str, call: str, occurrence: int) -> bool:
         if reader.returncode != -signal.SIGKILL or "write(" not in reader.stderr:
             raise RuntimeError(f"the reader was not killed while it rewrote the configuration:\n{reader.stderr}")
         print(f"{label}: {config.name} has {config.stat().st_size} bytes")
+        # The second attempt shows that a failed open does not repair the file.
         if can_read(folder, READ) or can_read(folder, READ):
             return True
         can_read(folder, READ_WITH_OPTIONS)

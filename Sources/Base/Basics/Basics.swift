@@ -5,5 +5,5 @@
 //     Signal            a Linux signal by number and name; ExitStatus says how a process ended
 //     FIFOQueue         a first-in, first-out queue
 //     Sequence+Sorting  sorts by a key
-//     Text/             TextDecoder reads text however it was saved, and DotEnv a `.env`;
-//                       ReadableText writes numbers and lists for people
+//     Text/             TextDecoder converts encodings and line ends; DotEnv parses `.env` files;
+//                       ReadableText formats numbers and lists for messages

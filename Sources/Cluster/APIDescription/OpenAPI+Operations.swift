@@ -222,14 +222,14 @@ extension Route.Operation {
         case .events:
             .text(
                 "text/event-stream",
-                "A stream of server-sent events. Each carries JSON of the schema Event. With the parameter `messages`, "
-                    + "the schemas Message, SkippedMessages and UnwatchedTime occur too."
+                "A stream of server-sent events. The `data` field of each is a JSON object that follows the schema Event. "
+                    + "With the parameter `messages`, it may instead follow Message, SkippedMessages or UnwatchedTime."
             )
         case .messages:
             .text(
                 "text/event-stream",
-                "A stream of server-sent events. Each carries JSON of the schema Message, SkippedMessages or "
-                    + "UnwatchedTime. If the cursor is unknown, an Event warns of that."
+                "A stream of server-sent events. The `data` field of each is a JSON object that follows the schema Message, "
+                    + "SkippedMessages or UnwatchedTime. If the daemon does not know your cursor, it also sends a warning Event."
             )
         case .logs: .text("application/x-ndjson", "A LogLine a line.")
         case .submit: .json("Submitted", "The transaction is stored.")

@@ -5,8 +5,8 @@ import Transport
 
 /// Streams stored transactions to the peers that lack them.
 extension Worker {
-    /// The largest gap in the file across which two transactions are fetched with a single read. Reading the unneeded
-    /// bytes of such a gap is cheaper than a second system call.
+    /// If two requested transactions are at most this many bytes apart in the pool file, one read fetches both. Reading
+    /// and discarding the bytes between them is cheaper than a second system call.
     private static let maxGapBytes: Int64 = 1024
     /// The pause before a full link is tried again. Its next event usually comes sooner, but there is none if the write at
     /// the end of this turn empties the backlog.

@@ -1,5 +1,5 @@
-/// Searches bytes for line feeds. This target is optimised in every build; in an unoptimised caller, the same generic
-/// methods would allocate memory for each byte.
+/// Searches bytes for line feeds. These wrappers are here because the quick build optimises this target. Called from an
+/// unoptimised target, `firstIndex` and `split` allocate memory for each byte.
 extension ArraySlice<UInt8> {
     package var indexOfLineFeed: Int? { firstIndex(of: UInt8(ascii: "\n")) }
 

@@ -5,7 +5,7 @@ import Posix
 /// The pool files of removed nodes. Each stays in `.supervisor` until another node has taken it over, or until `down`.
 package struct RemovedPools {
     private static let infix = ".removed-"
-    /// How the names of the files begin that a built-in node sets aside; see its `PoolFolder`.
+    /// The file name prefixes of the edited and rescued pools that a built-in node's `PoolFolder` creates.
     private static let setAsidePrefixes = ["transactions.json.edited-", "transactions.json.rescued-"]
     /// Larger files are not compared, because reading them would block the daemon.
     private static let maxComparedBytes = 4 << 20

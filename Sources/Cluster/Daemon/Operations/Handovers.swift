@@ -87,7 +87,8 @@ final class Handovers {
         }
     }
 
-    /// These files get no heir, because only the user knows whether an edited transaction belongs in the mesh.
+    /// Keeps a node's edited and rescued pool files. No other node imports them automatically, because only the user
+    /// knows whether an edited transaction belongs in the mesh.
     private func keepSetAsidePools(of node: String) throws(SystemCallError) -> [KeptPool] {
         try files.setAsidePools(of: node).map { pool throws(SystemCallError) in
             reportKept(try files.keep(pool, of: node), of: node, because: "it had set \(File.split(pool).name) aside")

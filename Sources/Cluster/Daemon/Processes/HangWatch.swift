@@ -5,7 +5,7 @@ import Supervision
 
 /// Examines a program while it is silent, and reports it if the ``HangDetector`` finds no reason to kill it.
 ///
-/// A program that answers its health check is never examined, and the built-in node only during its start.
+/// A program that answers its health check is never examined. The built-in node is examined only while it starts.
 final class HangWatch {
     private struct Examination {
         /// The beginning of the silence, which tells it from the next one.

@@ -166,8 +166,9 @@ final class ReportingNode: NodeDriver {
             drivers.reporting[peer]?.own.peerLeft(node.name)
         }
         for peer in joined {
-            // Update the catch-up goals of both nodes. The peer may have reported this link before this node
-            // registered, when the size of this pool was still unknown.
+            // Record for both nodes how many transactions the other has, so that `status` can show how far each has
+            // caught up. The peer needs this too: it may have reported the link before the daemon knew the size of this
+            // node's pool.
             guard let other = drivers.reporting[peer], other.link != nil else { continue }
             own.peerJoined(peer, with: other.own.pool)
             other.own.peerJoined(node.name, with: own.pool)

@@ -88,8 +88,8 @@ extension NodeLifecycle {
 
     /// Handles the armed deadline. If called too early, arms it again.
     ///
-    /// - Parameter hungTime: for how long a ``HangDetector`` has seen the process hang; nil for a built-in node that
-    ///   has started, whose silence is evidence enough.
+    /// - Parameter hungTime: how long the process has been stuck, according to a ``HangDetector``. Pass nil if a missed
+    ///   deadline alone justifies a kill, as it does for a built-in node that has finished starting.
     package mutating func deadlineReached(at now: Instant, hungTime: Duration? = nil) -> [LifecycleAction] {
         guard let reached = deadline else { return [] }
         guard now >= reached.at else { return [.arm(reached)] }

@@ -365,8 +365,9 @@ extension PoolFile {
         return found.sizeInBytes == written.sizeInBytes && found.modifiedMilliseconds == written.modifiedMilliseconds
     }
 
-    /// Whether a one-byte spot check of the file succeeds. It reads the closing brace of the last synchronised
-    /// transaction or, if nothing is synchronised yet, the opening brace of the first transaction.
+    /// Whether the file still has a brace where this node wrote one. The check reads a single byte: the closing brace
+    /// of the last transaction that was synced to disk. Before the first sync, it reads the opening brace of the first
+    /// transaction instead.
     ///
     /// If somebody truncates the file between a check and the write that follows it, that write restores the size and
     /// leaves a hole. The metadata then show nothing.

@@ -25,8 +25,9 @@ struct PoolFolder: ~Copyable {
 
     let poolPath: String
     private let path: String
-    /// The temporary file name of a pool that is being restored. It includes a timestamp, so that this process never
-    /// overwrites the temporary file of a killed predecessor, which may be the only copy of the pool.
+    /// The name of the temporary file into which the node restores its pool. The name includes a timestamp, because an
+    /// earlier process may have been killed during a restore. Its temporary file may be the only copy of the pool, and
+    /// must not be overwritten.
     private let draftName = draftPrefix + String(Timestamp.microsecondsNow())
     /// The lock is on the folder too, because an editor replaces the file and so drops the file's lock.
     private let lock: FileDescriptor

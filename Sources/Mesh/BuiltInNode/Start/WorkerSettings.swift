@@ -21,8 +21,8 @@ struct WorkerSettings {
     var topology: Topology
     var durability: PoolFile.Durability
     var allowedOrigins: [String]
-    /// Additional host names that the node accepts in requests. An entry has the form `name:port` if peers dial a port
-    /// that differs from the node's own, such as a proxy's.
+    /// Additional host names that the node accepts in the Host header. If peers reach the node through another port,
+    /// for example that of a proxy, the entry includes that port, as `name:port`.
     var allowedHosts: [String]
     /// What the nodes of the mesh prove to each other; nil if it has no secret.
     var secret: MeshSecret?

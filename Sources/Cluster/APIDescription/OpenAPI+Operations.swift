@@ -98,10 +98,23 @@ extension Route.Operation {
         case .removeNode:
             return [
                 OpenAPI.parameter("keep", in: "query", "Whether the folder stays.", flag),
-                OpenAPI.parameter("force", in: "query", "Whether a failing hook `removed` is ignored.", flag),
+                OpenAPI.parameter(
+                    "force",
+                    in: "query",
+                    "Whether `keep_data` and a failing hook `removed` are ignored.",
+                    flag
+                ),
             ]
         case .down:
-            return [OpenAPI.parameter("keep", in: "query", "Whether the folders stay.", flag)]
+            return [
+                OpenAPI.parameter("keep", in: "query", "Whether the folders stay.", flag),
+                OpenAPI.parameter(
+                    "volumes",
+                    in: "query",
+                    "Whether the folders with `keep_data` are deleted too.",
+                    flag
+                ),
+            ]
         case .kill:
             let summary = "For how many seconds the node has no process; then it is restarted."
             return [OpenAPI.parameter("for", in: "query", summary, seconds)]

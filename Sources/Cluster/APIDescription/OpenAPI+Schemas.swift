@@ -32,9 +32,9 @@ extension OpenAPI {
             "NodeNames": object(
                 [
                     "nodes": list(text), "skipped": list(text), "taken_back": list(text), "restarted": list(text),
-                    "kept_pools": list(reference("KeptPool")),
+                    "kept_pools": list(reference("KeptPool")), "notes": list(text),
                 ],
-                optional: ["skipped", "taken_back", "restarted", "kept_pools"]
+                optional: ["skipped", "taken_back", "restarted", "kept_pools", "notes"]
             ),
             "KeptPool": object(["node": text, "reason": text, "path": text, "command": text]),
             "NodeResults": results(of: "Node"), "NodeWithDiskResults": results(of: "NodeWithDisk"),
@@ -45,9 +45,9 @@ extension OpenAPI {
             "DownResult": object(
                 [
                     "stopped": list(text), "left": list(text), "failed": list(text), "killed": list(text),
-                    "crashed": list(text),
+                    "crashed": list(text), "kept": list(text),
                 ],
-                optional: ["failed", "killed", "crashed"]
+                optional: ["failed", "killed", "crashed", "kept"]
             ),
             "PageAddress": object(["url": optional("string"), "note": optional("string"), "advice": optional("string")]
             ),
@@ -159,7 +159,7 @@ extension OpenAPI {
     private static let occasionalNodeMembers = [
         "maelstrom_id", "slow_start", "nat", "gateway", "region", "uplink_bytes_per_second",
         "downlink_bytes_per_second", "role", "index",
-        "waits_for", "job", "done", "published", "catching_up_to", "problems",
+        "waits_for", "keep_data", "on_request", "job", "done", "published", "catching_up_to", "problems",
     ]
 
     private static var node: JSONObject {
@@ -175,7 +175,8 @@ extension OpenAPI {
             "catching_up_to": count, "problems": list(text),
             "uptime_seconds": optional("number"), "cpu_seconds": optional("number"),
             "memory_bytes": optional("integer"), "directory": text, "maelstrom_id": text, "id": optional("string"),
-            "role": text, "index": count, "waits_for": list(text), "job": flag, "done": flag,
+            "role": text, "index": count, "waits_for": list(text), "job": flag, "done": flag, "keep_data": flag,
+            "on_request": flag,
             "published": list(object(["port": count, "to": count])),
             "nat": text, "gateway": text, "region": text, "uplink_bytes_per_second": count,
             "downlink_bytes_per_second": count,
@@ -212,10 +213,11 @@ extension OpenAPI {
             [
                 "name": text, "role": text, "out_of_date": list(text), "changed": list(text), "kept": list(text),
                 "old_lists": list(text), "variables": list(text), "changed_variables": list(text),
-                "guessed_since_ms": count, "variables_known": flag, "job": flag,
+                "guessed_since_ms": count, "variables_known": flag, "job": flag, "keep_data": flag,
             ],
             optional: [
                 "role", "old_lists", "variables", "changed_variables", "guessed_since_ms", "variables_known", "job",
+                "keep_data",
             ]
         )
         return object(
@@ -223,10 +225,10 @@ extension OpenAPI {
                 "file": text, "problem": optional("string"), "settings": list(text), "configured_nodes": count,
                 "template": text, "build": ["type": ["array", "null"], "items": text], "build_seconds": seconds,
                 "nodes": list(node), "paths": list(text), "written": list(text), "guesses_sources": flag,
-                "sources": list(object(["patterns": list(text)])),
+                "sources": list(object(["patterns": list(text)])), "outputs": list(text), "unresolved": list(text),
                 "roles": list(object(["name": text, "nodes": count, "template": text])),
             ],
-            optional: ["roles"]
+            optional: ["roles", "outputs", "unresolved"]
         )
     }
 

@@ -19,7 +19,7 @@ package struct NamedPaths: Sendable {
         let nodes = (1...max(plan.nodes, plan.overrides.keys.max() ?? 1)).map(plan.node) + plan.roles.map(plan.sample)
         let texts = nodes.flatMap { $0.program.command + $0.environment.values } + plan.commands.flatMap(\.command)
         let settings = plan.templates.map(layout.path).flatMap { template in
-            ((try? Directory.list(template)) ?? []).filter { !NodeTemplate.isCode($0) && !NodeTemplate.isLog($0) }
+            ((try? Directory.list(template)) ?? []).filter { !NameHint($0).isProgram && !NodeTemplate.isLog($0) }
                 .map { "\(template)/\($0)" }
         }
         // Resolve paths from node-0, which never exists, so that `..` cannot lead through a symbolic link of the

@@ -44,7 +44,7 @@ final class Cluster {
     private(set) lazy var faults = ClusterFaults(nodes, parts.events, saver) { [unowned self] in handle($0) }
     private(set) lazy var comparer = Comparer(parts, store, platform)
     private(set) lazy var adding = Adding(parts, update, hooks, executor)
-    private(set) lazy var shutdown = Shutdown(disposal, executor, parts.waiters) { [unowned self] in handle($0) }
+    private(set) lazy var shutdown = Shutdown(disposal, marks, executor, parts.waiters) { [unowned self] in handle($0) }
     private var nodes: NodeRegistry { parts.nodes }
     private(set) lazy var disposal = Disposal(parts, store, platform)
     private lazy var executor = Executor(nodes, gate, parts.loop)
@@ -65,6 +65,7 @@ final class Cluster {
             changes: parts.changes,
             platform: platform,
             mayStart: gate.isOpen,
+            allNodes: { [unowned self] in nodes.all },
             report: { [unowned self] in queue.post(.node($1, $0)) }
         )
         nodes.report = { [unowned self] in queue.post(.registry($1, $0)) }
@@ -88,9 +89,12 @@ final class Cluster {
             gate: gate,
             saver: saver,
             events: parts.events,
-            ledger: parts.changes
+            ledger: parts.changes,
+            data: FolderData(layout: parts.layout)
         )
     }
+
+    var marks: DataMarks { DataMarks(nodes: nodes, comparer: comparer, layout: parts.layout) }
 
     var requests: NodeRequests {
         NodeRequests(
@@ -218,7 +222,9 @@ final class Cluster {
     private func handle(_ event: Node.Event, of node: Node) {
         switch event {
         case .wantsProcess(let id):
-            guard let failure = parts.changes[node.number].failure else { return gate.admit(node, id) }
+            // The last process may have written its data only as it stopped, after the update had looked.
+            let obstacle = FolderData(layout: parts.layout).obstacle(toMoving: node, to: node.planned)
+            guard let failure = parts.changes[node.number].failure ?? obstacle else { return gate.admit(node, id) }
             parts.changes[node.number].failure = nil
             node.spawnFailed(id, .permanent(failure))
         case .launched:
@@ -228,6 +234,7 @@ final class Cluster {
         case .vacated: update.deliverFiles(to: node)
         case .settingsChanged(let old):
             DaemonLog.noting { try store.movePort(of: node.stored, from: old.port, to: node.settings.port) }
+            if old.role != node.settings.role { DaemonLog.noting { try store.recordRole(of: node.stored) } }
             nodes.name(node)
             parts.mesh.change { $0.add(node.settings) }
             parts.network.add(node.settings, node.aliases)
@@ -262,9 +269,7 @@ final class Cluster {
         case .warning(let text, let node):
             parts.events.record(.warning, node: node, message: node.map { "\($0): \(text)" } ?? text)
         case .hint(let text, let node): parts.events.record(.nodeState, node: node, message: "\(node): \(text)")
-        case .lostCalls(let node):
-            let reason = "the daemon and the wire process were killed, and since then it cannot connect"
-            nodes[node]?.restartIfWanted(warning: "restarting, because \(reason)")
+        case .lostCalls(let names): adding.replaceCutOff(names.compactMap { nodes[$0] })
         case .listening, .refusedDial, .loop, .pipes, .wireExited: break
         }
         platform.notice(event)

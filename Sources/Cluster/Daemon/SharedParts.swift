@@ -45,7 +45,12 @@ struct SharedParts {
         network = Network(
             plan,
             layout,
-            Loopback(hosts: plan.separateHosts, copy: ownLoopback, gateways: gateways),
+            Loopback(
+                hosts: plan.separateHosts,
+                copy: ownLoopback,
+                gateways: gateways,
+                confinedTo: copy == nil ? nil : layout.directory
+            ),
             loop
         )
         mesh = MeshWatch(Mesh(plan), nodes, network, waiters)

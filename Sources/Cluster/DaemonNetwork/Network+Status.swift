@@ -26,6 +26,12 @@ extension Network {
             )
         }
         status.caveats = remarks.filter { !$0.limitsFaults }.map(\.text) + links.overflows + status.interruptions
+        // MachineServices has named the servers of this machine.
+        let remote =
+            book.loopback.confinedTo == nil ? [] : book.outsideServers.map(\.address).filter { !$0.isOfThisMachine }
+        status.caveats += Set(
+            remote.map { "the nodes have dialled \($0), which is not copied: what they do there is real" }
+        ).sorted()
         if let obstacle = wire.obstacle {
             status.notes.append("messages and faults need the connections of the nodes to be observed: \(obstacle)")
         }

@@ -13,7 +13,7 @@ package enum NetworkEvent {
     case warning(String, node: String?)
     case hint(String, node: String)
     /// Nobody can answer the node's intercepted calls any more, so it needs a new process.
-    case lostCalls(node: String)
+    case lostCalls(nodes: [String])
     case listening(node: String)
     /// A peer has dialled the node at an address where it does not listen.
     case refusedDial(node: String, at: SocketAddress, from: String)

@@ -1,5 +1,6 @@
 import Basics
 import ClusterConfig
+import ClusterFiles
 import CommandKit
 import ControlAPI
 import Posix
@@ -9,7 +10,7 @@ import Posix
 //     ChangeNews    says what a verb has applied, and what is still out of date
 //     OtherSources  names the changed files that no node is known to use
 //     Watch         applies each save, for `up --watch`
-//     SourceWatch   notices saves; BuildOutputs and EchoLoop tell them from what the build and the nodes write
+//     SourceWatch   notices changed files; WatchState, in ClusterFiles, decides what they call for
 
 /// The sentences about a comparison.
 struct ChangeNews {
@@ -24,7 +25,16 @@ struct ChangeNews {
         let adopted = NodeName.text(of: comparison.nodes.filter { !$0.areVariablesKnown }.map(\.name))
         let variables = "cannot compare the variables of \(adopted), which an earlier daemon has started"
         let doubts = [doubt, adopted.isEmpty ? nil : variables].compactMap(\.self)
+        if !comparison.unresolved.isEmpty {
+            let words = ReadableText.few(comparison.unresolved.map(ReadableText.harmless))
+            return "restarted no node, but cannot follow \(words) in the command; name the nodes' files under `sources`"
+        }
         return "found no change" + (doubts.isEmpty ? "" : ", but " + doubts.joined(separator: ", and "))
+    }
+
+    private subscript(names: [String]) -> [Comparison.Node] {
+        let wanted = Set(names)
+        return comparison.nodes.filter { wanted.contains($0.name) }
     }
 
     /// Groups the named nodes by a list of theirs, and leaves out those whose list is empty.
@@ -39,7 +49,7 @@ struct ChangeNews {
     func restarts(of names: [String]) -> [String] {
         // A node that comes after a job stays down if that fails.
         let verb = comparison.nodes.contains(where: \.isJob) ? "restarting" : "restarted"
-        return groups(of: names, by: \.changed).map { nodes, items in
+        return groups(of: names, by: \.changesOfServer).map { nodes, items in
             "\(verb) \(NodeName.text(of: nodes)): \(ReadableText.few(items)) \(items.count == 1 ? "has" : "have") changed"
         }
     }
@@ -57,7 +67,9 @@ struct ChangeNews {
             let (keep, their) = nodes.count == 1 ? ("keeps", "its") : ("keep", "their")
             return
                 "this shell \(Self.differences(in: items)); \(NodeName.text(of: nodes)) \(keep) the variables of \(their) start\n"
-                + "To pass on those of this shell: supervisor restart \(comparison.operands(for: nodes)) --update"
+                + Advice.restart(self[nodes], of: comparison.nodes.count, option: "update").offered(
+                    "To pass on those of this shell"
+                )
         }
     }
 
@@ -73,11 +85,8 @@ struct ChangeNews {
 
     /// What these nodes have got with their start.
     func renewals(of names: [String]) -> [String] {
-        groups(of: names, by: \.changed).map { nodes, items in
-            let areJobs = comparison.nodes.allSatisfy { $0.isJob || !nodes.contains($0.name) }
-            let (subject, news) = (NodeName.text(of: nodes), ReadableText.few(items))
-            return areJobs
-                ? "running the job of \(subject) again, with the new \(news)" : "\(subject) took over the new \(news)"
+        groups(of: names, by: \.changesOfServer).map {
+            "\(NodeName.text(of: $0)) took over the new \(ReadableText.few($1))"
         }
     }
 
@@ -104,7 +113,7 @@ struct ChangeNews {
     var oldLists: [String] {
         groups(of: nil, by: \.oldLists).map { nodes, items in
             "\(NodeName.text(of: nodes)) still \(nodes.count == 1 ? "has" : "have") the earlier members in "
-                + "\(ReadableText.few(items)). To renew that: supervisor restart \(NodeName.operands(for: nodes)) --update"
+                + Advice.restart(self[nodes], option: "update").offered("\(ReadableText.few(items)). To renew that")
         }
     }
 
@@ -114,15 +123,18 @@ struct ChangeNews {
         let behind = groups(of: nil, by: \.outOfDate)
         guard !behind.isEmpty else {
             let keys = ReadableText.few(comparison.settings)
-            return keys.isEmpty
-                ? [] : ["\(comparison.file) has changed: \(keys). To apply that: supervisor up --update"]
+            let advice = Advice.update(outOfDate: [], resuming: !paused.isEmpty)
+            return keys.isEmpty ? [] : [advice.offered("\(comparison.file) has changed: \(keys). To apply that")]
         }
         return behind.map { nodes, items in
             let (are, them) = nodes.count == 1 ? ("is", "it") : ("are", "them")
-            let resume = nodes.contains(where: paused.contains) ? "supervisor resume all; " : ""
+            let advice = Advice.update(
+                outOfDate: self[behind.flatMap(\.nodes)],
+                resuming: nodes.contains(where: paused.contains)
+            )
             return "\(NodeName.text(of: nodes)) \(are) out of date: \(items.prefix(5).joined(separator: ", "))"
                 + (items.count > 5 ? " and \(items.count - 5) more" : "")
-                + ". To restart \(them): \(resume)supervisor up --update"
+                + advice.offered(". To restart \(them)")
         }
     }
 
@@ -131,20 +143,21 @@ struct ChangeNews {
         let roles = Dictionary(grouping: comparison.nodes, by: \.role).sorted { $0.key ?? "" < $1.key ?? "" }
         return roles.compactMap { role, members in
             let nodes = members.map(\.name)
-            let remove = { (kept: Int) in "supervisor remove \(NodeName.operands(for: Array(nodes.dropFirst(kept))))" }
             guard
                 let configured = role == nil
                     ? comparison.configuredNodes : comparison.roles.first(where: { $0.name == role })?.nodes
             else {
                 return "\(comparison.file) no longer has the role \(role ?? "") of \(NodeName.text(of: nodes)); "
-                    + "`up` removes no node. Put the role back, or delete \(nodes.count == 1 ? "it" : "them"): \(remove(0))"
+                    + Advice.remove(members).offered(
+                        "`up` removes no node\nPut the role back, or remove \(nodes.count == 1 ? "it" : "them")"
+                    )
             }
             let wanted = count ?? configured
-            guard nodes.count > wanted else { return nil }
+            guard nodes.count > wanted, !members[0].isJob else { return nil }
             let source = count == nil ? "and \(comparison.file) asks for" : "not"
             return
                 "the \(role.map { "role \($0)" } ?? "cluster") has \(ReadableText.count(nodes.count, "node")), \(source) \(wanted); "
-                + "`up` removes none. To delete the others: \(remove(wanted))"
+                + Advice.remove(Array(members.dropFirst(wanted))).offered("`up` removes none\nTo remove the others")
         }
     }
 
@@ -159,4 +172,9 @@ struct ChangeNews {
 
 extension ClusterStatus {
     var pausedNodes: [String] { nodes.filter { $0.state == .paused }.map(\.name) }
+}
+
+extension Comparison.Node {
+    /// The daemon announces the run of a job itself.
+    fileprivate var changesOfServer: [String] { isJob ? [] : changed }
 }

@@ -22,8 +22,12 @@ struct OtherSources {
         do {
             let changes = try record.update(to: project, findingChangesAfter: Int64(start)).filter { path, time in
                 let isBuilt =
-                    comparison.build != nil && time >= buildStart.milliseconds && !SourceTree.isHandWritten(path)
+                    comparison.build != nil && time >= buildStart.milliseconds && !NameHint(path).isHandWritten
                 return project.tracked.contains(path) || !isBuilt && !comparison.written.contains(path)
+            }
+            let outputs = ReadableText.few(comparison.outputs.filter { changes[$0] != nil }.map(layout.name))
+            if !outputs.isEmpty {
+                doubt = "left out \(outputs), which the nodes seem to write; `sources` overrides that"
             }
             return (notesOnPatterns + notes(about: changes), doubt)
         } catch {
@@ -36,19 +40,24 @@ struct OtherSources {
     /// - Parameter changes: the time of each change, in milliseconds since 1970.
     func notes(about changes: [String: Int64]) -> [String] {
         guard let start = comparison.nodes.compactMap(\.guessedSince).min() else { return [] }
-        let known = Set(comparison.paths)
+        let known = Set(comparison.paths + comparison.outputs)
         // A copy of the template is compared whole, but the user's node-1 is not.
         let compared = ([comparison.file, "hunt.yaml"] + comparison.templates.filter { !ClusterPlan.isOriginal($0) })
             .map { File.normalised(layout.path(of: $0)) }
         let others = changes.filter { $1 > start && !known.contains($0) && !compared.contains(where: $0.isWithin) }
         guard let latest = others.values.max() else { return [] }
-        let nodes = comparison.nodes.filter { $0.guessedSince ?? .max < latest }.map(\.name)
+        let nodes = comparison.nodes.filter { $0.guessedSince ?? .max < latest }
+        // Jobs get a command of their own, because only the user knows whether one may run again.
+        let groups = [nodes.filter { !$0.isJob }] + nodes.filter(\.isJob).map { [$0] }
+        let advice = groups.filter { !$0.isEmpty }.map {
+            Advice.restart($0, of: comparison.nodes.count).offered("\nOr type")
+        }
         let names = others.keys.map { ReadableText.harmless(layout.name(of: $0)) }.sorted()
         let (have, them) = names.count == 1 ? ("has", "it") : ("have", "them")
         return [
-            "\(ReadableText.few(names)) \(have) changed; the supervisor cannot tell whether \(NodeName.text(of: nodes)) "
+            "\(ReadableText.few(names)) \(have) changed; the supervisor cannot tell whether \(NodeName.text(of: nodes.map(\.name))) "
                 + "\(nodes.count == 1 ? "uses" : "use") \(them)\n"
-                + "List the nodes' files under `sources` in \(comparison.file), or type: supervisor restart \(comparison.operands(for: nodes))"
+                + "List the nodes' files under `sources` in \(comparison.file)" + advice.joined()
         ]
     }
 
@@ -67,11 +76,4 @@ struct OtherSources {
             }
         }.distinct
     }
-}
-
-extension Comparison {
-    var templates: [String] { roles.isEmpty ? [template] : Set(roles.map(\.template)).sorted() }
-
-    /// Returns nodes as the operands of a command.
-    func operands(for names: [String]) -> String { names.count == nodes.count ? "all" : NodeName.operands(for: names) }
 }

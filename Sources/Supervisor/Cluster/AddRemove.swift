@@ -32,7 +32,8 @@ extension Verb {
         options: [Remove.keep, Remove.force],
         details: """
             Deletes the nodes' folders with everything in them. A running node first hands its transactions over to another.
-            If a node cannot, its pool is kept until `down`, and the command says how to send it again.
+            If a node cannot, its pool is kept until `down`, and the command says how to send it again. Also works on a
+            stopped cluster.
             """,
         examples: [
             ("remove node-3", "stop node-3 and delete its folder"),
@@ -60,6 +61,7 @@ enum Add {
                 environment: CurrentProcess.environment()
             )
         )
+        added.notes.forEach(invocation.console.note)
         for path in added.skipped {
             invocation.console.note("skipped \(path): \(FolderOrigin(of: path).text)")
         }
@@ -86,22 +88,42 @@ enum Add {
 enum Remove {
     static let keep = CommandOption("keep", "keep the folders, which a later `up` takes back")
 
-    static let force = CommandOption("force", "remove a node even if the hook `removed` fails")
+    static let force = CommandOption(
+        "force",
+        "delete even what `keep_data` protects, and ignore a failing hook `removed`"
+    )
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         if let (role, nodes) = try invocation.roles(in: invocation.arguments.operands).min(by: { $0.key < $1.key }) {
             throw Failure(
                 .usage,
                 "remove deletes data, so it takes nodes and no role; \(role) has \(NodeName.text(of: nodes))",
-                advice: "Name the nodes, as in: supervisor remove \(nodes[nodes.count - 1])"
+                advice: "Name the nodes whose data is to be deleted, as in: supervisor remove \(nodes[nodes.count - 1])"
             )
         }
         let selection = try NodeSelection(invocation)
         let layout = try invocation.announcedLayout()
-        let client = try ControlClient(layout, DaemonWaiter(invocation, layout))
+        let waiter = DaemonWaiter(invocation, layout)
+        guard layout.runningDaemon == nil, let record = try? StateFile.load(layout),
+            !record.nodes.contains(where: { record.isAlive($0, in: layout) })
+        else { return try remove(selection, ControlClient(layout, waiter), invocation) }
+        // Only a daemon deletes folders and writes the state file. This one starts no node.
+        let client = try DaemonStart(layout, invocation.console, waiter).start(isForStopping: true)
+        let result = Result { () throws(Failure) in try remove(selection, client, invocation) }
+        _ = try ControlClient(layout, DaemonWaiter(layout, invocation.console, until: nil)).shutDown(keep: true)
+        try result.get()
+    }
+
+    private static func remove(_ selection: NodeSelection, _ client: ControlClient, _ invocation: Invocation)
+        throws(Failure)
+    {
         var report = NodeReport([], "removed")
         var names = try selection.names(in: client)
         let (keeps, isForced) = (invocation.arguments.has(keep), invocation.arguments.has(force))
+        if !keeps, !isForced, client.layout.mentionsKeptData, try client.status().supervisor?.version != Version.current
+        {
+            throw .oldDaemon
+        }
         if names.count > 1, let ordered = try client.status().nodesNeedingOrder(among: names) {
             try report.note(ordered, client) { APICall(.removeNode, on: $0, ["keep": keeps, "force": isForced]) }
             names.removeAll(where: ordered.contains)

@@ -24,7 +24,7 @@ struct CrashNews {
     /// Returns a note for each crash, and for each node that was given up, since the last call.
     ///
     /// - Parameter explained: the nodes that only repeat a crash of which the user has been told.
-    mutating func take(besides explained: Set<String>) throws(Failure) -> [String] {
+    mutating func take(besides explained: Set<String>, _ client: ControlClient) throws(Failure) -> [String] {
         var news: [ClusterEvent] = []
         do {
             while let next = try events?.next(until: .origin) {
@@ -38,13 +38,17 @@ struct CrashNews {
             events = nil
         }
         if news.contains(where: \.announcesShutdown) { hasSeenShutdown = true }
+        // If the daemon has exited meanwhile, there is nothing to advise.
+        let failed = news.contains { $0.state == .failed } ? (try? client.status().nodes) ?? [] : []
         return news.compactMap { event in
             let labels = roles.read()
             let message = labels.message(of: event)
             if event.kind == .hookFailed { return ReadableText.harmless(message) }
             guard event.kind == .nodeState, let node = event.node else { return nil }
             if event.state == .failed, event.message.hasPrefix("\(node): failed") {
-                return "\(message)\nStart it again with: supervisor start \(node)"
+                return message
+                    + (failed.first { $0.name == node }.map { Advice.start([$0]).offered("\nStart it again with") }
+                        ?? "")
             }
             if event.message.contains("its folder was deleted") { return message }
             guard !explained.contains(node), let reason = event.crash else { return nil }

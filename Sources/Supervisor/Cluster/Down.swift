@@ -1,4 +1,5 @@
 import Basics
+import ClusterConfig
 import ClusterFiles
 import CommandKit
 import ControlAPI
@@ -7,14 +8,16 @@ extension Verb {
     static let down = Verb(
         name: "down",
         summary: "stop all nodes and the daemon",
-        options: [Down.keep],
+        options: [Down.keep, Down.volumes],
         details: """
             Deletes the folders that the supervisor created, with everything in them; lists other files and leaves them alone.
+            Nodes with `keep_data` in cluster.yaml keep their folders, and their jobs stay done.
             Also works after the daemon was killed, while its nodes are still running.
             """,
         examples: [
             ("down", "stop everything and clean up"),
             ("down --keep", "keep the nodes and their data for the next `up`"),
+            ("down --volumes", "also delete the data that `keep_data` protects"),
         ],
         run: Down.run
     )
@@ -22,23 +25,28 @@ extension Verb {
 
 enum Down {
     static let keep = CommandOption("keep", "keep folders and data for the next `up`")
+    static let volumes = CommandOption("volumes", "also delete the folders that `keep_data` protects")
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let layout = try invocation.announcedLayout()
         let keeps = invocation.arguments.has(keep)
-        try report(try connect(layout, invocation).shutDown(keep: keeps), keep: keeps, invocation)
+        let withVolumes = invocation.arguments.has(volumes)
+        if keeps, withVolumes { throw .usage("--keep contradicts --volumes; nothing was changed", of: invocation.verb) }
+        let client = try connect(layout, invocation, needsMarks: withVolumes || !keeps && layout.mentionsKeptData)
+        try report(try client.shutDown(keep: keeps, withVolumes: withVolumes), keep: keeps, invocation)
     }
 
     static func report(_ result: DownResult, keep: Bool, _ invocation: Invocation) throws(Failure) {
         if invocation.wantsJSON { try invocation.console.print(result.json) }
         for path in result.left { invocation.console.note("left: \(path)") }
-        if keep, !result.killed.isEmpty {
+        let hasData = { (node: String) in keep || result.kept.contains(node) }
+        if result.killed.contains(where: hasData) {
             invocation.console.note(
                 "warning: \(ReadableText.few(result.killed)) did not exit in time and had to be killed, so data may not be "
                     + "saved. If the program needs longer, raise stop.timeout"
             )
         }
-        if keep, let first = result.crashed.first {
+        if let first = result.crashed.first(where: hasData) {
             invocation.console.note(
                 "warning: \(ReadableText.few(result.crashed)) crashed while stopping, so data may not be saved. "
                     + "Find out why with: supervisor logs \(first)"
@@ -49,7 +57,9 @@ enum Down {
             throw Failure(
                 .failed,
                 "stopped all nodes, but could not delete these folders:\n\(paths)",
-                advice: "Remove the cause, then try again with: supervisor down"
+                advice: Advice.down(withMarkedData: invocation.arguments.has(volumes)).offered(
+                    "Remove the cause, then try again"
+                )
             )
         }
         if !invocation.wantsJSON {
@@ -62,13 +72,23 @@ enum Down {
     /// What became of the nodes' folders.
     private static func fate(of result: DownResult, keep: Bool) -> String {
         if keep { return "kept the nodes' data for the next `supervisor up`" }
+        if !result.kept.isEmpty {
+            return "kept only the folders of \(NodeName.text(of: result.kept)), because of `keep_data`"
+        }
         return result.left.isEmpty ? "deleted the nodes' folders" : "deleted only what the supervisor had made"
     }
 
     /// Connects to the daemon. If it was killed, starts a new one that takes its nodes over only to stop them.
-    private static func connect(_ layout: Layout, _ invocation: Invocation) throws(Failure) -> ControlClient {
+    ///
+    /// - Parameter needsMarks: whether to refuse a daemon of another version, which may not know `keep_data`.
+    private static func connect(_ layout: Layout, _ invocation: Invocation, needsMarks: Bool) throws(Failure)
+        -> ControlClient
+    {
         let daemon = DaemonStart(layout, invocation.console, DaemonWaiter(invocation, layout))
-        if let running = try daemon.answeringDaemon() { return running.client }
+        if let running = try daemon.answeringDaemon() {
+            if needsMarks, running.found?.supervisor?.version != Version.current { throw .oldDaemon }
+            return running.client
+        }
         guard layout.hasState else { throw .noCluster(in: layout.directory) }
         return try daemon.start(isForStopping: true)
     }

@@ -74,7 +74,7 @@ struct Foreground {
         }
         if try reporting(Readable.wait(for: [interruption.rawValue], until: .origin)) { throw .interrupted }
         try printLastLines(until: ends)
-        _ = try news.take(besides: muted)
+        _ = try news.take(besides: muted, client)
         let isDeleted = !news.hasSeenShutdown && (try? FileInfo(at: client.layout.daemonLogPath)) == nil
         let end = isDeleted ? "the cluster has stopped, because .supervisor was deleted" : "the cluster was taken down"
         let death =
@@ -132,7 +132,7 @@ struct Foreground {
 
     /// Tells of new crashes, below the lines that have led to them. While lines are held, the crashes wait too.
     private mutating func reportCrashes() throws(Failure) {
-        let notes = isHeld ? [] : try news.take(besides: muted)
+        let notes = isHeld ? [] : try news.take(besides: muted, client)
         if notes.isEmpty { return }
         try show(try reporting(logs.readNewLines()))
         for note in notes { invocation.console.note(note) }

@@ -55,7 +55,7 @@ struct TakeBack {
             record.nodes.append(node)
             // The hook `setup` would overwrite what the folders have.
             record.isSetUp = true
-            if node.folder != .original { notes.append(Self.note(on: node)) }
+            if node.folder != .original { notes.append(note(on: node)) }
         }
         record.nodes = record.nodes.sorted(on: \.number)
         try reporting(StateFile.save(record, layout))
@@ -86,9 +86,15 @@ struct TakeBack {
         return node
     }
 
-    private static func note(on node: NodeRecord) -> String {
+    /// Returns the end of a sentence about a folder that belongs to the cluster again.
+    static func warning(in layout: Layout) -> String {
+        layout.mentionsKeptData
+            ? "; `down` deletes it unless its role has `keep_data`" : "; the next `down` deletes it, too"
+    }
+
+    private func note(on node: NodeRecord) -> String {
         let taken = "took \(node.name) back\(node.role.map { " as \($0.name)" } ?? "")"
-        guard node.isDone else { return "\(taken) with its data; the next `down` deletes it, too" }
+        guard node.isDone else { return "\(taken) with its data" + Self.warning(in: layout) }
         return
             "\(taken), and counts it as done. If the job had not finished, run it with: supervisor start \(node.name)"
     }

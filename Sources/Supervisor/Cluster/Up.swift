@@ -81,7 +81,7 @@ enum Up {
             if plan.hooks.build != nil { try reporting(BuildResult.record(nil, in: layout)) }
             invocation.noteUnused(by: plan, in: layout)
             if (try? FileInfo(at: layout.configFile)) == nil {
-                Init.suggestDraft(in: layout, after: "supervisor down", invocation.console)
+                Init.suggestDraft(in: layout, invocation.console) { Advice.down().then($1).offered($0) }
             }
             if plan.original != nil {
                 invocation.console.note(
@@ -181,15 +181,18 @@ enum Up {
         let added = try client.addNodes(request, updates: updates(invocation))
         let names = added.names
         for name in added.takenBack {
-            console.note("took \(name) back with the data that was kept; the next `down` deletes it, too")
+            console.note("took \(name) back with the data that was kept" + TakeBack.warning(in: client.layout))
         }
+        added.notes.forEach(console.note)
         let updatesOnce = updates(invocation) && watch == nil
+        var reported: Set<String> = []
         if hadNodes || !added.takenBack.isEmpty || watch != nil,
             let after = try client.compare(isExact: true, withLists: updatesOnce)
         {
             let news = ChangeNews(comparison: after)
+            reported = after.outOfDate
             // A new daemon may have taken over paused nodes.
-            let status = after.nodes.allSatisfy(\.outOfDate.isEmpty) ? nil : try client.status()
+            let status = after.outOfDate.isEmpty && after.settings.isEmpty ? nil : try client.status()
             let unapplied = news.unapplied(paused: status?.pausedNodes ?? [])
             var notes =
                 news.restarts(of: added.restarted) + news.renewals(of: Array(Set(names).subtracting(added.restarted)))
@@ -212,7 +215,17 @@ enum Up {
         // Under --watch nobody waits for the mesh: a program with a mistake shows it in the logs, and may be mended.
         if watch != nil || invocation.arguments.has(noWait) { return try NodeReport(names, "started").show(invocation) }
         let progress = try progress(of: amount, starting: names, client)
-        try formation.wait(from: progress, until: invocation.deadlineForNodes()).show(invocation)
+        let cluster = try formation.wait(from: progress, until: invocation.deadlineForNodes())
+        // A job may have generated the code of a running server.
+        if hadNodes, cluster.status.nodes.contains(where: { $0.isJob && names.contains($0.name) }),
+            let latest = try client.compare(isExact: true), !latest.outOfDate.isSubset(of: reported)
+        {
+            if updatesOnce, latest.nodes.allSatisfy({ !$0.isJob || $0.outOfDate.isEmpty }) {
+                return try grow(daemon, to: count, before: latest, beganAt: beginning, watch, invocation)
+            }
+            ChangeNews(comparison: latest).unapplied(paused: cluster.status.pausedNodes).forEach(console.note)
+        }
+        try cluster.show(invocation)
     }
 
     /// Returns what to wait for. Paused nodes never get ready, nor do stopped ones whose role is gone.
@@ -228,6 +241,7 @@ enum Up {
             node.state != .paused && (node.state != .stopped || started.contains(node.name))
         }
         var progress = FormationProgress(wanted: status.nodes.count(where: isAwaited))
+        progress.excused = Set(status.nodes.filter(\.isJob).map(\.name)).subtracting(started)
         // There may be no further event to learn the mesh from: no node had to be started, or those that were fail again.
         progress.take(status)
         return progress
@@ -245,11 +259,10 @@ enum Up {
 
     private static func refuseToShrink(_ nodes: [NodeStatus], to count: Int) throws(Failure) {
         guard nodes.count > count else { return }
-        let surplus = nodes.map(\.name).suffix(nodes.count - count)
         throw Failure(
             .failed,
             "the cluster already has \(ReadableText.count(nodes.count, "node")), and `up` removes none",
-            advice: "Delete some, with their data: supervisor remove \(NodeName.operands(for: Array(surplus)))"
+            advice: Advice.remove(Array(nodes.dropFirst(count))).offered("To remove some")
         )
     }
 }

@@ -22,7 +22,7 @@ enum Engine: String, CaseIterable {
 /// finds any property of ``NodeSettings`` that belongs to no setting.
 enum NodeSetting: String, CaseIterable {
     case addresses, program, template, lists, hooks, gossip
-    case job, publish, directory, variableFiles = "env_file", hostName = "hostname"
+    case job, publish, directory, variableFiles = "env_file", hostName = "hostname", keptData = "keep_data"
     case id = "hooks.init", maelstrom
     case terminal = "worker.tty", input = "worker.stdin", reports = "worker.reports", after
     case restartPolicy = "restart.policy", backoff = "restart.backoff", restartLimit = "restart.limit"
@@ -60,6 +60,8 @@ enum NodeSetting: String, CaseIterable {
         case (.reports, _): fate(lacking, if: node.worker.reports)
 
         case (.job, _): fate(.noted(Self.noteOnJobs(on: engine)), if: node.isJob)
+        // Every engine keeps a server's data until the user deletes it. The note on jobs says what becomes of theirs.
+        case (.keptData, _): .exported
         case (.directory, _), (.publish, .systemd): .notedElsewhere
         case (.publish, .compose), (.hostName, .compose): .exported
         case (.publish, .kubernetes): fate(Self.portForwarding, if: !node.worker.publish.isEmpty)

@@ -7,8 +7,7 @@ struct ComposeFile {
     static let fileVariables = ["COMPOSE_FILE", "COMPOSE_ENV_FILES", "COMPOSE_DISABLE_ENV_FILE"]
     static let profilesVariable = "COMPOSE_PROFILES"
     static let dataWarning =
-        "`supervisor down` deletes the nodes' folders with their data, like `docker compose down -v`; "
-        + "`supervisor down --keep` keeps them"
+        "`supervisor down` keeps only the folders of the roles with `keep_data`; `supervisor down --keep` keeps all"
     private static let defaultStems = ["compose", "docker-compose"]
     private static let maxQuotationLength = 100
     private static let maxExtensions = 8

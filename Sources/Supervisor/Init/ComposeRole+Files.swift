@@ -25,6 +25,9 @@ extension ComposeRole {
     mutating func translateFolders() {
         let context = readBuild()
         for item in service.items("volumes") { addMount(item) }
+        if !file.volumeNames(of: service).isEmpty {
+            section.set("keep_data", "true", comment: "like a named volume, the node's folder outlasts `down`")
+        }
         let mounted = containerDirectory.flatMap { claimPlace(of: $0) }
         // A stock server writes its data into the working directory, so it stays in the node's own folder.
         directory = mounted ?? (stockImage == nil ? context : nil)

@@ -15,14 +15,18 @@ extension Init {
     /// Names a compose file or a Procfile in the cluster's directory, and the command that translates it.
     ///
     /// - Parameter undo: the command that makes room for the draft.
-    static func suggestDraft(in layout: Layout, after undo: String, _ console: Console) {
+    static func suggestDraft(
+        in layout: Layout,
+        _ console: Console,
+        offer: (_ purpose: String, _ command: String) -> String
+    ) {
         guard let name = translatableFiles.first(where: { kind(of: layout.path(of: $0)) == .regular }) else { return }
         // `supervisor export` has made such a file from this very cluster.
         let contents = try? File.read(layout.path(of: name), limitInBytes: limitInBytes)
         if contents?.starts(with: "# The cluster \"".utf8) == true { return }
         let parts = name == "Procfile" ? "processes" : "services"
         console.note(
-            "\(name) is not used; turn its \(parts) into roles with: \(undo) && supervisor init --from \(name)"
+            offer("\(name) is not used; turn its \(parts) into roles with", "supervisor init --from \(name)")
         )
     }
 

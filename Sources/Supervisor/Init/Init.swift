@@ -62,7 +62,9 @@ enum Init {
         if keepsHunt { invocation.console.note("kept the existing \(huntFile), which may not suit this example") }
         invocation.console.note(gitAdvice)
         for line in advice(example) { invocation.console.note(line) }
-        if example == nil, layout.file == nil { suggestDraft(in: layout, after: "rm cluster.yaml", invocation.console) }
+        if example == nil, layout.file == nil {
+            suggestDraft(in: layout, invocation.console) { "\($0): rm cluster.yaml && \($1)" }
+        }
     }
 
     /// Returns what to type next.

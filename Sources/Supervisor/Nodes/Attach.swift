@@ -72,7 +72,7 @@ enum Attach {
         guard let node = try client.status().nodes.first(where: { $0.name == name }) else { throw .noNodes([name]) }
         let advice = "Write `worker: {stdin: true}` into cluster.yaml, then: supervisor up --update"
         guard let pid = node.pid else {
-            throw Failure(.failed, node.stateText, advice: "Start it with: supervisor start \(name)")
+            throw Failure(.failed, node.stateText, advice: Advice.start([node]).offered("Start it with"))
         }
         let path = "/proc/\(pid)/fd/0"
         guard try reporting(Directory.linkTarget(path)).hasPrefix("pipe:") else {

@@ -32,27 +32,34 @@ struct NodeAction: Sendable {
     @Sendable func run(_ invocation: Invocation) throws(Failure) {
         let selection = try NodeSelection(invocation)
         let client = try ControlClient(invocation)
-        var names = try selection.names(in: client)
+        var names = try names(of: selection, client)
         if operation == .rebind, case .all = selection {
             // If no node has a NAT, the daemon's refusal for the first one says what to write.
-            let behindNAT = try client.status().nodes.filter { $0.nat != nil }.map(\.name)
+            let behindNAT = try client.status().nodes.filter { $0.nat != nil && !$0.isJob }.map(\.name)
             names = behindNAT.isEmpty ? Array(names.prefix(1)) : behindNAT
         }
         if operation == .resume, case .all = selection {
             let paused = try client.status().pausedNodes
             if !paused.isEmpty { names = paused }
         }
-        if case .all = selection, ![.stop, .restart].contains(operation) {
-            // A job gets no faults, and one that is done is started only by its name.
-            let spared = try client.status().nodes.filter {
-                operation == .start ? $0.isDone : $0.isJob && $0.state != .paused
-            }
-            names.removeAll(where: spared.map(\.name).contains)
-        }
         let action = try prepared(client, invocation)
         var report = try action.perform(on: names, client, invocation.console, until: invocation.deadlineForNodes())
         if startsNodes { try report.compare(client) }
         try report.show(invocation)
+    }
+
+    /// Returns the selected nodes, without the jobs that `all` leaves out. A job gets no faults, and needs its name to be
+    /// started if it is done or has `nodes: 0`.
+    func names(of selection: NodeSelection, _ client: ControlClient) throws(Failure) -> [String] {
+        if let typed = selection.typedNames { return typed }
+        return try client.status().nodes.filter { node in
+            switch operation {
+            case .stop: true
+            case .restart: !node.runsOnRequest
+            case .start: !node.runsOnRequest && !node.isDone
+            default: !node.isJob || node.state == .paused
+            }
+        }.map(\.name)
     }
 
     private var startsNodes: Bool { operation == .start || operation == .restart }
@@ -84,6 +91,10 @@ struct NodeAction: Sendable {
     ) throws(Failure) -> NodeReport {
         let watch = try ClusterWatch(client, console: console)
         let before = try client.status()
+        let jobs = before.nodes.filter {
+            $0.isJob && names.contains($0.name) && (operation == .restart || operation == .start && $0.pid == nil)
+        }
+        jobs.map(JobReason.requested.announcement).distinct.forEach(console.note)
         var report = try begin(on: names, in: before, client, until: deadline)
         if !report.done.isEmpty { try wait(for: &report, Self.byName(before), watch, until: deadline) }
         return report

@@ -35,9 +35,16 @@ extension TemporaryMesh {
         }
     }
 
+    private var warningOfRunningServer: String? {
+        contents.fileInUse().map { path, node in
+            "\(node) of your cluster is writing \(path). The copy of a running server's files may be locked or damaged\n"
+                + "Keep them in the node's own folder with `keep_data: true`, or first type: supervisor down --keep"
+        }
+    }
+
     private var warningsOfFiles: [String] {
         let outside =
-            warningsOfDirectories
+            warningsOfDirectories + [warningOfRunningServer].compactMap(\.self)
             + contents.outside.map {
                 "\($0) is outside the cluster's directory, so the program uses the real one; "
                     + "if it writes there, add: --copy \(ReadableText.forShell($0))"

@@ -178,6 +178,9 @@ package struct TemporaryMesh {
             throw Failure(.configuration, "--client-faults needs the wire, which cannot run here: \(obstacle)")
         }
         var own = own
+        // A copy has none of the data that `keep_data` protects.
+        own.keepsData = nil
+        for index in own.roles.indices { own.roles[index].keepsData = nil }
         // The copy's cluster.yaml spells out the default known peers, and must not name a private node among them.
         own.mesh.knownPeers = own.mesh.knownPeers.filter { own.overrides[$0]?.canBeDialled != false }
         let moves = obstacle != nil || onFreePorts && plan.hosts == .shared

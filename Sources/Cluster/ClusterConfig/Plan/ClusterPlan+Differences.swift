@@ -36,7 +36,8 @@ extension NodeSettings {
     /// Returns the keys in which two specifications of a node differ so that only a new process can follow, such as
     /// `env.LOG_LEVEL`. Both must have their placeholders filled in.
     package func keys(needingRestartAfter other: NodeSettings) -> [String] {
-        processKeys.paths(differingFrom: other.processKeys)
+        let isRenamed = role != nil && other.role != nil && role != other.role
+        return processKeys.paths(differingFrom: other.processKeys) + (isRenamed ? ["role"] : [])
     }
 
     /// Whether the node gives up an address or a port when it changes from the earlier settings to these.

@@ -42,6 +42,8 @@ package struct ClusterPlan: Equatable, Sendable {
     package var readiness: [String]?
     /// The paths and patterns of the files that the nodes depend on; nil to derive them from the command.
     package var sources: [String]?
+    /// Whether `down` spares the nodes' folders; nil leaves each node as it was marked before.
+    package var keepsData: Bool?
     package var hooks = HookPlan()
     package var logs = LogPolicy()
     package var mesh = MeshPolicy()

@@ -132,6 +132,8 @@ package struct NodeSettings: Equatable, Sendable {
     package var prerequisites: Set<String>
     /// Whether the node runs to its end, and is no member of the mesh.
     package var isJob = false
+    /// Whether the node is a job whose role has `nodes: 0`.
+    package var runsOnRequest = false
     /// `localhost`, or the node's own address with separate hosts.
     package var host = NodeSettings.sharedHost
     package var port: Int
@@ -152,6 +154,7 @@ package struct NodeSettings: Equatable, Sendable {
     package var lifecycle: LifecyclePolicy
     package var readiness: [String]?
     package var sources: [String]?
+    package var keepsData: Bool?
     package var hooks: HookPlan
     package var mesh: MeshPolicy
     package var maelstrom: MaelstromPlan?
@@ -234,6 +237,7 @@ extension ClusterPlan {
             role: role,
             prerequisites: kind.prerequisites,
             isJob: kind.isJob,
+            runsOnRequest: kind.isJob && kind.nodes == 0,
             host: host,
             port: port,
             address: "\(usesWebSocket ? "ws" : "http")://\(host):\(port)",
@@ -249,6 +253,7 @@ extension ClusterPlan {
             lifecycle: kind.lifecycle,
             readiness: kind.readiness,
             sources: kind.sources,
+            keepsData: kind.keepsData,
             hooks: kind.hooks,
             mesh: mesh,
             maelstrom: maelstrom

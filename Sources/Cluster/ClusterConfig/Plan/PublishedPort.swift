@@ -51,7 +51,8 @@ extension ClusterPlan {
         }
         for node in nodes {
             for port in node.published.keys.sorted() {
-                let earlier = uses.updateValue("\(node.nameWithRole) publishes", forKey: port)
+                let remark = describes(node) ? "" : " until you remove that node, whose role is gone"
+                let earlier = uses.updateValue("\(node.nameWithRole) publishes\(remark)", forKey: port)
                 guard let use = port > ConfigLimits.port ? "is too high for a port" : earlier else { continue }
                 return (
                     node, "\(node.nameWithRole) would publish \(port), which \(use); choose another number in `publish`"

@@ -11,6 +11,7 @@ package struct RolePlan: Equatable, Sendable {
     package var lifecycle: LifecyclePolicy
     package var readiness: [String]?
     package var sources: [String]?
+    package var keepsData: Bool?
     package var hooks: HookPlan
     /// The nodes' place in the network, unless `overrides` gives them another.
     package var network = NodeOverride()
@@ -86,6 +87,7 @@ extension ClusterPlan {
             lifecycle: lifecycle,
             readiness: readiness,
             sources: sources,
+            keepsData: keepsData,
             hooks: hooks
         )
     }

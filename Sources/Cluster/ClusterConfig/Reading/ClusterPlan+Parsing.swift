@@ -108,6 +108,10 @@ extension ClusterPlan {
         ("hosts", "With separate, each node has an address of its own, so all may use the same ports."),
         ("template", "The folder that each node's folder is copied from, or node-1, or none."),
         ("sources", "The files, folders and patterns that the nodes depend on. A pattern that begins with ! excludes."),
+        (
+            "keep_data",
+            "The nodes keep their folders through `down`. Only `down --volumes` and `remove --force` delete them."
+        ),
         ("worker", "What every node runs."),
         ("roles", "Several kinds of node, by their names. Each takes the keys of worker, and more."),
         ("lists", "Lists of the nodes, for placeholders such as {{list.members}}."),
@@ -136,6 +140,7 @@ extension ClusterPlan {
         hosts = file.value("hosts", as: .oneOf, default: hosts)
         template = file.value("template", as: .folder, default: template)
         sources = file.sources()
+        keepsData = file.value("keep_data", as: .boolean)
         worker = WorkerPlan(in: file.section("worker", keys: WorkerPlan.keys), defaults: worker)
         wire = file.value("wire", as: .oneOf, default: wire)
         signalGuard = file.value("signal_guard", as: .oneOf, default: signalGuard)

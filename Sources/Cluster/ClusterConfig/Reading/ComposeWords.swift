@@ -12,7 +12,8 @@ enum ComposeWords {
         "entrypoint": "write the program and its arguments in `command`",
         "image": "the supervisor runs no images, so install the program and name it in `command`",
         "build": "write `hooks.build` at the top level, as in hooks: {build: make}",
-        "volumes": "a node sees the machine's files, and keeps its data in its own folder",
+        "volumes":
+            "a node sees the machine's files, and keeps its data in its own folder; `keep_data: true` makes that last",
         "expose": "write `port`, as in port: 8000",
         "container_name": "write `hostname`",
         "stop_signal": "write `stop`, as in stop: {signal: INT}",

@@ -12,6 +12,10 @@ extension RolePlan {
                 "sources",
                 "The files, folders and patterns that the nodes depend on. A pattern that begins with ! excludes."
             ),
+            (
+                "keep_data",
+                "The nodes keep their folders through `down`. Only `down --volumes` and `remove --force` delete them."
+            ),
             ("restart", "What happens when a process ends by itself."),
             ("stop", "How a node is stopped."),
             ("health", "When a node is ready, and when it hangs."),
@@ -82,6 +86,7 @@ extension RolePlan {
         after = section.oneOrMore("after").compactMap { role.read($0, path: section.path(of: "after"), problems) }
         template = section.value("template", as: .folder, default: template)
         sources = section.sources() ?? sources
+        keepsData = section.value("keep_data", as: .boolean) ?? keepsData
         worker = WorkerPlan(in: section, defaults: worker)
         let health = section.section("health", keys: HealthPolicy.keys)
         lifecycle = LifecyclePolicy(in: section, health: health, defaults: lifecycle)

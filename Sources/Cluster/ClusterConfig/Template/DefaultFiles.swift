@@ -8,6 +8,7 @@ package enum DefaultConfiguration {
         base_port: 4000             # node N listens on base_port + N
         hosts: shared               # separate: each node has an address of its own, so all may use the same ports
         template: templates/node    # copied into each node-N; *.template files are rendered and lose that ending
+        # keep_data: true           # `down` keeps the nodes' folders, and `down --volumes` deletes them
 
         worker:
           command: [node-worker]    # or your own program, such as [node, index.js], run in the node's folder

@@ -103,41 +103,6 @@ package struct NodeTemplate: Equatable, Sendable {
         return (1...ConfigLimits.rotatedLogs.upperBound).contains(number) && name == "\(log).\(number)"
     }
 
-    /// Whether the name is that of a program's source, and not of data that the program might write.
-    package static func isCode(_ name: String) -> Bool {
-        name.lastIndex(of: ".").map { codeEndings.contains(name[name.index(after: $0)...]) } ?? false
-    }
-
-    /// Whether editors or interpreters leave a file of this name beside the user's files.
-    package static func isLitter(_ name: some StringProtocol) -> Bool {
-        // Vim tests whether it may write to a folder with a file called 4913.
-        ["__pycache__", "4913", ".DS_Store"].contains(String(name)) || name.hasSuffix("~") || name.hasPrefix(".#")
-            || name.hasPrefix("#") && name.hasSuffix("#")
-            || name.hasPrefix(".") && [".swp", ".swo", ".swx", ".kate-swp"].contains { name.hasSuffix($0) }
-            || name.hasSuffix("___jb_tmp___") || name.hasSuffix("___jb_old___")
-    }
-
-    /// Whether the name is that of a program's settings. Most other JSON is data.
-    ///
-    /// - Parameter amongData: whether a running program writes into the folder. Then YAML and XML are as doubtful as JSON.
-    package static func isSettings(_ path: String, amongData: Bool = false) -> Bool {
-        let name = path.split(separator: "/").last ?? ""
-        guard name.contains("."), let ending = name.split(separator: ".").last else { return false }
-        let isMarkup = ["yaml", "yml", "xml"].contains(ending)
-        if settingsEndings.contains(ending) || isMarkup && !amongData { return true }
-        return (isMarkup || ending == "json") && ["conf", "setting", "package"].contains { name.contains($0) }
-    }
-
-    private static let settingsEndings: Set<Substring> = [
-        "env", "conf", "config", "cfg", "ini", "toml", "properties", "hcl", "template",
-    ]
-
-    private static let codeEndings: Set<Substring> = [
-        "js", "mjs", "cjs", "jsx", "ts", "mts", "cts", "tsx", "py", "rb", "php", "pl", "lua", "sh", "ex", "exs",
-        "class",
-        "jar", "java", "kt", "go", "rs", "c", "h", "cpp", "hpp", "swift", "cs", "hs", "ml", "clj", "scm", "jl", "dart",
-    ]
-
     private static func checkPath(of file: TemplateFile) throws(TemplateError) {
         let parts = file.outputPath.split(separator: "/", omittingEmptySubsequences: false)
         guard parts.allSatisfy({ !$0.isEmpty && $0 != "." && $0 != ".." }), !file.path.utf8.contains(0) else {

@@ -35,6 +35,7 @@ extension ClusterPlan {
         }
         if network != NetworkPlan() { members["network"] = network.json }
         members["sources"] = sources.map(JSONValue.strings)
+        members["keep_data"] = keepsData.map(JSONValue.bool)
         members["maelstrom"] = maelstrom?.json
         return .object(members)
     }
@@ -58,6 +59,7 @@ extension RolePlan {
         if !after.isEmpty { members["after"] = .strings(after) }
         if template != base.template { members["template"] = .string(template) }
         if sources != base.sources { members["sources"] = sources.map(JSONValue.strings) }
+        if keepsData != base.keepsData { members["keep_data"] = keepsData.map(JSONValue.bool) }
         var own = worker
         own.environment = worker.environment.filter { base.worker.environment[$0.key] != $0.value }
         var inherited = base.worker

@@ -94,6 +94,19 @@ package struct CopyContents: Sendable {
     /// Those of the linked paths that a program may expect to be ordinary files.
     package var linkedData: [String] { linked.filter { !UserData.isLibrary($0) } }
 
+    /// Returns a copied file that a node of the user's own cluster has open for writing, and that node.
+    package func fileInUse() -> (path: String, node: String)? {
+        guard !originals.isEmpty, let record = try? StateFile.load(layout) else { return nil }
+        for node in record.nodes where record.isAlive(node, in: layout) {
+            let written = node.process.map { dataWritten(by: $0.pid) } ?? []
+            let copied = written.filter {
+                originals.contains(where: $0.isWithin) && !layout.isInNodeFolder($0) && !$0.hasSuffix(".log")
+            }
+            if let path = copied.min() { return (path, node.name) }
+        }
+        return nil
+    }
+
     /// Returns the data that a process or its descendants have open for writing. They may exit or close it at any time.
     package func dataWritten(by pid: Int32) -> [String] {
         ProcessTree.members(under: pid).flatMap { pid in

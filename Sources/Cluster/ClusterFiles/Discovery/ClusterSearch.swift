@@ -163,7 +163,7 @@ package struct ClusterSearch {
 
     private var projectFiles: [String] {
         let candidates = folders.map { File.split($0.directory).name }
-            .filter { $0 != "node_modules" && NodeName.number(ofName: $0) == nil }
+            .filter { !NameHint.isInPackage($0) && NodeName.number(ofName: $0) == nil }
         return ProjectFiles.note(in: here, names: names, folders: candidates).map { [$0] } ?? []
     }
 }

@@ -62,3 +62,20 @@ extension ClusterPlan {
         }
     }
 }
+
+extension Layout {
+    /// Whether the configuration file may have the key `keep_data`. This works for a file with an error, too.
+    package var mentionsKeptData: Bool {
+        guard let bytes = try? File.read(configFile, limitInBytes: 16 << 20) else { return false }
+        return TextDecoder.decode(bytes).split(separator: UInt8(ascii: "\n")).contains { line in
+            line.first { $0 != UInt8(ascii: " ") } != UInt8(ascii: "#")
+                && line.indices.contains { line[$0...].starts(with: "keep_data".utf8) }
+        }
+    }
+
+    /// The advice that deletes all nodes of the recorded cluster.
+    package var deletion: Advice {
+        let isMarked = (try? StateFile.load(self))?.nodes.contains(where: \.isMarked) == true
+        return .down(withMarkedData: isMarked || mentionsKeptData)
+    }
+}

@@ -14,7 +14,9 @@ package enum FolderIdentity: Equatable, Sendable {
     /// The file in a node's folder with the id in its first line.
     package static let fileName = NodeTemplate.idFile
     private static let limitInBytes = 1_024
-    private static let explanation = "`supervisor down` deletes this folder, which it knows by the line above.\n"
+    private static let explanation =
+        "Without keep_data, `down` deletes this folder, which it knows by the line above.\n"
+    private static let doneNote = "Its job is done."
 
     /// The host name that the node has had since its folder was made; nil if that is the machine's.
     ///
@@ -38,13 +40,24 @@ package enum FolderIdentity: Equatable, Sendable {
     }
 
     /// Notes in a folder of ours that its node was removed, and the folder kept.
-    package func markAsKept(_ folder: String, role: NodeRole? = nil) throws(SystemCallError) {
-        guard case .id(let id) = self else { return }
-        let text = "\(id)\n\(Self.keptNote(for: folder))\n\(Self.line(for: role))"
-        try File.replace("\(folder)/\(Self.fileName)", with: Array(text.utf8))
+    package func markAsKept(_ folder: String, role: NodeRole? = nil, isDone: Bool = false) throws(SystemCallError) {
+        try write("\(Self.keptNote(for: folder))\n" + (isDone ? "\(Self.doneNote)\n" : ""), role, in: folder)
     }
 
-    /// Whether a folder has the note of ``markAsKept(_:role:)``. A copy under another name does not count.
+    /// Notes the new name of a node's role in a folder of ours.
+    package func rename(to role: NodeRole?, in folder: String) throws(SystemCallError) {
+        try write(Self.explanation, role, in: folder)
+    }
+
+    private func write(_ notes: String, _ role: NodeRole?, in folder: String) throws(SystemCallError) {
+        guard case .id(let id) = self else { return }
+        try File.replace("\(folder)/\(Self.fileName)", with: Array("\(id)\n\(notes)\(Self.line(for: role))".utf8))
+    }
+
+    /// Whether a kept folder is that of a job which had succeeded.
+    package static func isDone(_ folder: String) -> Bool { notes(in: folder).contains(doneNote) }
+
+    /// Whether a folder has the note of ``markAsKept(_:role:isDone:)``. A copy under another name does not count.
     package static func isKept(_ folder: String) -> Bool { notes(in: folder).first == keptNote(for: folder) }
 
     /// The folder records its role, so that its data finds its program again without the state file.

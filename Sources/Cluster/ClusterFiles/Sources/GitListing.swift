@@ -4,12 +4,11 @@ import Posix
 /// Asks git which files it tracks, and which others it does not ignore (git-ls-files(1)).
 enum GitListing {
     /// The files of nodes and of package managers are no sources, and searching them would take most of the time.
-    private static let arguments = [
-        "-c", "core.fsmonitor=false", "ls-files", "-z", "-t", "--stage", "--others", "--exclude-standard",
-        "--exclude=node-[1-9]/", "--exclude=node-[1-9][0-9]/", "--exclude=node-[1-9][0-9][0-9]/",
-        "--exclude=node-1000/",
-        "--exclude=node_modules/", "--exclude=__pycache__/", "--exclude=\(Layout.failedRunsName)/",
-    ]
+    private static let arguments: [String] =
+        [
+            "-c", "core.fsmonitor=false", "ls-files", "-z", "-t", "--stage", "--others", "--exclude-standard",
+            "--exclude=node-[1-9]/", "--exclude=node-[1-9][0-9]/", "--exclude=node-[1-9][0-9][0-9]/",
+        ] + (["node-1000", Layout.failedRunsName] + NameHint.packageFolders).map { "--exclude=\($0)/" }
     /// Git sets these for its hooks, and they would lead to the wrong repository.
     private static let placeVariables: Set<String> = ["GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE"]
     private static let limitInBytes = 64 << 20

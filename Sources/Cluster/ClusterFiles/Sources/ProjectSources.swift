@@ -2,22 +2,20 @@ import Basics
 import ClusterConfig
 import Posix
 
-// The files that a user edits.
+// The files that a user edits, and what a change of each means.
 //
+//     FileKind         turns the evidence about a file into source, artefact, data or unknown; NameHint knows the names
+//     RecordedInputs   has what a process was started with
+//     WatchState       decides when a watch builds and updates
 //     ProjectSources   lists those of the whole project; it asks GitListing, or without git applies GitIgnore
 //     SourcePatterns   is the key `sources`, which names them outright
 //     SourceTree       holds the sizes and times of files at one moment
 //     SourceRecord     keeps the project's list from one command to the next, to notice deletions
 
-/// The project's sources: what git tracks, and the other files that git does not ignore and that are no output.
+/// The project's sources: what git tracks, and the other files that git does not ignore and that are no data.
 package struct ProjectSources {
     package static let maxFiles = 50_000
     package static let timeout: Duration = .seconds(5)
-    /// The endings of what programs and compilers write.
-    private static let outputEndings: Set<Substring> = [
-        "log", "out", "pid", "sock", "tmp", "db", "sqlite", "sqlite3", "db-wal", "db-shm", "db-journal", "wal", "rdb",
-        "aof", "o", "a", "d", "so", "class", "jar", "pyc", "gcda", "tsbuildinfo", "ledger",
-    ]
 
     package let root: String
     /// A tracked file may be missing on the disk.
@@ -34,13 +32,6 @@ package struct ProjectSources {
         let home = CurrentProcess.environment()["HOME"]
         return File.ancestry(of: directory)
             .prefix { $0 != home }.first(where: isRepository) ?? directory
-    }
-
-    /// Whether a file's name says that a program or an editor has written it. That counts only for untracked files.
-    package static func isOutput(_ name: String) -> Bool {
-        NodeTemplate.isLitter(name) || NodeTemplate.isWrittenByNodes(name)
-            || name.utf8.lastIndex(of: UInt8(ascii: ".")).map { outputEndings.contains(name[$0...].dropFirst()) }
-                == true
     }
 
     package init(around directory: String, within timeout: Duration = timeout) {
@@ -67,7 +58,7 @@ package struct ProjectSources {
 
     private mutating func add(_ path: String, isTracked: Bool) {
         // During a merge, git lists a file once for each of its versions.
-        let isWanted = isTracked ? tracked.insert(path).inserted : !Self.isOutput(File.split(path).name)
+        let isWanted = isTracked ? tracked.insert(path).inserted : FileKind(path) != .data
         if isWanted { paths.append(path) }
         if paths.count >= Self.maxFiles { isComplete = false }
     }

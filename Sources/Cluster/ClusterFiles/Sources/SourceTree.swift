@@ -4,30 +4,18 @@ import Posix
 /// The files that a user edits, as they are at one moment. What cannot be read is left out.
 package struct SourceTree {
     private static let maxDepth = 32
-    /// What builds read, besides code and settings.
-    private static let buildEndings: Set<Substring> = [
-        "cc", "cxx", "hh", "s", "zig", "erl", "nim", "scala", "proto", "sql", "html", "css", "mod", "sum", "gradle",
-        "kts",
-        "cmake", "mk", "Makefile",
-    ]
 
     package private(set) var files: [String: FileInfo] = [:]
     /// The folders in which a change of these files shows.
     package private(set) var folders: Set<String> = []
-    /// The files that git tracks, or that `sources` names. They are never taken for output or data.
-    package private(set) var certain: Set<String> = []
+    /// What the listing has shown about the files.
+    package var evidence: [String: FileEvidence] = [:]
     private var isProjectCut = false
 
     package init() {}
 
     /// Whether files were left out, because there are too many.
     package var isFull: Bool { isProjectCut || files.count >= ProjectSources.maxFiles }
-
-    /// Whether a file's name suggests that a person has written it.
-    package static func isHandWritten(_ path: String) -> Bool {
-        let ending = File.split(path).name.split(separator: ".").last ?? ""
-        return NodeTemplate.isCode(path) || NodeTemplate.isSettings(path) || buildEndings.contains(ending)
-    }
 
     /// Whether a folder with these entries is a compiler's cache or a virtual environment.
     static func isCache(_ names: [String]) -> Bool { names.contains("CACHEDIR.TAG") || names.contains("pyvenv.cfg") }
@@ -36,7 +24,7 @@ package struct SourceTree {
     static func mayHoldSources(_ path: String) -> Bool {
         let (parent, name) = File.split(path)
         guard NodeName.number(ofName: name) != nil else {
-            return ![".git", ".supervisor", "node_modules", "__pycache__", Layout.failedRunsName].contains(name)
+            return !([".git", ".supervisor", Layout.failedRunsName] + NameHint.packageFolders).contains(name)
         }
         // `conf/node-1` is the user's.
         return ["\(path)/\(NodeTemplate.idFile)", "\(parent)/.supervisor"].allSatisfy { (try? FileInfo(at: $0)) == nil }
@@ -53,9 +41,6 @@ package struct SourceTree {
     package func hasChanged(again paths: Set<String>) -> Bool {
         paths.contains { files[$0] != (try? FileInfo(at: $0, followingLinks: true)) }
     }
-
-    /// Whether both moments have the same files, with the same sizes and times.
-    package func hasSameFiles(as other: SourceTree) -> Bool { files == other.files }
 
     /// Adds one file, which need not exist, or the names in one folder.
     ///
@@ -76,7 +61,8 @@ package struct SourceTree {
         files[root] = nil
         walk(root) { path, info in
             !NodeTemplate.isWrittenByNodes(File.split(path).name)
-                && (info.kind == .folder || !isNode || Self.isHandWritten(path) || info.mode & 0o111 != 0)
+                && (info.kind == .folder || !isNode || NameHint(path).isHandWritten || NameHint(path).isProgram
+                    || info.mode & 0o111 != 0)
         }
     }
 
@@ -87,7 +73,7 @@ package struct SourceTree {
             files[path] = info?.kind == .regular ? info : try? FileInfo(at: path)
             addFolders(from: File.split(path).folder, upTo: project.root)
         }
-        certain = project.tracked.union(certain)
+        for path in project.tracked { evidence[path, default: []].insert(.tracked) }
         isProjectCut = !project.isComplete
     }
 
@@ -105,8 +91,7 @@ package struct SourceTree {
         }
         files = named.files.merging(files) { new, _ in new }
         folders.formUnion(named.folders)
-        certain.reserveCapacity(files.count)
-        certain.formUnion(named.files.keys)
+        for path in named.files.keys { evidence[path, default: []].insert(.declared) }
     }
 
     /// Follows symbolic links, except those that lead back to a folder above.
@@ -116,7 +101,7 @@ package struct SourceTree {
             above.isEmpty || !Self.isCache(names)
         else { return }
         folders.insert(folder)
-        for name in names where !isFull && !NodeTemplate.isLitter(name) {
+        for name in names where !isFull && NameHint(name) != .litter {
             let path = Directory.path(of: name, in: folder)
             guard let info = try? FileInfo(at: path, followingLinks: true), isWanted(path, info) else { continue }
             if info.kind == .folder, Self.mayHoldSources(path) { walk(path, above: above + [real], isWanted: isWanted) }

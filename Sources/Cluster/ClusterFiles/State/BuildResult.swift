@@ -9,9 +9,9 @@ package enum BuildResult {
 
     private static func pathOfSuccess(in layout: Layout) -> String { "\(layout.stateFolder)/.built.tmp" }
 
-    /// Returns when a build has last succeeded, in milliseconds since 1970; nil if none is recorded.
-    package static func lastSuccess(in layout: Layout) -> Int64? {
-        try? FileInfo(at: pathOfSuccess(in: layout)).modifiedMilliseconds
+    /// Returns when a build has last succeeded; nil if none is recorded.
+    package static func lastSuccess(in layout: Layout) -> Timestamp? {
+        try? Timestamp(milliseconds: FileInfo(at: pathOfSuccess(in: layout)).modifiedMilliseconds)
     }
 
     /// Records why the build has failed, or with nil that it has succeeded. Does nothing where there is no cluster.

@@ -14,7 +14,7 @@ extension ClusterRecord {
             configurations.append(text)
         }
         // The same holds for their inputs, apart from each node's own `.env`.
-        var inputs: [[String: Fingerprint]] = []
+        var inputs: [RecordedInputs] = []
         for case let shared? in nodes.lazy.map(\.sharedInputs) where !inputs.contains(shared) { inputs.append(shared) }
         return [
             "schema": .integer(Self.schema), "version": .string(version), "directory": .string(directory),
@@ -23,7 +23,9 @@ extension ClusterRecord {
             "page": page?.json ?? .null,
             "hosts": .optional(hosts?.base, JSONValue.integer), "configurations": .strings(configurations),
             "set_up": .bool(isSetUp),
-            "inputs": .array(inputs.map { .variables($0.mapValues(\.text)) }),
+            "inputs": .array(
+                inputs.map { .variables(Dictionary($0.map { ($0.text, $1.text) }) { first, _ in first }) }
+            ),
         ]
     }
 }
@@ -33,9 +35,9 @@ extension PageRecord {
 }
 
 extension NodeRecord {
-    fileprivate var sharedInputs: [String: Fingerprint]? { inputs?.filter { $0.key != NodeTemplate.settingsFile } }
+    fileprivate var sharedInputs: RecordedInputs? { inputs?.filter { $0.key != .dotEnv } }
 
-    fileprivate func json(among configurations: [String], _ shared: [[String: Fingerprint]]) -> JSONValue {
+    fileprivate func json(among configurations: [String], _ shared: [RecordedInputs]) -> JSONValue {
         var members: JSONObject = [
             "name": .string(name), "number": .integer(number), "port": .integer(port),
             "private": .bool(isPrivateByRequest), "folder": folder.json, "process": process?.json ?? .null,
@@ -45,9 +47,10 @@ extension NodeRecord {
             "membership": .string(membership.rawValue),
             "configuration": .optional(configuration.flatMap(configurations.firstIndex), JSONValue.integer),
             "inputs": .optional(sharedInputs.flatMap(shared.firstIndex), JSONValue.integer),
-            "dot_env": .optional(inputs?[NodeTemplate.settingsFile]?.text, JSONValue.string),
+            "dot_env": .optional(inputs?[.dotEnv]?.text, JSONValue.string),
         ]
         members["working_directory"] = workingDirectory.map(JSONValue.string)
+        if isMarked { members["keep_data"] = true }
         if isDone { members["done"] = true }
         return aliases.json(addedTo: members)
     }
@@ -128,7 +131,9 @@ extension ClusterRecord {
         nodes = []
         let configurations = try reader.optional("configurations", reader.strings) ?? []
         let inputs = try (reader.optional("inputs", reader.objects) ?? []).map { files throws(DocumentError) in
-            try files.variables().mapValues(Fingerprint.init(text:))
+            RecordedInputs(
+                uniqueKeysWithValues: try files.variables().map { (InputName(text: $0), InputState(text: $1)) }
+            )
         }
         for node in try reader.objects("nodes") { nodes.append(try NodeRecord(node, configurations, inputs)) }
         if reader.has("faults") { faults = try Faults(try reader.object("faults")) }
@@ -149,7 +154,7 @@ extension PageRecord {
 }
 
 extension NodeRecord {
-    fileprivate init(_ reader: FieldReader, _ configurations: [String], _ shared: [[String: Fingerprint]])
+    fileprivate init(_ reader: FieldReader, _ configurations: [String], _ shared: [RecordedInputs])
         throws(DocumentError)
     {
         number = try reader.integer("number", in: 1...1_000)
@@ -158,6 +163,7 @@ extension NodeRecord {
         aliases = try NodeAliases(reader)
         workingDirectory = try reader.optional("working_directory", reader.string)
         isDone = try reader.optional("done", reader.bool) ?? false
+        isMarked = try reader.optional("keep_data", reader.bool) ?? false
         port = try reader.integer("port", in: 1...65_535)
         isPrivateByRequest = try reader.bool("private")
         folder = try FolderIdentity(ofNode: reader)
@@ -172,7 +178,7 @@ extension NodeRecord {
             configurations.dropFirst($0).first
         }
         inputs = try reader.optionalInteger("inputs").flatMap { shared.dropFirst($0).first }
-        inputs?[NodeTemplate.settingsFile] = try reader.optional("dot_env", reader.string).map(Fingerprint.init(text:))
+        inputs?[.dotEnv] = try reader.optional("dot_env", reader.string).map(InputState.init)
     }
 }
 

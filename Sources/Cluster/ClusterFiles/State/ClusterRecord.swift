@@ -130,6 +130,8 @@ package struct NodeRecord: Equatable, Sendable {
     package var workingDirectory: String?
     /// Whether the node is a job whose latest run has succeeded.
     package var isDone = false
+    /// Whether the node has the mark of `keep_data`.
+    package var isMarked = false
     package var port: Int
     /// Whether the node was added with `--private`, whatever the configuration says.
     package var isPrivateByRequest: Bool
@@ -147,7 +149,7 @@ package struct NodeRecord: Equatable, Sendable {
     /// nil in records of earlier releases.
     package var configuration: String?
     /// The files and variables that the node's latest process started with; nil in the state of earlier releases.
-    package var inputs: [String: Fingerprint]?
+    package var inputs: RecordedInputs?
 
     package init(
         number: Int,

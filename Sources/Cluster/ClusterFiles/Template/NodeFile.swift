@@ -24,12 +24,12 @@ package struct NodeFile: Equatable, Sendable {
     package var roster: NodeRoster?
 
     /// Whether a change of it in the user's running node-1 is an edit, and not data that the program has written.
-    package var isSource: Bool { isCode || roster != nil || NodeTemplate.isSettings(path, amongData: true) }
+    package var isSource: Bool { isCode || roster != nil || NameHint(path) == .settings }
 
     /// Whether it is a part of the program, and not data that the program might write.
     package var isCode: Bool {
         // On exFAT and on drives of Windows, every file is executable.
-        record != nil && (NodeTemplate.isCode(path) || mode & 0o111 != 0 && !path.hasSuffix(".json"))
+        record != nil && (NameHint(path).isProgram || mode & 0o111 != 0 && !path.hasSuffix(".json"))
     }
 
     /// - Throws: EEXIST if anything has its name.

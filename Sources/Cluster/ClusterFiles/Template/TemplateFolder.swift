@@ -66,7 +66,7 @@ package struct TemplateFolder: Sendable {
         let takesData = interest == .edits || !walk.isNode
         let counts = { (file: TemplateWalk.Entry) in
             !NodeTemplate.isWrittenByNodes(file.path)
-                && (takesData || NodeTemplate.isCode(file.path) || NodeTemplate.isSettings(file.path, amongData: true)
+                && (takesData || NameHint(file.path).isProgramOrSettings
                     || file.info.mode & 0o111 != 0)
         }
         return walk.entries.filter(counts) == versions.filter(counts) && (walk.isNode || walk.structure == structure)

@@ -63,7 +63,7 @@ struct TemplateWalk {
             throw problem(folder, "folders are nested deeper than \(Self.maxDepth) levels; does a link lead back?")
         }
         let names = try reading { () throws(SystemCallError) in try Directory.list("\(root)/\(folder)") }
-        for name in names where !NodeTemplate.isLitter(name) {
+        for name in names where NameHint(name) != .litter {
             let path = folder.isEmpty ? name : "\(folder)/\(name)"
             if isNode, NodeTemplate.isLog(path) { continue }
             if let target = keptLink(at: path) {
@@ -109,10 +109,10 @@ struct TemplateWalk {
     private func leadsToOutsideData(_ path: String) -> Bool {
         guard let place = try? Directory.canonicalPath("\(root)/\(path)"), let info = try? FileInfo(at: place),
             let inside = try? Directory.canonicalPath(root), !"\(place)/".hasPrefix("\(inside)/"),
-            !path.split(separator: "/").contains("node_modules")
+            !NameHint.isInPackage(path)
         else { return false }
         return switch info.kind {
-        case .regular: !NodeTemplate.isCode(path) && info.mode & 0o111 == 0
+        case .regular: !NameHint(path).isProgram && info.mode & 0o111 == 0
         case .folder: (try? FileInfo(at: "\(place)/pyvenv.cfg")) == nil
         case .special, .symbolicLink: false
         }

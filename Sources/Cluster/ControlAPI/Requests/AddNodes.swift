@@ -78,6 +78,8 @@ package struct NodeNames: Equatable, Sendable {
     /// The nodes whose running processes an update replaces.
     package var restarted: [String]
     package var keptPools: [KeptPool]
+    /// Sentences for the user: which jobs run and why, and which nodes wait for them.
+    package var notes: [String] = []
 
     package init(
         _ names: [String],
@@ -100,6 +102,7 @@ package struct NodeNames: Equatable, Sendable {
         takenBack = try fields.optional("taken_back", fields.strings) ?? []
         restarted = try fields.optional("restarted", fields.strings) ?? []
         keptPools = try fields.keptPools()
+        notes = try fields.optional("notes", fields.strings) ?? []
     }
 
     package var json: JSONValue {
@@ -107,6 +110,7 @@ package struct NodeNames: Equatable, Sendable {
             "nodes": .array(names.map(JSONValue.string)), "skipped": .array(skipped.map(JSONValue.string)),
         ]
         if !takenBack.isEmpty { document["taken_back"] = .array(takenBack.map(JSONValue.string)) }
+        if !notes.isEmpty { document["notes"] = .strings(notes) }
         if !restarted.isEmpty { document["restarted"] = .strings(restarted) }
         if !keptPools.isEmpty { document["kept_pools"] = .array(keptPools.map(\.json)) }
         return .object(document)
@@ -160,6 +164,8 @@ package struct DownResult: Equatable, Sendable {
     package var killed: [String] = []
     /// The nodes that have crashed while they were stopping.
     package var crashed: [String] = []
+    /// The nodes that stay because of `keep_data`.
+    package var kept: [String] = []
 
     package init(stopped: [String], left: [String], failed: [String] = []) {
         self.stopped = stopped
@@ -173,14 +179,17 @@ package struct DownResult: Equatable, Sendable {
         left = try fields.strings("left")
         failed = try fields.optional("failed", fields.strings) ?? []
         killed = try fields.optional("killed", fields.strings) ?? []
+        kept = try fields.optional("kept", fields.strings) ?? []
         crashed = try fields.optional("crashed", fields.strings) ?? []
     }
 
     package var json: JSONValue {
-        [
-            "stopped": .array(stopped.map(JSONValue.string)), "left": .array(left.map(JSONValue.string)),
-            "failed": .array(failed.map(JSONValue.string)), "killed": .array(killed.map(JSONValue.string)),
-            "crashed": .array(crashed.map(JSONValue.string)),
+        var members: JSONObject = [
+            "stopped": .strings(stopped), "left": .strings(left), "failed": .strings(failed),
+            "killed": .strings(killed),
+            "crashed": .strings(crashed),
         ]
+        if !kept.isEmpty { members["kept"] = .strings(kept) }
+        return .object(members)
     }
 }

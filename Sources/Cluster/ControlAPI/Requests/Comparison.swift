@@ -27,6 +27,7 @@ package struct Comparison: Equatable, Sendable {
         package var name: String
         package var role: String?
         package var isJob = false
+        package var keepsData = false
         /// What has changed since the node was started.
         package var outOfDate: [String]
         /// What its latest requested start has brought up to date.
@@ -91,9 +92,15 @@ package struct Comparison: Equatable, Sendable {
     package var paths: [String] = []
     /// The nodes were seen to write to these files outside their folders.
     package var written: [String] = []
+    /// The commands name these files, which have appeared while the nodes ran, and so count as their data.
+    package var outputs: [String] = []
+    /// These words of the commands may name files, but the daemon could not follow them.
+    package var unresolved: [String] = []
     /// The values of the key `sources`, and whether any node has none.
     package var sources: [[String]] = []
     package var guessesSources = false
+
+    package var outOfDate: Set<String> { Set(nodes.flatMap(\.outOfDate)) }
 
     package init(file: String, configuredNodes: Int, template: String, build: [String]?, buildSeconds: Double) {
         self.file = file
@@ -114,6 +121,8 @@ package struct Comparison: Equatable, Sendable {
         buildSeconds = try fields.double("build_seconds")
         paths = try fields.strings("paths")
         written = try fields.optional("written", fields.strings) ?? []
+        outputs = try fields.optional("outputs", fields.strings) ?? []
+        unresolved = try fields.optional("unresolved", fields.strings) ?? []
         sources = try (fields.optional("sources", fields.objects) ?? []).map { key throws(DocumentError) in
             try key.strings("patterns")
         }
@@ -133,6 +142,7 @@ package struct Comparison: Equatable, Sendable {
             compared.variables = try node.optional("variables", node.strings) ?? []
             compared.changedVariables = try node.optional("changed_variables", node.strings) ?? []
             compared.areVariablesKnown = try node.optional("variables_known", node.bool) ?? true
+            compared.keepsData = try node.optional("keep_data", node.bool) ?? false
             compared.isJob = try node.optional("job", node.bool) ?? false
             compared.guessedSince = try node.optionalInteger("guessed_since_ms", in: 0...Int.max)
             return compared
@@ -149,6 +159,7 @@ package struct Comparison: Equatable, Sendable {
             if !node.variables.isEmpty { members["variables"] = .strings(node.variables) }
             if !node.changedVariables.isEmpty { members["changed_variables"] = .strings(node.changedVariables) }
             if !node.areVariablesKnown { members["variables_known"] = false }
+            if node.keepsData { members["keep_data"] = true }
             if node.isJob { members["job"] = true }
             members["guessed_since_ms"] = node.guessedSince.map(JSONValue.integer)
             members["role"] = node.role.map(JSONValue.string)
@@ -159,6 +170,7 @@ package struct Comparison: Equatable, Sendable {
             "configured_nodes": .integer(configuredNodes), "template": .string(template),
             "build": .optional(build, JSONValue.strings), "build_seconds": .seconds(buildSeconds),
             "nodes": .array(nodes), "paths": .strings(paths),
+            "outputs": .strings(outputs), "unresolved": .strings(unresolved),
             "written": .strings(written), "guesses_sources": .bool(guessesSources),
             "sources": .array(sources.map { ["patterns": .strings($0)] }),
         ]

@@ -13,6 +13,10 @@ package struct NodeStatus: Equatable, Sendable {
     package var isJob = false
     /// Whether the latest run of a job has succeeded.
     package var isDone = false
+    /// Whether `keep_data` protects its folder.
+    package var keepsData = false
+    /// Whether the node is a job that runs only when a request names it.
+    package var runsOnRequest = false
     /// What the hook `init` has printed for the node; nil without one.
     package var id: String?
     /// The name that the node has in Maelstrom's protocol, such as `n2`; nil if it does not speak that.
@@ -98,6 +102,8 @@ package struct NodeStatus: Equatable, Sendable {
         role = try fields.optional("role", fields.string)
         index = try fields.optionalInteger("index")
         isJob = try fields.optional("job", fields.bool) ?? false
+        keepsData = try fields.optional("keep_data", fields.bool) ?? false
+        runsOnRequest = try fields.optional("on_request", fields.bool) ?? false
         isDone = try fields.optional("done", fields.bool) ?? false
         published = try fields.publishedPorts()
         waitsFor = try fields.optional("waits_for", fields.strings) ?? []
@@ -168,6 +174,8 @@ package struct NodeStatus: Equatable, Sendable {
         members["traffic"] = JSONValue.optional(traffic, \.json)
         members["role"] = role.map(JSONValue.string)
         members["index"] = index.map(JSONValue.integer)
+        if keepsData { members["keep_data"] = true }
+        if runsOnRequest { members["on_request"] = true }
         members["job"] = isJob ? .bool(true) : .none
         members["done"] = isJob ? .bool(isDone) : .none
         if !published.isEmpty { members["published"] = .publishedPorts(published) }

@@ -48,7 +48,9 @@ extension ControlServer {
         let (nodes, answer) = try select(name, reply)
         if RoleName.isValid(name) { throw needOfNode(inPlaceOf: name, nodes) }
         let isForced = try request.flag("force")
-        cluster.requests.remove(nodes, keepingFolders: try request.keeps(), isForced: isForced, done: answer)
+        let keeps = try request.keeps()
+        if !isForced, !keeps { try cluster.marks.checkRemoval(of: nodes) }
+        cluster.requests.remove(nodes, keepingFolders: keeps, isForced: isForced, done: answer)
     }
 
     func reset(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
@@ -64,12 +66,19 @@ extension ControlServer {
             throw APIError(.conflict, "power cuts need `power_cuts: true` or `wire: all` in cluster.yaml")
         }
         if reset.size != nil { try requireCopy() }
+        if let node = cluster.marks.protectedNodes().first {
+            throw APIError(
+                .conflict,
+                "a reset would empty \(node.name), which `keep_data` protects; nothing was changed"
+            )
+        }
         try cluster.reset(reset) { reply($0.map(\.json)) }
     }
 
     /// - Parameter answer: called when everything is stopped, before open streams end.
-    func goDown(keepingData: Bool, answer: @escaping (DownResult) -> Void) {
-        cluster.shutdown.request(keepingData: keepingData) { [eventStreams, logStreams] result in
+    func goDown(keepingData: Bool, withVolumes: Bool = false, answer: @escaping (DownResult) -> Void) {
+        cluster.shutdown.request(keepingData: keepingData, withVolumes: withVolumes) {
+            [eventStreams, logStreams] result in
             // The last events come before the answer, with which a command may exit.
             eventStreams.turnEnded()
             answer(result)

@@ -188,7 +188,10 @@ final class ControlServer: ConnectionDelegate {
             let call = network.traps.unreportedCall(in: name)
             let answer: JSONValue = ["released": .bool(network.traps.release(name))]
             reply(.success(call.map { answer.adding("delayed", $0.json) } ?? answer))
-        case .down: goDown(keepingData: try request.keeps()) { reply(.success($0.json)) }
+        case .down:
+            goDown(keepingData: try request.keeps(), withVolumes: try request.flag("volumes")) {
+                reply(.success($0.json))
+            }
         case .metrics:
             status.ofCluster { [self] status in
                 let text = Metrics.text(of: status, events: parts.events.count, logReaders: logStreams.count)

@@ -58,7 +58,7 @@ final class StatusReport {
         let names = nodes.filter(\.driver.isOutdated).map(\.name)
         if names.isEmpty { return nil }
         return "messages, --rate, --drop and --silent need a newer program than that of \(ReadableText.few(names)); "
-            + "start it with: supervisor restart all --rolling"
+            + Advice.restartServers(among: nodes, option: "rolling").offered("start it with")
     }
 
     /// Names the built-in nodes that have outlived an upgrade from 0.21.0 or earlier; nil if there are none.
@@ -70,7 +70,8 @@ final class StatusReport {
         if old.isEmpty { return nil }
         return
             "the program of \(ReadableText.few(old.map(\.name))) is of an earlier release, which guards its pool neither "
-            + "against edits nor against other clusters. Replace it with:\n" + "supervisor restart all --rolling"
+            + "against edits nor against other clusters\n"
+            + Advice.restartServers(among: nodes, option: "rolling").offered("Replace it with")
     }
 
     /// Names the nodes of one role that have separate hosts, and yet the same host name; nil if there are none.

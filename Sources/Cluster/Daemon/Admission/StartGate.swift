@@ -23,8 +23,6 @@ final class StartGate {
     let reconsider: () -> Void
     /// False once the cluster is going down.
     var isOpen = true
-    /// The restarted stores, by number. They get their process even then, because apps have yet to save to them.
-    var awaitedByUsers: Set<Int> = []
 
     init(_ nodes: NodeRegistry, _ loop: EventLoop, reconsider: @escaping () -> Void) {
         self.nodes = nodes
@@ -83,7 +81,8 @@ final class StartGate {
 
     private func mayStart(_ node: Node) -> Bool {
         if held.contains(where: { $0 === node }) { return false }
-        let isAllowed = isOpen || awaitedByUsers.contains(node.number)
+        // A restarting store gets its process even during a shutdown, because apps have yet to save to it.
+        let isAllowed = isOpen || node.returnDeadline != nil
         switch isAllowed && exiting.isEmpty && areMovesOver ? nodes.admission.decision(on: node) : .wait {
         case .start: return true
         case .wait: return false

@@ -18,6 +18,10 @@ struct Drift {
     var files = FileChanges()
     /// The node's program uses these files and folders.
     var paths: [String] = []
+    /// The command names these files, and they have appeared while a node ran.
+    var outputs: [String] = []
+    /// The scan could not follow these words of the command.
+    var unresolved: [String] = []
     /// The inherited variables that a restart would change. The program may not read them, so they cause none.
     var variables: [String] = []
 
@@ -54,6 +58,7 @@ final class Comparer {
         seen = (try? FileInfo(at: layout.configFile, followingLinks: true), applied.current, applied.current)
     }
 
+    private var data: FolderData { FolderData(layout: layout) }
     private var file: String { layout.file ?? "cluster.yaml" }
 
     // MARK: Reading
@@ -71,7 +76,9 @@ final class Comparer {
         var plan = try store.loadPlan(variables: environment)
         plan.hostBlock = current.plan.hostBlock
         let isSame = plan == current.plan && environment == current.environment
-        return isSame ? current : Configuration(plan, environment: environment)
+        let latest = isSame ? current : Configuration(plan, environment: environment)
+        latest.renames = RoleRenames(of: nodes.all, in: plan, layout) { !data.entries(of: $0.lastSettings).isEmpty }
+        return latest
     }
 
     /// Throws if the daemon cannot give a configuration to these nodes, while the others stay as they are.
@@ -127,7 +134,7 @@ final class Comparer {
         }
         return try some.map { node throws(APIError) in
             var drift = Drift(node: node, wanted: node.wanted(by: latest))
-            guard latest.plan.describes(node.planned) else { return drift }
+            guard latest.plan.describes(drift.wanted) else { return drift }
             let stored = StoredNode(settings: drift.wanted, folder: node.folder)
             drift.files = try store.changedFiles(
                 of: stored,
@@ -138,50 +145,54 @@ final class Comparer {
             let start = node.started ?? Node.Start(settings: node.planned, configuration: node.configuration)
             if start.settings != drift.wanted || start.configuration.plan != latest.plan {
                 drift.keys = try withAPIError(.configuration, layout.configFile) {
-                    try drift.wanted.filled(among: members(by: latest))
-                        .keys(needingRestartAfter: try start.settings.filled(among: members(by: start.configuration)))
+                    let new = try drift.wanted.filled(among: members(by: latest))
+                    let old = try start.settings.filled(among: members(by: start.configuration))
+                    return (new.isJob ? latest.renames.undone(in: new, towards: old) : new).keys(
+                        needingRestartAfter: old
+                    )
                 }
             }
             compareInputs(of: &drift, with: start, in: latest)
+            if drift.wanted.isJob { drift.narrowToJob(startedWith: start.settings, in: layout) }
             return drift
         }
     }
 
     private func compareInputs(of drift: inout Drift, with start: Node.Start, in latest: Configuration) {
-        let mapped = ledger[drift.node.number].mapped
-        var now = platform.inputs(of: drift.wanted, environment: latest.environment)
-        var before = start.inputs
-        for (name, input) in now where input.mayBeData {
+        let (wanted, mapped) = (drift.wanted, ledger[drift.node.number].mapped)
+        var now = platform.inputs(of: wanted, environment: latest.environment)
+        var before = wanted.isJob ? drift.node.inputsOfLastRun(asOf: wanted, now, latest.renames) : start.inputs
+        for (name, input) in now.all where input.mayBeData {
             // One node may have created the file before this node started, so the records of all nodes count.
-            let isOutput = before?[name] == nil || nodes.all.contains { $0.started?.inputs?[name] == .output }
-            guard isOutput || mapped.written.contains(input.path ?? "") else { continue }
-            now[name] = nil
+            let isOutput =
+                before?[name] == nil && input.kind == .unknown
+                || nodes.all.contains { $0.started?.inputs?[name] == .output }
+            guard let path = input.path, isOutput || mapped.written.contains(path) else { continue }
+            if input.state.exists, before?[name] != nil { drift.outputs.append(path) }
+            now.all[name] = nil
             before?[name] = nil
         }
-        let followsMappings = drift.wanted.sources == nil || drift.wanted.hooks.build != nil
-        drift.paths = now.values.compactMap(\.path) + (followsMappings ? mapped.paths : [])
+        let followsMappings = !wanted.isJob && (wanted.sources == nil || wanted.hooks.build != nil)
+        let named = Set(now.all.values.compactMap(\.path))
+        drift.paths = Array(named.union(now.watched)) + (followsMappings ? mapped.paths : [])
+        drift.unresolved = Array(now.unresolved)
         drift.variables = NodeEnvironment(inherited: drift.node.environment).names(
             differingIn: latest.environment,
-            for: (try? drift.wanted.withVariablesOfFiles(in: layout, inheriting: latest.environment)) ?? drift.wanted
+            for: (try? wanted.withVariablesOfFiles(in: layout, inheriting: latest.environment)) ?? wanted
         )
-        .filter { now["$\($0)"] == nil && before?["$\($0)"] == nil }
-        drift.missing = now.filter { name, input in
-            input.fingerprint == .missing
-                && (name == drift.wanted.worker.command.first || before?[name] ?? .missing != .missing)
-        }.keys.sorted()
-        // Another command, or other `sources`, have other inputs, which need no mention.
-        guard let before, !drift.keys.contains("command"), !drift.keys.contains("sources") else { return }
-        var changed = Array(before.filter { $1 != .output && $1 != now[$0]?.fingerprint }.keys)
-        // An edit that imports a further file is named by the file that was edited.
-        let edited = changed.filter { now[$0] != nil }
-        if edited.isEmpty { changed += now.keys.filter { before[$0] == nil } }
-        drift.inputs = (edited.isEmpty ? changed : edited).map { name in
-            name.hasPrefix("../") ? String(name.dropFirst(3)) : name.hasPrefix("/") ? layout.name(of: name) : name
+        .filter { now.all[.variable($0)] == nil && before?[.variable($0)] == nil }
+        drift.missing = now.all.filter { name, input in
+            input.state == .missing && (name.text == wanted.worker.command.first || before?[name]?.exists == true)
+        }.keys.map(\.text).sorted()
+        // Another command, or other `sources` of a server, have other inputs, which need no mention.
+        guard let before, !drift.keys.contains("command"), wanted.isJob || !drift.keys.contains("sources") else {
+            return
         }
-        guard followsMappings, !mapped.changed.isEmpty else { return }
+        drift.inputs = now.changes(since: before).map(\.text).map { name in
+            name.hasPrefix("/") ? layout.name(of: name) : String(name.trimmingPrefix("../"))
+        }
         // A file that the command names was compared above, with a fingerprint from the node's very start.
-        let named = Set(now.values.compactMap(\.path))
-        drift.inputs += mapped.changed.filter { !named.contains($0) }.map(layout.name)
+        if followsMappings { drift.inputs += mapped.changed.filter { !named.contains($0) }.map(layout.name) }
     }
 
     /// Compares all nodes with the files, and notes in the ledger what is out of date.
@@ -202,6 +213,7 @@ final class Comparer {
             let exact = isExact ? try? read(in: shell, isExact: true) : nil
             latest = if let exact { exact } else { try read(in: shell, isExact: false) }
             try check(latest, for: nodes.all)
+            try data.check(latest, for: nodes.all, among: nodes.all)
             // A build may follow and write the same libraries again, so their present content has to be known.
             if isExact, withNodes || latest.plan.hooks.build != nil { observe(nodes.all) }
             if withNodes {
@@ -226,6 +238,8 @@ final class Comparer {
         comparison.written = Set(nodes.all.flatMap { ledger[$0.number].mapped.written }).sorted()
         comparison.settings = unappliedKeys(of: latest)
         comparison.paths = Set(drifts.flatMap(\.paths)).sorted()
+        comparison.outputs = Set(drifts.flatMap(\.outputs)).subtracting(comparison.paths).sorted()
+        comparison.unresolved = Set(drifts.flatMap(\.unresolved)).sorted()
         comparison.nodes = drifts.map { note($0, withLists: withLists) }
         return comparison
     }
@@ -247,20 +261,21 @@ final class Comparer {
         ledger[node.number].outOfDate = reasons
         var compared = Comparison.Node(
             name: node.name,
-            role: node.planned.role?.name,
+            role: drift.wanted.role?.name,
             outOfDate: reasons,
             changed: ledger[node.number].renewal.reasons,
             kept: drift.files.kept,
-            oldLists: withLists && !node.planned.traits.discoversPeers
+            oldLists: withLists && !node.isJob && !node.planned.traits.discoversPeers
                 ? lacking.files.rendered.incidental.map(\.path) : []
         )
         compared.isJob = node.planned.isJob
+        compared.keepsData = node.keepsData
         compared.changedVariables = ledger[node.number].renewal.variables
         guard keepsProcess(node) || node.state == .failed || node.hasFinished, !node.planned.traits.comesWithSupervisor
         else { return compared }
-        compared.variables = node.isDone ? [] : drift.variables
+        compared.variables = node.isJob ? [] : drift.variables
         compared.areVariablesKnown = !node.hasProcess || node.started?.isOfEarlierDaemon == false
-        if drift.wanted.sources == nil {
+        if drift.wanted.sources == nil, !drift.wanted.runsOnRequest {
             compared.guessedSince = (node.started?.time ?? (node.isDone ? node.history.exitedAt : nil)).map {
                 Int($0.milliseconds)
             }
@@ -271,12 +286,23 @@ final class Comparer {
     private func keepsProcess(_ node: Node) -> Bool { nodes.activity(of: node) == .running }
 
     private func unappliedKeys(of latest: Configuration) -> [String] {
-        var inUse = [applied.current]
-        for node in nodes.all where latest.plan.describes(node.planned) {
-            let configuration = (keepsProcess(node) ? node.started?.configuration : nil) ?? node.configuration
-            if !inUse.contains(where: { $0 === configuration }) { inUse.append(configuration) }
+        let users = Dictionary(grouping: nodes.all.filter { latest.plan.describes($0.planned) }) {
+            ObjectIdentifier(inUse(by: $0))
         }
-        return Set(inUse.flatMap(latest.keys)).sorted()
+        // The keys of a role or an override are in force once their own nodes have them.
+        func keys(of configuration: Configuration, for nodes: [Node]) -> [String] {
+            latest.keys(differingFrom: configuration).filter { key in
+                let parts = key.split(separator: ".").map(String.init)
+                guard parts.count > 1, ["roles", "overrides"].contains(parts[0]) else { return true }
+                return nodes.contains { $0.role == parts[1] || $0.name == parts[1] }
+            }
+        }
+        return Set(keys(of: applied.current, for: []) + users.values.flatMap { keys(of: inUse(by: $0[0]), for: $0) })
+            .sorted()
+    }
+
+    private func inUse(by node: Node) -> Configuration {
+        (keepsProcess(node) ? node.started?.configuration : nil) ?? node.configuration
     }
 
     /// Returns the name of the configuration file if it is invalid, or if some of its settings are not in force.

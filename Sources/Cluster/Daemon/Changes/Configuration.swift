@@ -12,6 +12,8 @@ import ClusterConfig
 final class Configuration {
     let plan: ClusterPlan
     let environment: [String: String]
+    /// The renamed roles of existing nodes, as of the latest reading.
+    var renames = RoleRenames()
     /// The plan for the state file.
     lazy var text = plan.yaml
 

@@ -17,12 +17,14 @@ struct Update {
     let saver: StateSaver
     let events: EventLog
     let ledger: ChangeLedger
+    let data: FolderData
 
     /// Prepares a `start` or a `restart`. Without `--update`, the nodes keep their settings.
     func prepareStart(of chosen: [Node], isRequested: Bool, shell: [String: String]?) throws(APIError) {
         guard isRequested, !chosen.isEmpty else { return try keepSettings(of: chosen) }
         let latest = try comparer.read(in: shell, isExact: true)
         try comparer.check(latest, for: chosen)
+        try data.check(latest, for: chosen, among: nodes.all)
         try store.reloadTemplates(of: latest.plan, for: .edits)
         comparer.observe(chosen)
         let own = try comparer.compare(chosen, with: latest)
@@ -64,7 +66,10 @@ struct Update {
             .configuration,
             "the command needs \(drift.missing[0]), which is not there; nothing was restarted. "
                 + (drift.keys.contains("command")
-                    ? "Make it, or correct the command" : "If it is not needed: supervisor restart all")
+                    ? "Make it, or correct the command"
+                    : Advice.restart(drifts.filter { !$0.missing.isEmpty }.map(\.node), of: nodes.all.count).offered(
+                        "If it is not needed"
+                    ))
         )
     }
 
@@ -107,12 +112,12 @@ struct Update {
     /// Copies the template's changes into the folders of stopped nodes. For a running node it only records a pending
     /// delivery, which ``deliverFiles(to:)`` carries out after the node's processes have exited.
     private func deliver(_ drifts: [Drift], isRequested: Bool) throws(APIError) {
-        // Clones of the user's node-1 are there to run what it runs.
+        // Clones of the user's node-1 are there to run what it runs. A job with old files would have to run once more.
         let takesAll = isRequested || applied.current.plan.original != nil
         let haveMoved = drifts.contains { $0.wanted.leavesPorts(of: $0.node.settings) }
         for var drift in drifts {
             let (node, differing) = (drift.node, drift.files.paths)
-            let isComplete = takesAll || ledger[node.number].delivery?.isComplete == true
+            let isComplete = takesAll || node.isJob || ledger[node.number].delivery?.isComplete == true
             let takesAny = isComplete || haveMoved || drift.files.hasOtherPort
             if !isComplete { drift.files = takesAny ? drift.files.rendered : FileChanges() }
             if !node.hasProcesses {

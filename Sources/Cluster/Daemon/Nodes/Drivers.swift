@@ -110,7 +110,11 @@ final class Drivers {
         // The protocol cannot tell a running node that `add` or `remove` has changed the cluster.
         let members = nodes.all.map(\.number)
         if piped.values.contains(where: { $0.members ?? members != members }) {
-            status.notes.append("some nodes have an outdated list of node_ids; update it with: supervisor restart all")
+            status.notes.append(
+                Advice.restartServers(among: nodes.all).offered(
+                    "some nodes have an outdated list of node_ids; update it with"
+                )
+            )
         }
     }
 }

@@ -32,7 +32,9 @@ extension Node {
         status.role = planned.role?.name
         status.index = planned.role?.index
         status.isJob = settings.isJob
+        status.runsOnRequest = planned.runsOnRequest
         status.isDone = isDone
+        status.keepsData = keepsData
         status.published = settings.published
         status.host = settings.host
         status.nat = settings.place.nat
@@ -103,7 +105,10 @@ extension Node {
             keepsFolder: keepsFolder
         )
         record.aliases = aliases
+        // The role has to be one of the recorded configuration. After a crash, the next daemon repeats the rename.
+        if planned.role != nil { record.role = lastSettings.role ?? planned.role }
         record.isDone = isDone
+        record.isMarked = isMarked
         if settings.worker.directory != nil { record.workingDirectory = settings.workingDirectory }
         // Membership matters only to hooks and roles. Without them, a constant saves a write when the nodes get ready.
         record.membership = planned.hooks.commands.isEmpty && planned.role == nil ? .member : membership

@@ -41,6 +41,7 @@ final class Node {
         unowned let platform: any Platform
         /// False if the daemon only stops nodes. Its configuration is then not worth recording.
         let mayStart: Bool
+        let allNodes: () -> [Node]
         let report: (Node, Event) -> Void
     }
 
@@ -48,14 +49,16 @@ final class Node {
     struct Start {
         var settings: NodeSettings
         var configuration: Configuration
-        /// The fingerprints of its ``ProgramInputs``; nil if they are unknown.
-        var inputs: [String: Fingerprint]?
+        /// Nil if they are unknown.
+        var inputs: RecordedInputs?
         /// Nil for a process that had ended before this daemon came.
         var time: Timestamp?
         var isOfEarlierDaemon = true
     }
 
     private static let healthGrain: Duration = .milliseconds(100)
+    /// For how long after its exit a restarted store delays the stop of an app. A store with a mistake may never get ready.
+    private static let returnTimeout: Duration = .seconds(10)
 
     let services: Services
     /// The specification of the node's next process.
@@ -82,6 +85,8 @@ final class Node {
     private lazy var timer = DeadlineTimer(loop) { [unowned self] in deadlineReached() }
     private var random = SystemRandomNumberGenerator()
 
+    /// When a request has restarted the node; nil once it is ready again.
+    private var restartedAt: Instant?
     private(set) var stopPurpose = StopPurpose.request
     private(set) var history = ExitHistory()
     /// Whether the node has had a process under this daemon since the latest reset.
@@ -94,6 +99,8 @@ final class Node {
     private(set) var isDeparting = false
     /// Whether the folder stays when the node is removed.
     private(set) var keepsFolder = false
+    /// Whether the node has the mark of `keep_data`; see ``DataMarks``.
+    private(set) var isMarked: Bool
 
     init(
         _ settings: NodeSettings,
@@ -108,6 +115,7 @@ final class Node {
         self.configuration = configuration
         environment = configuration.environment
         self.folder = folder
+        isMarked = settings.keepsData == true
         self.options = options
         self.services = services
         lifecycle = NodeLifecycle(policy: options.policy(of: settings), record: past)
@@ -122,6 +130,9 @@ final class Node {
     var hasProcesses: Bool { hasProcess || spawner.record != nil }
     /// Whether its processes are being stopped or cleared away.
     var isEnding: Bool { state == .stopping || state == .backoff && hasProcesses }
+    var isRunningJob: Bool { settings.isJob && state == .starting && hasProcess }
+    /// The settings of its latest process, also of one under an earlier daemon.
+    var lastSettings: NodeSettings { started?.settings ?? settings }
     var folderPath: String { services.layout.nodePath(name) }
     var workingPath: String { settings.workingPath(in: services.layout) }
     var logPath: String { services.layout.logPath(of: name) }
@@ -153,6 +164,17 @@ final class Node {
         history.stopMishaps = []
         history.hasEndedByItself = false
         handle { $0.stopRequested(at: loop.now) }
+    }
+
+    func expectReturn() { restartedAt = hasRun && planned.role != nil && !planned.isJob ? loop.now : nil }
+
+    /// Until when the later roles wait for this node to come back from a restart; nil if they do not.
+    var returnDeadline: Instant? {
+        guard let restartedAt, isWanted else { return nil }
+        // `stop.timeout` bounds the time that the old process takes.
+        if lifecycle.isRestarting { return .distantFuture }
+        let end = max(restartedAt, lifecycle.lastExit?.at ?? restartedAt) + Self.returnTimeout
+        return loop.now < end && (state == .starting || isEnding) ? end : nil
     }
 
     /// Prepares the node for a stop signal that it gets in this turn, together with others. Returns whether it is held.
@@ -189,11 +211,29 @@ final class Node {
         keepsFolder = recorded.keepsFolder
         membership = recorded.membership
         isDone = recorded.isDone
+        isMarked = isMarked || recorded.isMarked
+        if earlier == nil, isDone { assumeDone() }
         guard let earlier else { return }
         var settings = earlier.plan.node(recorded)
         settings.id = planned.id
         started = Start(settings: settings, configuration: earlier, inputs: recorded.inputs)
+        refitInputs(to: settings, from: configuration)
     }
+
+    /// Counts a job as done with its present files, because the record of its run is gone.
+    func assumeDone() {
+        isDone = true
+        lifecycle = NodeLifecycle(policy: lifecycle.policy, record: LifecycleRecord(intent: .stopped))
+        if services.mayStart { noteStart() }
+    }
+
+    func takeMark(from latest: Configuration) {
+        let wanted = wanted(by: latest)
+        isMarked =
+            latest.plan.describes(wanted) ? wanted.keepsData ?? isMarked : isMarked || latest.plan.keepsData == true
+    }
+
+    func mark() { isMarked = true }
 
     /// Takes the id that the hook `init` has printed.
     func identify(as id: String) { planned.id = .known(id) }
@@ -208,8 +248,9 @@ final class Node {
 
     /// Returns the settings that a configuration gives this node; the present ones if it lacks the node's role.
     func wanted(by configuration: Configuration) -> NodeSettings {
-        guard configuration.plan.describes(planned) else { return planned }
-        var wanted = configuration.plan.node(number, as: planned.role, isPrivate: planned.isPrivateByRequest)
+        let role = planned.role.map { NodeRole(configuration.renames.names[$0.name] ?? $0.name, index: $0.index) }
+        var wanted = configuration.plan.node(number, as: role, isPrivate: planned.isPrivateByRequest)
+        guard configuration.plan.describes(wanted) else { return planned }
         wanted.id = planned.id
         return wanted
     }
@@ -235,6 +276,7 @@ final class Node {
         let inherited = environment
         plan(wanted, from: configuration)
         environment = inherited
+        refitInputs(to: wanted, from: configuration)
         started?.settings = wanted
         started?.configuration = configuration
         guard wanted != settings else { return }
@@ -268,45 +310,33 @@ final class Node {
         if !actions.isEmpty { carryOut(actions) }
     }
 
+    private var inputs: ProgramInputs { services.platform.inputs(of: settings, environment: environment) }
+
     private func noteStart() {
-        let inputs = services.platform.inputs(of: settings, environment: environment)
-        var fingerprints = inputs.mapValues(\.fingerprint)
-        // A file that an earlier process created is still the node's output, although it now exists at the start.
-        for (name, input) in inputs
-        where (input.mayBeData || settings.isJob && settings.sources == nil) && started?.inputs?[name] == .output {
-            fingerprints[name] = .output
-        }
-        // A process that starts between an edit and its build runs the old output, and so stays out of date.
-        let earlier = started?.settings.sources == settings.sources ? started?.inputs : nil
-        for name in inputs.unbuiltSources(of: settings, in: services.layout) {
-            fingerprints[name] = earlier?[name] ?? .replaced
-        }
-        started = Start(settings: settings, configuration: configuration, inputs: fingerprints, time: .now())
+        let built = settings.hooks.build == nil ? nil : BuildResult.lastSuccess(in: services.layout)
+        let record = inputs.record(
+            after: started?.settings.sources == settings.sources ? started?.inputs : nil,
+            unbuilt: built?.interval(until: .now())
+        )
+        started = Start(settings: settings, configuration: configuration, inputs: record, time: .now())
         started?.isOfEarlierDaemon = false
     }
 
-    /// Marks a file as a job's output if the job's command names the file and the job has created it. A later change of
-    /// that file does not make the job run again.
-    private func noteOutputs() {
-        guard settings.sources == nil, let before = started?.inputs else { return }
-        for (name, input) in services.platform.inputs(of: settings, environment: environment)
-        where input.modifiedMilliseconds > 0 && [nil, Fingerprint.none, .missing].contains(before[name]) {
-            started?.inputs?[name] = .output
-        }
+    private func refitInputs(to job: NodeSettings, from configuration: Configuration) {
+        guard job.isJob, services.mayStart else { return }
+        let now = services.platform.inputs(of: job, environment: configuration.environment)
+        let refitted = inputsOfLastRun(asOf: job, now, configuration.renames)
+        started?.inputs = refitted
     }
 
-    /// Completes the record of an adopted process, for which an earlier release may have found fewer files, or none. Of the
-    /// others, those that are newer than the process count as changed.
-    private func guessInputs(ofStartAt start: Timestamp) {
-        let inputs = services.platform.inputs(of: settings, environment: environment)
-        let since = start.milliseconds + 1...max(start.milliseconds + 1, Timestamp.now().milliseconds)
-        started = started ?? Start(settings: settings, configuration: configuration)
-        let recorded = started?.inputs
-        let guessed = inputs.filter { recorded == nil || $1.path != nil }.mapValues { input -> Fingerprint in
-            since.contains(input.modifiedMilliseconds) ? (input.mayBeData ? .output : .replaced) : input.fingerprint
-        }
-        started?.inputs = guessed.merging(recorded ?? [:]) { _, known in known }
-        started?.time = start
+    private func noteAdoption(ofStartAt time: Timestamp) {
+        var start = started ?? Start(settings: settings, configuration: configuration)
+        var found = inputs
+        // A variable that the record lacks was unset at the start.
+        if start.inputs != nil { found.all = found.all.filter { $1.path != nil } }
+        start.inputs = found.completing(start.inputs ?? [:], since: time.interval(until: .now()))
+        start.time = time
+        started = start
     }
 
     // MARK: Processes
@@ -333,17 +363,19 @@ final class Node {
     }
 
     /// Takes over the processes that an earlier daemon has left, and returns whether there are any.
-    func adopt(_ recorded: NodeRecord, in record: ClusterRecord) throws(SystemCallError) -> Bool {
+    ///
+    /// - Parameter restartsLost: false leaves the node stopped if its process has exited meanwhile.
+    func adopt(_ recorded: NodeRecord, in record: ClusterRecord, restartsLost: Bool) throws(SystemCallError) -> Bool {
         if let started, recorded.process != nil { use(started.settings) }
         let survivor = try spawner.adopt(recorded, in: record)
         // The record tells nothing of a process that is newer than it.
         if survivor == nil || survivor?.kind == .unrecorded { use(planned) }
         guard let survivor else { return false }
-        hasRun = true
+        hasRun = restartsLost || process != nil
         isDone = false
         let (now, isPaused) = (loop.now, recorded.intent == .paused && process != nil)
         if process != nil {
-            if services.mayStart { guessInputs(ofStartAt: survivor.startedAt) }
+            if services.mayStart { noteAdoption(ofStartAt: survivor.startedAt) }
             report(.launched)
         }
         handle {
@@ -354,7 +386,7 @@ final class Node {
         switch recorded.intent {
         case .stopped, .failed: stop(for: .request)
         case .removed: remove()
-        case .created, .running, .paused: break
+        case .created, .running, .paused: if !hasRun { stop(for: .request) }
         }
         if case .lost(let hasLeftOthers) = survivor.kind {
             if hasLeftOthers { handle { $0.survivorsFound(at: now) } }
@@ -374,7 +406,12 @@ final class Node {
         }
         // A job that exits with 0 at the stop signal has not finished its work.
         isDone = settings.isJob && status.isSuccess && state != .stopping
-        if isDone { noteOutputs() }
+        if state != .stopping, process != nil, let before = started?.inputs,
+            settings.isJob || before.values.contains(where: { !$0.exists })
+        {
+            let settled = inputs.settling(before, isJob: settings.isJob)
+            started?.inputs = settled
+        }
         history.exited(at: Timestamp.now())
         handle { $0.exited(id, status: status, at: loop.now, using: &random) }
     }
@@ -445,7 +482,9 @@ final class Node {
                 advice: "If it needs longer, raise stop.timeout"
             )
         case .started, .adopted: stopPurpose = .request
-        case .ready: spawner.becameReady()
+        case .ready:
+            restartedAt = nil
+            spawner.becameReady()
         default: break
         }
         var message = news.message(about: name, at: loop.now, after: history.missedDeadline)

@@ -23,6 +23,7 @@ final class Adding {
     private var comparer: Comparer { update.comparer }
     /// The nodes that were removed because their folders were deleted.
     private var deleted: [Reconciler.Seat] = []
+    private var hasHadRequest = false
 
     init(_ parts: SharedParts, _ update: Update, _ hooks: Hooks, _ executor: Executor) {
         layout = parts.layout
@@ -40,6 +41,7 @@ final class Adding {
     ///   - updates: whether existing nodes are brought up to date, running or not.
     ///   - done: gets the nodes that are being started, and the paths that were skipped.
     func begin(_ request: AddNodes, updates: Bool, done: @escaping (Result<NodeNames, APIError>) -> Void) {
+        hasHadRequest = true
         removeIfFolderIsLost(nodes.all)
         let areGone = { [unowned self] in !nodes.all.contains { isDeleted($0) } }
         guard areGone() else { return waiters.once(areGone) { self.begin(request, updates: updates, done: done) } }
@@ -61,6 +63,18 @@ final class Adding {
         }
     }
 
+    /// Restarts the servers whose intercepted calls nobody answers any more. A job may still finish without them.
+    func replaceCutOff(_ candidates: [Node]) {
+        let servers = candidates.filter { $0.isWanted && !$0.isJob }
+        for node in servers {
+            let reason = "the daemon and the wire process were killed, and since then it cannot connect"
+            events.record(.warning, node: node.name, message: "\(node.name): restarting, because \(reason)")
+        }
+        // The `up` that has started this daemon starts them together with the dead nodes, in the order of `after`.
+        let awaitsUp = !hasHadRequest && servers.contains { $0.role != nil }
+        if mode.current == .running { executor.begin(awaitsUp ? .stop(.request) : .restart, for: servers) }
+    }
+
     private func isDeleted(_ node: Node) -> Bool { deleted.contains { $0.number == node.number } }
 
     /// What a request is going to do.
@@ -78,15 +92,47 @@ final class Adding {
         let starting = nodes.all.filter { changes.starts($0.number) }
         let new = try create(changes, from: decision.configuration)
         try prepare(starting, besides: new, decision, updates: updates)
+        let notes = announce(decision)
         executor.begin(changes.steps)
         hooks.retry()
         saver.saveChanges()
-        return NodeNames(
-            (starting + new).map(\.name),
+        var answer = NodeNames(
+            (starting + new.filter { !$0.isDone }).map(\.name),
             skipped: changes.skipped.map { layout.nodePath(NodeName.name(of: $0)) },
             takenBack: changes.create.filter { if case .kept = $0.source { true } else { false } }.map(\.settings.name),
             restarted: changes.restart.sorted().map(NodeName.name)
         )
+        answer.notes = notes
+        return answer
+    }
+
+    /// Records and returns what happens to renamed roles and to jobs.
+    private func announce(_ decision: Decision) -> [String] {
+        let takenBack = decision.changes.create.filter { $0.source != .template }.map(\.settings)
+        let awaited = Set(decision.changes.steps.flatMap(\.awaitedJobs))
+        var notes = decision.configuration.renames.names.map {
+            "the nodes of \($0) now have the role \($1), and keep their data"
+        }.sorted()
+        for job in nodes.all where job.isJob {
+            if awaited.contains(job.number), job.isRunningJob {
+                notes.append(
+                    Advice.stop([job]).offered("waiting for the job \(job.role ?? "") to finish first. If it hangs")
+                )
+            }
+            if let text = decision.changes.jobs[job.number]?.announcement(of: job) {
+                events.record(.nodeState, node: job.name, message: "\(job.name): \(text)")
+                notes.append(text)
+            } else if job.isDone, takenBack.contains(where: { $0.number == job.number || job.planned.comesAfter($0) }),
+                !job.planned.runsOnRequest
+            {
+                notes.append(
+                    Advice.start([job]).offered(
+                        "the job \(job.role ?? "") stays done. If the kept data lacks its latest work"
+                    )
+                )
+            }
+        }
+        return notes.distinct
     }
 
     // MARK: Deciding
@@ -99,7 +145,9 @@ final class Adding {
         let covered = nodes.all.filter { state(of: $0).isCovered(by: request.amount, updates: updates) }
         let (latest, obstacle) = try configuration(for: request, covering: covered, updates: updates)
         let compared = obstacle == nil ? covered : []
-        let reconciler = try reconciler(giving: latest, to: Set(compared.map(\.number)))
+        for node in nodes.all where obstacle == nil { node.takeMark(from: latest) }
+        try update.data.check(latest, for: compared, among: nodes.all)
+        var reconciler = try reconciler(giving: latest, to: Set(compared.map(\.number)))
         let additions = try reconciler.additions(for: request)
         // Nodes that have failed would only fail again with their old settings.
         if let obstacle, !additions.create.isEmpty || nodes.all.allSatisfy({ $0.state == .failed }) { throw obstacle }
@@ -111,10 +159,14 @@ final class Adding {
         if updates { comparer.observe(compared) }
         let drifts = try comparer.compare(compared, with: latest, joinedBy: founders)
         if updates { try update.requirePrograms(of: drifts) }
-        // A plain `up` gives the nodes that it starts the new code, which may need the work of an edited job.
-        let stale = drifts.filter { updates ? !$0.reasons.isEmpty : $0.node.isDone && !($0.keys + $0.inputs).isEmpty }
-        let outOfDate = Set(stale.map(\.node.number))
-        var changes = reconciler.changes(for: request, with: additions, outOfDate: outOfDate)
+        // An edited job runs again even without --update, because the starting nodes may need its migration.
+        let reasons = Dictionary(
+            uniqueKeysWithValues: drifts.filter { updates || $0.wanted.isJob }.map {
+                ($0.node.number, updates ? $0.reasons : $0.keys + $0.inputs.sorted())
+            }
+        )
+        for (index, node) in nodes.all.enumerated() { reconciler.nodes[index].outOfDate = reasons[node.number] ?? [] }
+        var changes = reconciler.changes(for: request, with: additions)
         let page = update.applied.current.plan.pagePort
         if let page, page != latest.plan.pagePort, drifts.count == nodes.all.count { changes.vacated.insert(page) }
         try update.platform.check(changes, in: latest, isInUse: nodes.hasRunNodes)
@@ -149,7 +201,9 @@ final class Adding {
                 activity: nodes.activity(of: node),
                 membership: node.membership,
                 hasFinished: node.hasFinished,
-                isDone: node.isDone
+                isDone: node.isDone,
+                isMarked: node.isMarked,
+                lastPrerequisites: node.lastSettings.prerequisites
             )
         }
         return Reconciler(
@@ -158,7 +212,8 @@ final class Adding {
             nodes: present,
             folders: try store.survey(besides: Set(nodes.all.map(\.number)), by: latest.plan),
             deleted: deleted,
-            applied: update.applied.current.plan
+            applied: update.applied.current.plan,
+            findsData: update.data.isInDirectory
         )
     }
 
@@ -179,6 +234,9 @@ final class Adding {
             Drift(node: $0.0, wanted: $0.0.planned)
         }
         try update.renew(renewed + inPlace, from: latest, isRequested: updates)
+        for drift in others where drift.node.isJob && drift.reasons.isEmpty {
+            drift.node.follow(drift.wanted, from: latest)
+        }
         // Without --update, nothing changes for nodes that run.
         let coversAll = drifts.count + new.count == nodes.all.count
         if updates || coversAll || latest.keys(differingFrom: update.applied.current).isEmpty {
@@ -195,6 +253,7 @@ final class Adding {
                 for (stored, added) in folders {
                     let node = nodes.add(stored, from: configuration)
                     update.ledger[node.number].renewal = .init(reasons: added, updated: added)
+                    if node.isJob, changes.jobs[node.number] == nil { node.assumeDone() }
                     new.append(node)
                 }
                 try saver.saveNow()

@@ -24,6 +24,8 @@ struct Changes {
     var skipped: [Int] = []
     /// All nodes afterwards, by number.
     var all: [NodeSettings] = []
+    /// Why each job runs, whether it is new or not. A new node without a reason has the folder of a job that is done.
+    var jobs: [Int: JobReason] = [:]
     /// The starts and restarts, also of the new nodes, and what each waits for.
     var steps: [NodeStep] = []
 

@@ -31,7 +31,9 @@ final class Disposal {
             leftBehind[node.name] = "\(node.folderPath): its pool could not be kept elsewhere: \(error)"
             node.keepFolder()
         }
-        if node.keepsFolder { DaemonLog.noting { try store.markAsKept(node.stored) } }
+        if node.keepsFolder { DaemonLog.noting { try store.markAsKept(node.stored, isDone: node.isDone) } }
+        // A later `up` takes the data back, so its jobs have to stay done through a `down`.
+        for job in nodes.all where node.keepsFolder && node.isMarked && job.mayHaveFilled(node) { job.mark() }
         nodes.forget([node])
         events.record(.nodeRemoved, node: node.name, message: "\(node.name): removed")
     }
@@ -40,10 +42,10 @@ final class Disposal {
     /// retries.
     ///
     /// - Returns: the paths that are not ours, and those that could not be deleted, each with the reason.
-    func deleteAll() -> (left: [String], failed: [String]) {
+    func deleteAll(besides kept: Set<String>) -> (left: [String], failed: [String]) {
         var (left, failed) = ([String](), store.clearLeftovers())
         var gone: [Node] = []
-        for node in nodes.all {
+        for node in nodes.all where !kept.contains(node.name) {
             let rest = deleteFolder(of: node)
             if let rest, !rest.isForeign {
                 failed.append(rest.problem)
@@ -53,7 +55,7 @@ final class Disposal {
             gone.append(node)
         }
         nodes.forget(gone)
-        return (left + store.foreignFolders(besides: left + failed), failed)
+        return (left + store.foreignFolders(besides: left + failed + nodes.all.map { "\($0.folderPath):" }), failed)
     }
 
     /// Deletes a node's folder. If it remains, warns and returns its path with the reason.

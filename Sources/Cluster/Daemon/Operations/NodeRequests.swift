@@ -1,4 +1,5 @@
 import Basics
+import ClusterFiles
 import ControlAPI
 import JSON
 import Supervision
@@ -44,6 +45,13 @@ struct NodeRequests {
                 done(node, .failure(refusal.error(node.name, operation)))
             } else {
                 accepted.append(node)
+                if node.isJob, operation == .restart || operation == .start && !node.hasProcess {
+                    update.events.record(
+                        .nodeState,
+                        node: node.name,
+                        message: "\(node.name): \(JobReason.requested.announcement(of: node))"
+                    )
+                }
                 awaitEffect(of: operation, on: node, timeToReady: timeToReady) { done(node, $0) }
             }
         }
@@ -152,11 +160,9 @@ struct NodeRequests {
             if mode.current == .goingDown { return done(.failure(.goingDown)) }
             guard nodes[node.name] === node else { return done(.failure(tooLate)) }
             if let problem, !isForced {
-                let command = "supervisor remove \(node.name) --force"
-                let advice =
-                    keepingFolder
-                    ? "Remove it anyway with: \(command) --keep"
-                    : "Remove it anyway, and delete its data, with: \(command)"
+                let advice = Advice.remove([node], keepingFolders: keepingFolder, isForced: true).offered(
+                    "To remove it anyway"
+                )
                 return done(.failure(APIError(.conflict, "\(problem); \(node.name) was not removed\n\(advice)")))
             }
             let handover = disposal.handovers.expect(node)

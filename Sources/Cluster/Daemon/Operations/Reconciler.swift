@@ -17,6 +17,11 @@ struct Reconciler {
         var hasFinished = false
         /// Whether it is a job that has succeeded.
         var isDone = false
+        var isMarked = false
+        /// The roles that its latest process came after.
+        var lastPrerequisites: Set<String> = []
+        /// What has changed since its start, as far as the request applies that.
+        var outOfDate: [String] = []
     }
 
     typealias Seat = (number: Int, role: NodeRole?)
@@ -25,12 +30,14 @@ struct Reconciler {
     /// For the paths in messages.
     let layout: Layout
     /// Ordered by number.
-    let nodes: [Present]
+    var nodes: [Present]
     let folders: FolderSurvey
     /// The nodes whose folders were deleted, and that a bare `up` makes again.
     var deleted: [Seat] = []
     /// The plan that the daemon has applied last, to tell which roles have grown since.
     var applied: ClusterPlan?
+    /// Whether a new node will find data in its `directory`, which outlasts `remove`.
+    var findsData: (NodeSettings) -> Bool = { _ in false }
 
     /// Returns the nodes that a request creates. Whether the others are out of date may depend on them.
     ///
@@ -63,22 +70,22 @@ struct Reconciler {
     }
 
     /// Returns the whole plan of a request.
-    ///
-    /// - Parameter outOfDate: the nodes that an update has to renew.
-    func changes(for request: AddNodes, with additions: Changes, outOfDate: Set<Int> = []) -> Changes {
+    func changes(for request: AddNodes, with additions: Changes) -> Changes {
         var changes = additions
-        switch request.amount {
-        case .more: break
-        case .present: choose(&changes, outOfDate, startsStopped: false)
-        case .upTo, .configured: choose(&changes, outOfDate, startsStopped: true)
-        }
-        repeatJobs(in: &changes)
-        let new = changes.create.map { NodeStep.Subject($0.settings, next: $0.settings, .idle) }
+        let isAdding = if case .more = request.amount { true } else { false }
+        let startsStopped = !isAdding && request.amount != .present
+        if !isAdding { choose(&changes, startsStopped: startsStopped) }
+        chooseJobs(&changes, isAdding: isAdding, startsStopped: startsStopped)
+        let new = changes.create.map(\.settings).filter { !$0.isJob || changes.jobs[$0.number] != nil }
         var actions: [Int: NodeStep.Action] = [:]
         for number in changes.start + new.map(\.number) { actions[number] = .start }
         for number in changes.restart { actions[number] = .restart }
         let existing = nodes.map { NodeStep.Subject($0.earlier, next: $0.settings, $0.activity) }
-        changes.steps = NodeStep.plan(actions, among: existing + new)
+        changes.steps = NodeStep.plan(
+            actions,
+            among: existing + new.map { .init($0, next: $0, .idle) },
+            sparingJobs: true
+        )
         return changes
     }
 
@@ -99,8 +106,8 @@ struct Reconciler {
 
     private func needOfRole(_ problem: String, orElse other: String = "") -> APIError {
         let roles = "the cluster has the roles \(ReadableText.list(plan.roleNames))"
-        let command = "supervisor add \(plan.largestRole.name ?? "")"
-        return APIError(.badRequest, "\(roles); \(problem)\nAdd a node with, for example: \(command)\(other)")
+        let advice = Advice.add(plan.largestRole).offered("Add a node with, for example")
+        return APIError(.badRequest, "\(roles); \(problem)\n\(advice)\(other)")
     }
 
     /// Returns the nodes that the roles lack.
@@ -117,7 +124,7 @@ struct Reconciler {
             totals = [wanted]
         } else {
             let own = clones.union(nodes.isEmpty ? [plan.original].compactMap(\.self) : [])
-            for (role, total) in zip(plan.allRoles, totals) where total != nil {
+            for (role, total) in zip(plan.allRoles, totals) where total != nil && !(role.isJob && total == 0) {
                 let again = own.union(deleted.filter { $0.role?.name == role.name }.map(\.number))
                 seat(again.subtracting(nodes.map(\.settings.number)).sorted(), in: role, among: &seats)
             }
@@ -156,12 +163,12 @@ struct Reconciler {
 
     // MARK: Existing nodes
 
-    /// Chooses the existing nodes to start and to restart.
-    private func choose(_ changes: inout Changes, _ outOfDate: Set<Int>, startsStopped: Bool) {
+    /// Chooses the existing servers to start and to restart.
+    private func choose(_ changes: inout Changes, startsStopped: Bool) {
         changes.existing = nodes.map(\.settings).filter(plan.describes)
-        for present in nodes where plan.describes(present.settings) {
+        for present in nodes where plan.describes(present.settings) && !present.settings.isJob {
             let (node, state) = (present.settings, present.state)
-            let earlier = outOfDate.contains(node.number) ? present.earlier : nil
+            let earlier = present.outOfDate.isEmpty ? nil : present.earlier
             switch state {
             case .starting, .ready, .unready:
                 // A node that has not spawned yet will start with the new settings anyway.
@@ -170,7 +177,6 @@ struct Reconciler {
                 if startsStopped { changes.start.insert(node.number) }
                 if let earlier { changes.vacated.formUnion(earlier.listeningPorts) }
             case .created, .stopped, .failed, .backoff:
-                if present.isDone, earlier == nil { continue }
                 let wasStopped = state == .stopped && !present.hasFinished
                 guard startsStopped || !wasStopped && earlier != nil else { continue }
                 changes.idle.append(node)
@@ -180,16 +186,29 @@ struct Reconciler {
         }
     }
 
-    /// Runs a job again if an earlier role begins anew with empty folders, which lack its work.
-    private func repeatJobs(in changes: inout Changes) {
-        let done = nodes.filter { $0.isDone && plan.describes($0.settings) }.map(\.settings)
-        if done.isEmpty { return }
-        let roles = Set(nodes.map(\.settings.role?.name))
-        let causes =
-            changes.create.filter {
-                $0.source == .template && !$0.settings.isJob && !roles.contains($0.settings.role?.name)
-            }.map(\.settings)
-        for job in done where causes.contains(where: job.comesAfter) { changes.start.insert(job.number) }
+    private func chooseJobs(_ changes: inout Changes, isAdding: Bool, startsStopped: Bool) {
+        guard plan.roles.contains(where: \.isJob) else { return }
+        let roles = { (nodes: [NodeSettings]) in Set(nodes.filter { !$0.isJob }.compactMap(\.role?.name)) }
+        let filled =
+            nodes.map(\.settings)
+            + changes.create.filter { $0.source != .template || findsData($0.settings) }.map(\.settings)
+        let rules = JobRules(
+            servers: roles(changes.all),
+            fresh: roles(changes.all).subtracting(roles(filled)),
+            marked: roles(nodes.filter(\.isMarked).map(\.settings) + changes.all.filter { $0.keepsData == true })
+        )
+        for job in nodes where job.settings.isJob && plan.describes(job.settings) {
+            guard let reason = rules.reason(toRun: job, startsStopped: startsStopped) else { continue }
+            let number = job.settings.number
+            changes.jobs[number] = reason
+            if job.activity == .running { changes.restart.insert(number) } else { changes.start.insert(number) }
+        }
+        for (job, _) in changes.create where job.isJob {
+            changes.jobs[job.number] =
+                folders.doneJobs.contains(job.number)
+                ? rules.newStore(of: job, earlier: job.prerequisites).map(JobReason.newStore)
+                : isAdding ? .requested : .first
+        }
     }
 
     private func numbers(where matches: (FolderSurvey.Entry) -> Bool) -> Set<Int> {

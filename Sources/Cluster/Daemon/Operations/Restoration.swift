@@ -27,7 +27,7 @@ struct Restoration {
         disposal.nodes.isSetUp = record.isSetUp
         for recorded in record.nodes {
             // Only the earlier file describes a node whose role is gone.
-            let isDescribed = !mayStart || plan.role(named: recorded.role?.name) != nil
+            let isDescribed = plan.role(named: recorded.role?.name) != nil
             let source = isDescribed ? configuration : recorded.configuration.flatMap { earlier[$0] } ?? configuration
             let stored = StoredNode(settings: source.plan.node(recorded), folder: recorded.folder)
             if try store.recover(stored) {
@@ -54,14 +54,14 @@ struct Restoration {
         let adopted = found.filter {
             $0.recorded.intent == .running && $0.node.process?.pid == $0.recorded.process?.pid
         }
-        executor.begin(.restart, for: adopted.map(\.node).filter(\.hasProcess))
+        executor.begin(.restart, for: adopted.map(\.node).filter { $0.hasProcess && !$0.isJob })
     }
 
     private func add(_ stored: StoredNode, _ recorded: NodeRecord, from configuration: Configuration, at now: Instant)
         -> Node
     {
         let past = LifecycleRecord(
-            intent: recorded.intent,
+            intent: recorded.role != nil && recorded.isMeantToRun ? .stopped : recorded.intent,
             lastSpawn: recorded.lastSpawn,
             restarts: recorded.restarts,
             lastExit: recorded.lastExit.map { Exit(status: $0.status, at: Instant(of: $0.at, now: now)) }
@@ -77,7 +77,7 @@ struct Restoration {
             DaemonLog.noting {
                 var earlier = try ClusterPlan.parse(text, file: "state.json", variables: [:])
                 earlier.hostBlock = plan.hostBlock
-                if !mayStart { earlier.changeLifecycles { $0.health = nil } }
+                if !mayStart { earlier.prepareForStopping() }
                 found[text] = Configuration(earlier, environment: configuration.environment)
                 found[text]?.text = text
             }
@@ -86,14 +86,17 @@ struct Restoration {
     }
 
     private func restore(_ node: Node, _ recorded: NodeRecord) throws(SystemCallError) {
-        if try node.adopt(recorded, in: record) {
+        // The dead nodes of roles are left to the `up` that has started this daemon. It follows `after`, and knows which
+        // jobs have to run first.
+        let restarts = recorded.role == nil
+        if try node.adopt(recorded, in: record, restartsLost: restarts) {
             // A `port` in `overrides` affects only this node, so its next process uses that port without an update.
             if mayStart, node.hasProcess, plan.overrides[node.number]?.port != nil {
                 node.plan(node.wanted(by: configuration), from: configuration)
             }
         } else if recorded.intent == .removed {
             node.remove()
-        } else if recorded.isMeantToRun, mayStart {
+        } else if recorded.isMeantToRun, mayStart, restarts {
             node.start()
         }
     }

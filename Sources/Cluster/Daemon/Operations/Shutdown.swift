@@ -18,6 +18,7 @@ final class Shutdown: Operation {
     private static let strayTimeout: Duration = .seconds(5)
 
     private let disposal: Disposal
+    private let marks: DataMarks
     private let executor: Executor
     private let waiters: Waiters
     private let report: (Event) -> Void
@@ -29,18 +30,27 @@ final class Shutdown: Operation {
     private var stopping: [Node]?
     /// Whether folders and data are kept. Once any request asks for that, later ones cannot delete them.
     private var keepsData = false
+    /// The nodes that `keep_data` protects, unless all requests have said `--volumes`.
+    private var protected: [Node] = []
     private var answers: [(DownResult) -> Void] = []
     private var result: DownResult?
 
-    init(_ disposal: Disposal, _ executor: Executor, _ waiters: Waiters, report: @escaping (Event) -> Void) {
+    init(
+        _ disposal: Disposal,
+        _ marks: DataMarks,
+        _ executor: Executor,
+        _ waiters: Waiters,
+        report: @escaping (Event) -> Void
+    ) {
         self.disposal = disposal
+        self.marks = marks
         self.executor = executor
         self.waiters = waiters
         self.report = report
     }
 
     /// - Parameter done: called when everything is stopped and deleted; the daemon exits after that turn.
-    func request(keepingData: Bool, done: @escaping (DownResult) -> Void) {
+    func request(keepingData: Bool, withVolumes: Bool = false, done: @escaping (DownResult) -> Void) {
         let answer = { [unowned self] (result: DownResult) in
             var result = result
             if keepsData, !keepingData { result.failed = nodes.map { "\($0.folderPath): \(Disposal.keptByOther)" } }
@@ -49,9 +59,10 @@ final class Shutdown: Operation {
         if let result { return answer(result) }
         answers.append(answer)
         if keepingData { keepsData = true }
+        if !withVolumes { protected = marks.protectedNodes() }
         guard stopping == nil else { return }
         stopping = nodes.filter { !$0.lifecycle.isAtRest }
-        platform.stopWatchingLogs(areToBeDeleted: !keepingData)
+        platform.stopWatchingLogs(areToBeDeleted: !keepingData && protected.isEmpty)
         report(.began)
         executor.begin(.stop(.shutdown), for: nodes)
         // Requests that wait for these nodes get their answers first.
@@ -72,13 +83,16 @@ final class Shutdown: Operation {
         if hasTimedOut {
             disposal.events.record(.warning, message: "processes started by nodes have not exited after SIGKILL")
         }
-        disposal.store.flush(areToBeDeleted: !keepsData)
+        disposal.store.flush(areToBeDeleted: !keepsData && protected.isEmpty)
         platform.close(after: nodes)
         let stopped = stopping ?? []
         var result = DownResult(stopped: stoppedBefore + stopped.map(\.name), left: [])
         result.killed = stopped.filter { $0.history.stopMishaps.contains(.killed) }.map(\.name)
         result.crashed = stopped.filter { $0.history.stopMishaps.contains(.crashed) }.map(\.name)
-        if !keepsData { (result.left, result.failed) = disposal.deleteAll() }
+        if !keepsData {
+            result.kept = protected.filter { !$0.lifecycle.isRemoved }.map(\.name)
+            (result.left, result.failed) = disposal.deleteAll(besides: Set(result.kept))
+        }
         report(.ended(keepingState: keepsData || !result.failed.isEmpty || !nodes.isEmpty))
         self.result = result
         for done in exchange(&answers, with: []) { done(result) }

@@ -3,14 +3,9 @@ import EventLoop
 
 /// Carries out the steps of all requests, each when it is due.
 final class Executor {
-    /// For how long after its exit a restarted store delays the stop of an app. A store with a mistake may never get ready.
-    private static let returnTimeout: Duration = .seconds(10)
-
     private let nodes: NodeRegistry
     private let gate: StartGate
     private let loop: EventLoop
-    /// When each node was restarted by request.
-    private var returns: [Int: Instant] = [:]
     private lazy var timer = DeadlineTimer(loop) { [gate] in gate.reconsider() }
 
     init(_ nodes: NodeRegistry, _ gate: StartGate, _ loop: EventLoop) {
@@ -26,7 +21,7 @@ final class Executor {
         let actions = Dictionary(uniqueKeysWithValues: chosen.map { ($0.number, action) })
         let subjects = (chosen.count == 1 ? chosen : nodes.all).map { node in
             var subject = NodeStep.Subject(node.settings, next: node.planned, nodes.activity(of: node))
-            subject.isReturning = deadline(forReturnOf: node) != nil
+            subject.isReturning = node.returnDeadline != nil
             return subject
         }
         return NodeStep.plan(actions, among: subjects)
@@ -38,29 +33,21 @@ final class Executor {
         gate.reconsider()
     }
 
-    /// Returns until when others wait for a restarted node; nil if they do not.
-    private func deadline(forReturnOf node: Node) -> Instant? {
-        guard let restart = returns[node.number], node.isWanted else { return nil }
-        // `stop.timeout` bounds the time that the old process takes.
-        if node.lifecycle.isRestarting { return .distantFuture }
-        let end = max(restart, node.lifecycle.lastExit?.at ?? restart) + Self.returnTimeout
-        return loop.now < end && (node.state == .starting || node.isEnding) ? end : nil
-    }
-
     /// Called after each change of a node.
     func carryOutDueSteps() {
         guard nodes.agenda.hasSteps else { return }
         let ending = Set(nodes.all.lazy.filter(\.isEnding).map(\.number))
-        returns = returns.filter { nodes[number: $0.key].flatMap(deadline) != nil }
-        gate.awaitedByUsers = Set(returns.keys)
-        timer.set(to: nodes.all.compactMap(deadline).min() ?? .distantFuture)
-        let due = nodes.agenda.takeDueSteps(ending: ending, returning: Set(returns.keys)).compactMap { step in
+        let returning = nodes.all.filter { $0.returnDeadline != nil }
+        let jobs = Set(nodes.all.lazy.filter(\.isRunningJob).map(\.number))
+        timer.set(to: returning.compactMap(\.returnDeadline).min() ?? .distantFuture)
+        let steps = nodes.agenda.takeDueSteps(ending: ending, returning: Set(returning.map(\.number)), jobs: jobs)
+        let due = steps.compactMap { step in
             nodes[number: step.node].map { (node: $0, action: step.action) }
         }
         let held = due.count > 1 ? due.filter { $0.action != .start && $0.node.holdForStop() } : []
         gate.awaitExits(of: held.filter { $0.action == .restart }.map(\.node))
         for (node, action) in due {
-            if node.hasRun, node.planned.role != nil, action.startsProcess { returns[node.number] = loop.now }
+            if action.startsProcess { node.expectReturn() }
             switch action {
             case .start: node.start()
             case .restart: node.restart()

@@ -25,6 +25,8 @@ struct NodeStep: Equatable {
     var awaitedReturns: Set<Int> = []
     /// Its next process starts when these nodes are ready.
     var awaitedStarts: Set<Int> = []
+    /// Its stop signal waits while any of these jobs runs: the node itself, or a job that works on it.
+    var awaitedJobs: Set<Int> = []
 }
 
 extension NodeStep {
@@ -47,14 +49,20 @@ extension NodeStep {
         let prerequisites: (present: Set<String>, next: Set<String>)
         /// Whether an earlier request has restarted it, and it is not ready yet.
         var isReturning = false
+        var isJob = false
+        /// The role of its present process, if the request renames that.
+        var earlierRole: String?
     }
 
     /// Returns the steps of a request, with the earlier roles first. Nodes stop before the roles that they come after, and
     /// start after them.
     ///
-    /// - Parameter nodes: those with an action, and any others that are to be considered. A store then also waits for an
-    ///   app that an earlier request is still stopping.
-    static func plan(_ requested: [Int: Action], among nodes: [Subject]) -> [NodeStep] {
+    /// - Parameters:
+    ///   - nodes: those with an action, and any others that are to be considered. A store then also waits for an app that
+    ///     an earlier request is still stopping.
+    ///   - sparingJobs: whether running jobs finish first. Only a request that names its nodes cuts one short.
+    static func plan(_ requested: [Int: Action], among nodes: [Subject], sparingJobs: Bool = false) -> [NodeStep] {
+        let jobs = Set(nodes.filter { $0.isJob && $0.activity != .idle }.map(\.number))
         var actions = requested
         var users: [String: Set<Int>] = [:]
         var members: [String: Set<Int>] = [:]
@@ -67,7 +75,9 @@ extension NodeStep {
             guard let role = node.role else { continue }
             members[role, default: []].insert(node.number)
             let action = actions[node.number]
-            if action == .restart || action == .start && node.activity != .running {
+            if action == .restart || action == .start && node.activity != .running
+                || node.isJob && node.activity == .running
+            {
                 startingMembers[role, default: []].insert(node.number)
             }
         }
@@ -76,8 +86,13 @@ extension NodeStep {
             var step = NodeStep(node: node.number, action: action)
             if node.activity == .running, action == .start { return step }
             // A store in the middle of a restart has to come back for its users, so its stop waits too.
-            if let role = node.role, node.activity == .running || node.isReturning && !action.startsProcess {
+            if let role = node.earlierRole ?? node.role,
+                node.activity == .running || node.isReturning && !action.startsProcess
+            {
                 step.awaitedExits = users[role] ?? []
+            }
+            if sparingJobs, action == .restart {
+                step.awaitedJobs = jobs.intersection(step.awaitedExits + [node.number])
             }
             for earlier in node.prerequisites.present where node.activity == .running {
                 step.awaitedReturns.formUnion(members[earlier] ?? [])
@@ -97,7 +112,9 @@ extension NodeStep.Subject {
             number: next.number,
             role: next.role?.name,
             activity: activity,
-            prerequisites: (present.prerequisites, next.prerequisites)
+            prerequisites: (present.prerequisites, next.prerequisites),
+            isJob: present.isJob,
+            earlierRole: present.role?.name
         )
     }
 }

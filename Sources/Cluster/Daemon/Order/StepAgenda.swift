@@ -19,7 +19,10 @@ struct StepAgenda {
         for var step in new {
             if let earlier = steps[step.node] {
                 if earlier.action == .remove { continue }
-                if step.action == .start { step.action = .restart }
+                if step.action == .start {
+                    step.action = .restart
+                    step.awaitedJobs = earlier.awaitedJobs
+                }
                 step.awaitedExits.formUnion(earlier.awaitedExits)
                 step.awaitedReturns.formUnion(earlier.awaitedReturns)
             } else {
@@ -34,14 +37,15 @@ struct StepAgenda {
     /// - Parameters:
     ///   - ending: the nodes that have been told to stop, and still have processes.
     ///   - returning: the nodes that have just been restarted, and are not ready yet.
-    mutating func takeDueSteps(ending: Set<Int>, returning: Set<Int> = []) -> [NodeStep] {
+    ///   - jobs: the jobs that are running.
+    mutating func takeDueSteps(ending: Set<Int>, returning: Set<Int> = [], jobs: Set<Int> = []) -> [NodeStep] {
         let waiting = order.compactMap { steps[$0] }
         var due = waiting.filter { step in
-            step.awaitedReturns.isDisjoint(with: returning)
+            step.awaitedReturns.isDisjoint(with: returning) && step.awaitedJobs.isDisjoint(with: jobs)
                 && !step.awaitedExits.contains { steps[$0] != nil || ending.contains($0) }
         }
         // Nodes that were started with different versions of cluster.yaml may come after each other.
-        if due.isEmpty, ending.isEmpty, returning.isEmpty { due = waiting }
+        if due.isEmpty, ending.isEmpty, returning.isEmpty, jobs.isEmpty { due = waiting }
         for step in due {
             steps[step.node] = nil
             awaitedStarts[step.node] = step.awaitedStarts.isEmpty ? nil : step.awaitedStarts

@@ -109,7 +109,8 @@ final class HangWatch {
         node.warn(
             facts.compactMap(\.self).joined(separator: "; "),
             advice:
-                "If it hangs, type: supervisor restart \(node.name). To have such a node killed, set \(key) in cluster.yaml"
+                Advice.restart([node]).offered("If it hangs, type")
+                + ". To have such a node killed, set \(key) in cluster.yaml"
         )
     }
 }

@@ -84,7 +84,7 @@ final class LinuxPlatform: Platform {
     }
 
     func inputs(of node: NodeSettings, environment: [String: String]) -> ProgramInputs {
-        scan?.inputs(of: node, environment: environment) ?? [:]
+        scan?.inputs(of: node, environment: environment) ?? ProgramInputs()
     }
 
     func observe(_ files: inout MappedFiles, of node: Node) {

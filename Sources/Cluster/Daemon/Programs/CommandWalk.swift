@@ -1,6 +1,7 @@
 import Basics
 import ClusterConfig
 import ClusterFiles
+import Glibc
 import JSON
 import Posix
 
@@ -22,7 +23,7 @@ struct CommandWalk {
     let folder: String
     /// Where the command starts: the node's folder, or its `directory`.
     private let start: String
-    private(set) var inputs: ProgramInputs = [:]
+    private(set) var inputs = ProgramInputs()
     /// The words of the command and its variables in which placeholders were filled.
     var ownWords: Set<String> = []
     /// The paths whose existence a script tests.
@@ -63,7 +64,7 @@ struct CommandWalk {
         var bases = bases
         for name in script.variables where !Self.unrelated.contains(name) && node.environment[name] == nil {
             guard !NodeEnvironment.workerSettings.contains(name), let value = environment[name] else { continue }
-            inputs["$\(name)"] = ProgramInput(fingerprint: Fingerprint(of: Array(value.utf8)))
+            inputs.all[.variable(name)] = .init(state: .content(Fingerprint(of: Array(value.utf8))))
             read(operand: value, in: bases, isValue: true)
         }
         for call in script.calls {
@@ -127,25 +128,26 @@ struct CommandWalk {
         let patterns = SourcePatterns(sources, in: directory)
         let (program, hasBuild, top) = (node.worker.command.first, node.hooks.build != nil, directory)
         let executable = paths(of: program ?? "", in: [start]).first
-        inputs = inputs.filter { name, input in
-            guard let path = input.path, name != program, path != executable else { return true }
+        let kept = inputs.all.filter { name, input in
+            guard let path = input.path, name != program.map(InputName.file), path != executable else { return true }
             let base = path.isWithin(top) ? top : File.split(path).folder
-            return hasBuild && !sources.isEmpty && !input.mayBeData && patterns.includes(path, foundIn: base) != false
+            return hasBuild && !sources.isEmpty && input.kind != .unknown
+                && patterns.includes(path, foundIn: base) != false
         }
         let named = facts.files(matching: sources, in: directory)
-        inputs = named.inputs.merging(inputs) { certain, _ in certain }
+        inputs = ProgramInputs(all: named.inputs.merging(kept) { declared, _ in declared })
         for path in named.pathsInNodes {
-            if let name = name(of: path) { inputs[name] = facts.input(at: path, byContent: true) }
+            if let name = name(of: path) { inputs.all[name] = facts.input(at: path, byContent: true, .declared) }
         }
     }
 
     private mutating func read(program: String, in bases: [String]) {
-        if program.contains("/") { return read(operand: program, in: bases, isProgram: true) }
-        guard !program.isEmpty, !Self.ours.contains(program), inputs[program] == nil,
+        if program.contains("/") || program.hasPrefix("$") { return read(operand: program, in: bases, isProgram: true) }
+        guard !program.isEmpty, !Self.ours.contains(program), inputs.all[.file(program)] == nil,
             let path = facts.path(of: program, in: WorkerProgram.searchPath(of: node, inheriting: environment)),
-            let input = facts.input(at: path, byContent: false)
+            let input = facts.input(at: path, byContent: false, .executable)
         else { return }
-        inputs[program] = input
+        inputs.all[.file(program)] = input
         follow(path, isInProject: path.isWithin(directory) && !facts.isTool(path, besides: directory))
     }
 
@@ -154,46 +156,57 @@ struct CommandWalk {
     /// - Parameter isValue: whether the operand is the value of an environment variable. Such a value may be a secret,
     ///   so the state file must not record it as the name of an input.
     private mutating func read(operand: String, in bases: [String], isProgram: Bool = false, isValue: Bool = false) {
+        let evidence: FileEvidence = [.named, isProgram ? .executable : [], ownWords.contains(operand) ? .perNode : []]
         for part in operand.split(whereSeparator: { "=:,".contains($0) }).map(String.init) {
-            let isCode = isProgram || NodeTemplate.isCode(part)
-            // JSON that each node has for itself is its data.
-            let isSource =
-                isCode || NodeTemplate.isSettings(part) || part.hasSuffix(".json") && !ownWords.contains(operand)
-            let mayBeRead = !part.hasSuffix(".json") && !ProjectSources.isOutput(File.split(part).name)
-            let found = paths(of: part, in: bases).compactMap { path in facts.info(of: path).map { (path, $0) } }
-            for (path, info) in found {
-                if info.kind == .regular, isSource || info.mode & 0o111 != 0 {
-                    add(path)
-                } else if info.kind == .regular, mayBeRead, !Self.kernelFolders.contains(where: path.isWithin),
-                    add(path), let name = name(of: path)
-                {
-                    inputs[name]?.mayBeData = true
-                }
-                // A folder such as a class path. The cluster's own is more likely meant as a place for data.
-                if info.kind == .folder, path.isBelow(directory), !isInANode(path) {
-                    addFiles(in: path, where: NodeTemplate.isCode)
-                }
-            }
-            let mayBePath =
-                isValue
-                ? ["./", "../", directory].contains(where: part.hasPrefix) : part.contains("/") || bases != [folder]
-            if found.isEmpty, !isSource, mayBeRead, mayBePath, !optional.contains(part),
-                let name = paths(of: part, in: bases).last.flatMap(name)
+            let places = paths(of: part, in: bases).filter { !Self.kernelFolders.contains(where: $0.isWithin) }
+            var isFound = false
+            for path in places where addNamed(path, evidence, mayHaveWildcard: part.contains("/")) { isFound = true }
+            if isFound { continue }
+            if part.contains(where: "$*?~@".contains) {
+                let isPath = part.contains("/") && !operand.contains("://") || part.hasPrefix("@")
+                let isUnknownProgram = isProgram && part != "$@" && !hasValue(String(part.dropFirst()))
+                if operand == "$" { inputs.unresolved.insert("$(…)") }
+                if !isValue, operand != "$", isPath || isUnknownProgram { inputs.unresolved.insert(part) }
+            } else if ["./", "../", directory].contains(where: part.hasPrefix)
+                || !isValue && (part.contains("/") || bases != [folder]), let path = places.last
             {
-                inputs[name] = ProgramInput(fingerprint: .output, mayBeData: true)
-            }
-            if found.isEmpty, isSource, part.hasPrefix("../") || start != folder && part.hasPrefix("./"),
-                !part.contains("$"), !part.contains("*")
-            {
-                let path = File.normalised("\(start)/\(part)")
-                if let name = name(of: path) {
-                    inputs[name] = ProgramInput(
-                        fingerprint: isCode && !optional.contains(part) ? .missing : .none,
-                        path: path
-                    )
-                }
+                addAbsent(path, typedAs: part, evidence)
             }
         }
+    }
+
+    private func hasValue(_ variable: String) -> Bool { node.environment[variable] ?? environment[variable] != nil }
+
+    /// Adds a file, the program in a folder such as a class path, or the matches of `lib/*`. Returns false if nothing
+    /// is there.
+    private mutating func addNamed(_ path: String, _ evidence: FileEvidence, mayHaveWildcard: Bool) -> Bool {
+        if let info = facts.info(of: path) {
+            if info.kind == .regular { add(path, evidence.union(info.mode & 0o111 != 0 ? .executable : [])) }
+            // The cluster's own folder is more likely meant as a place for data.
+            if info.kind == .folder, path.isBelow(directory), !isInANode(path) {
+                addFiles(in: path) { NameHint($0).isProgram }
+            }
+            return true
+        }
+        let (parent, pattern) = File.split(path)
+        guard mayHaveWildcard, pattern.contains("*"), parent != "/", let names = try? Directory.list(parent) else {
+            return false
+        }
+        let matches = names.filter { fnmatch(pattern, $0, FNM_PERIOD) == 0 }
+        for name in matches where FileKind(name) != .unknown { add("\(parent)/\(name)", evidence) }
+        if !isInANode(parent) { inputs.watched.insert(parent) }
+        return matches.allSatisfy { FileKind($0) != .unknown }
+    }
+
+    private mutating func addAbsent(_ path: String, typedAs word: String, _ evidence: FileEvidence) {
+        guard let name = name(of: path), FileKind(path, evidence) != .data else { return }
+        let isPlainPath = word.hasPrefix("../") || start != folder && word.hasPrefix("./")
+        let isNeeded = isPlainPath && (evidence.contains(.executable) || NameHint(path).isProgram)
+        inputs.all[name] = .init(
+            state: isNeeded && !optional.contains(word) ? .missing : .absent,
+            path: path,
+            evidence: evidence
+        )
     }
 
     /// Returns the paths that a word may mean. In `$DIR/server.py`, the variable may be any of the bases.
@@ -248,20 +261,18 @@ struct CommandWalk {
 
     // MARK: Files
 
-    private func isInANode(_ path: String) -> Bool {
-        Layout(directory: directory).isInNodeFolder(path)
-    }
+    private func isInANode(_ path: String) -> Bool { Layout(directory: directory).isInNodeFolder(path) }
 
     /// Returns the name of a file among the inputs; nil for one that a node has made, which is data.
-    private func name(of path: String) -> String? {
+    private func name(of path: String) -> InputName? {
         if path.isBelow(folder) {
             let name = String(path.dropFirst(folder.count + 1))
             // Many servers rewrite their settings.
-            let isProgram = NodeTemplate.isCode(name) || (facts.info(of: path)?.mode ?? 0) & 0o111 != 0
-            return templatePaths.contains(name) && (isProgram || isOriginal) ? name : nil
+            let isProgram = NameHint(name).isProgram || (facts.info(of: path)?.mode ?? 0) & 0o111 != 0
+            return templatePaths.contains(name) && (isProgram || isOriginal) ? .file(name) : nil
         }
         if isInANode(path) { return nil }
-        return ProgramInput.name(of: path, in: directory)
+        return InputName(ofFile: path, in: directory)
     }
 
     private var isOriginal: Bool { File.normalised("\(directory)/\(node.template)") == folder }
@@ -270,12 +281,16 @@ struct CommandWalk {
     ///
     /// - Parameter root: where Python looks for modules, besides the file's own folder.
     @discardableResult
-    mutating func add(_ path: String, root: [String] = []) -> Bool {
+    mutating func add(_ path: String, _ evidence: FileEvidence = .imported, root: [String] = []) -> Bool {
         let isInProject = !facts.isTool(path, besides: directory)
-        guard inputs.count < Self.maxInputs, let name = name(of: path), inputs[name] == nil,
-            let input = facts.input(at: path, byContent: isInProject)
+        guard let name = name(of: path) else { return false }
+        inputs.all[name]?.evidence.formUnion(evidence)
+        if inputs.all.count >= Self.maxInputs { inputs.unresolved.insert("more than \(Self.maxInputs) files") }
+        // Data is not hashed, because a database is large and changes all the time.
+        guard inputs.all.count < Self.maxInputs, inputs.all[name] == nil, FileKind(path, evidence) != .data,
+            let input = facts.input(at: path, byContent: isInProject, evidence)
         else { return false }
-        inputs[name] = input
+        inputs.all[name] = input
         follow(path, isInProject: isInProject, root: root)
         return true
     }
@@ -296,9 +311,6 @@ struct CommandWalk {
     private mutating func addFiles(in root: String, where isWanted: (String) -> Bool) {
         let files = facts.files(below: root).filter { isWanted(File.split($0).name) }
         for path in files { add(path) }
-        // A watch has to notice new files. A folder's fingerprint is constant, because data may come and go in it.
-        for path in Set(files.map { File.split($0).folder }) {
-            if let name = name(of: path) { inputs["\(name)/"] = ProgramInput(fingerprint: .none, path: path) }
-        }
+        inputs.watched.formUnion(files.map { File.split($0).folder }.filter { !isInANode($0) })
     }
 }

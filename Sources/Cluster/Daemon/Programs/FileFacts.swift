@@ -23,8 +23,6 @@ final class FileFacts {
     private static let maxCachedFiles = 2 * ProjectSources.maxFiles
     private static let maxCachedPatterns = 64
     private static let toolFolders = ["/usr", "/bin", "/sbin", "/opt", "/nix", "/snap"]
-    /// The folders that hold other people's code, or a compiler's output.
-    private static let skippedFolders: Set<String> = ["node_modules", "__pycache__", "vendor", "target", "venv"]
 
     private let loop: EventLoop
     private var nodeFolder = ""
@@ -84,7 +82,7 @@ final class FileFacts {
     }
 
     /// - Parameter byContent: whether a file that was written again with the same bytes counts as unchanged.
-    func input(at path: String, byContent: Bool) -> ProgramInput? {
+    func input(at path: String, byContent: Bool, _ evidence: FileEvidence = []) -> ProgramInputs.Input? {
         guard let info = info(of: path), info.kind == .regular else { return nil }
         var fingerprint = fingerprints[path].flatMap { $0.0 == info ? $0.1 : nil }
         if fingerprint == nil {
@@ -96,7 +94,7 @@ final class FileFacts {
             fingerprints[path] = fingerprint.map { (info, $0) }
         }
         return fingerprint.map {
-            ProgramInput(fingerprint: $0, path: path, modifiedMilliseconds: info.modifiedMilliseconds)
+            .init(state: .content($0), path: path, modifiedMilliseconds: info.modifiedMilliseconds, evidence: evidence)
         }
     }
 
@@ -136,7 +134,7 @@ final class FileFacts {
         var found = named.removeValue(forKey: patterns + [directory]) ?? NamedSources()
         found.refresh(patterns, in: Layout(directory: directory), at: loop.now) { path in
             infos[path] = nil
-            return input(at: path, byContent: true)
+            return input(at: path, byContent: true, .declared)
         }
         named[patterns + [directory]] = found
         return found
@@ -149,7 +147,11 @@ final class FileFacts {
         while let folder = folders.popLast(), count < Self.maxTreeEntries {
             for name in (try? Directory.list(folder)) ?? [] where !name.hasPrefix(".") {
                 count += 1
-                if Self.skippedFolders.contains(name) || NodeName.number(ofName: name) != nil { continue }
+                if NameHint.isInPackage(name) || NameHint.doubtfulFolders.contains(name)
+                    || NodeName.number(ofName: name) != nil
+                {
+                    continue
+                }
                 let path = "\(folder)/\(name)"
                 // A name with an ending is taken for a file, which saves a call for each.
                 if !name.contains("."), (try? FileInfo(at: path))?.kind == .folder {

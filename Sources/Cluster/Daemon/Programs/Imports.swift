@@ -1,4 +1,4 @@
-import ClusterConfig
+import ClusterFiles
 import JSON
 import Posix
 
@@ -95,7 +95,7 @@ struct Imports {
         let folder = places.lazy.map { "\($0)/node_modules/\(name)" }.first(where: facts.isFolder).map(
             Directory.resolved
         )
-        return folder?.split(separator: "/").contains("node_modules") == false ? folder : nil
+        return folder.map(NameHint.isInPackage) == false ? folder : nil
     }
 
     /// Returns the file that an import such as `@shop/shared` or `shared/prices` leads to in a workspace, and the
@@ -125,7 +125,7 @@ struct Imports {
 
     /// Returns the file that a path without its ending stands for, or the main file of a folder.
     static func file(at path: String, _ facts: FileFacts) -> String? {
-        let isNamed = NodeTemplate.isCode(path) || path.hasSuffix(".json")
+        let isNamed = NameHint(path).isProgram || path.hasSuffix(".json")
         // TypeScript names a module by the file that it is compiled to.
         let candidates =
             isNamed

@@ -1,4 +1,3 @@
-import ClusterConfig
 import ClusterFiles
 import Posix
 
@@ -6,12 +5,11 @@ import Posix
 struct MappedFiles {
     /// An update of the system, or of an installed package, restarts no node.
     private static let systemFolders = ["/usr", "/lib", "/lib64", "/bin", "/sbin", "/nix", "/snap", "/dev"]
-    private static let packageFolders: Set<Substring> = ["node_modules", "site-packages", "dist-packages"]
 
     /// The content of each mapped file, as the processes have it.
-    private var loaded: [String: Fingerprint] = [:]
+    private var loaded: [String: InputState] = [:]
     /// The content of each on the disk at the latest observation, also of an earlier start.
-    private var onDisk: [String: Fingerprint] = [:]
+    private var onDisk: [String: InputState] = [:]
     /// The files outside the nodes' folders that the processes were seen to have open for writing.
     private(set) var written: Set<String> = []
     /// The mapped files that had another content on the disk at the latest observation.
@@ -53,12 +51,12 @@ struct MappedFiles {
                 present.modifiedMilliseconds > start && FileInfo.changeMilliseconds(of: mapping.path) ?? 0 > start
                 && FileInfo.birthMilliseconds(of: mapping.path) ?? .max < start
             // Some programs unpack the same library again at each start.
-            let isAsBefore = onDisk[mapping.path] == present.fingerprint
-            loaded[mapping.path] = (mapping.isDeleted || isOverwritten) && !isAsBefore ? .replaced : present.fingerprint
+            let isAsBefore = onDisk[mapping.path] == present.state
+            loaded[mapping.path] = (mapping.isDeleted || isOverwritten) && !isAsBefore ? .stale : present.state
         }
         for path in written { loaded[path] = nil }
         // A file that is gone, as during a clean build, is no reason to end a process that works.
-        for path in loaded.keys { onDisk[path] = input(path)?.fingerprint }
+        for path in loaded.keys { onDisk[path] = input(path)?.state }
         changed = loaded.filter { onDisk[$0] ?? $1 != $1 }.map(\.key)
     }
 
@@ -66,10 +64,8 @@ struct MappedFiles {
         let path = mapping.path
         let isOwn = path.isBelow(layout.directory)
         guard isOwn || mapping.isExecutable && !systemFolders.contains(where: path.isWithin) else { return false }
-        let parts = path.split(separator: "/")
-        let name = String(parts.last ?? "")
-        return !layout.isInNodeFolder(path) && !parts.contains(where: packageFolders.contains)
-            && !CommandWalk.ours.contains(name)
-            && (mapping.isExecutable || NodeTemplate.isCode(name) || !ProjectSources.isOutput(name))
+        return !layout.isInNodeFolder(path) && !NameHint.isInPackage(path)
+            && !CommandWalk.ours.contains(File.split(path).name)
+            && FileKind(path, mapping.isExecutable ? .executable : []) != .data
     }
 }

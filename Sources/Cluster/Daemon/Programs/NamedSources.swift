@@ -12,7 +12,7 @@ struct NamedSources {
     private static let clockGrainMilliseconds: Int64 = 20
 
     /// The files outside the nodes' folders.
-    private(set) var inputs: ProgramInputs = [:]
+    private(set) var inputs: [InputName: ProgramInputs.Input] = [:]
     /// The others, whose names as inputs depend on the node.
     private(set) var pathsInNodes: Set<String> = []
     private var files: [String: FileInfo] = [:]
@@ -23,7 +23,12 @@ struct NamedSources {
     var paths: [String] { Array(files.keys) }
 
     /// Brings the inputs up to date, once in a turn of the loop.
-    mutating func refresh(_ patterns: [String], in layout: Layout, at now: Instant, read: (String) -> ProgramInput?) {
+    mutating func refresh(
+        _ patterns: [String],
+        in layout: Layout,
+        at now: Instant,
+        read: (String) -> ProgramInputs.Input?
+    ) {
         guard exchange(&checkedAt, with: now) != now, !isUnchanged(at: now) else { return }
         let settled = Timestamp.now().milliseconds - Self.clockGrainMilliseconds
         var tree = SourceTree()
@@ -34,7 +39,7 @@ struct NamedSources {
         for path in gone + tree.files.filter({ files[$0] != $1 }).keys {
             let exists = tree.files[path] != nil
             if !layout.isInNodeFolder(path) {
-                inputs[ProgramInput.name(of: path, in: layout.directory)] = exists ? read(path) : nil
+                inputs[InputName(ofFile: path, in: layout.directory)] = exists ? read(path) : nil
             } else if exists {
                 pathsInNodes.insert(path)
             } else {

@@ -20,14 +20,19 @@ struct ClusterSetup: Sendable {
     }
 
     /// Returns a configuration that suffices to stop nodes, even if cluster.yaml or the template is invalid.
-    ///
-    /// It disables restarts and health checks.
     static func forStopping(_ layout: Layout) -> ClusterSetup {
         var plan = (try? ClusterPlan.load(layout)) ?? ClusterPlan()
-        plan.changeLifecycles {
+        plan.prepareForStopping()
+        return ClusterSetup(plan: plan, templates: [], canStart: false)
+    }
+}
+
+extension ClusterPlan {
+    /// Disables restarts and health checks.
+    mutating func prepareForStopping() {
+        changeLifecycles {
             $0.restart = .never
             $0.health = nil
         }
-        return ClusterSetup(plan: plan, templates: [], canStart: false)
     }
 }

@@ -32,7 +32,8 @@ final class HostClaim {
         throw APIError(
             .portInUse,
             "the address \((recorded ?? choices[0]).host(of: 1)) of node-1 belongs to another running cluster; was this "
-                + "one copied from it?\nStop that cluster, or delete these nodes and start again: supervisor down && supervisor up"
+                + "one copied from it?\n"
+                + layout.deletion.then("supervisor up").offered("Stop that cluster, or start afresh")
         )
     }
 }

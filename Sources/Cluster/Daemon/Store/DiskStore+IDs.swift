@@ -39,8 +39,9 @@ extension DiskStore: IDStore {
             let removal = older.contains { (try? $0.exists()) == true } ? "rm -rf \(paths) && " : ""
             throw APIError(
                 .conflict,
-                "\(node.name) has no id: it is older than the hook `init`, which might overwrite its keys. Delete the nodes "
-                    + "with `supervisor down`, or let the hook run in them with: \(removal)mkdir \(paths)"
+                "\(node.name) has no id: it is older than the hook `init`, which might overwrite its keys\n"
+                    + layout.deletion.offered("Start afresh")
+                    + "\nOr let the hook run in them with: \(removal)mkdir \(paths)"
             )
         }
         return nil

@@ -65,6 +65,7 @@ final class DiskStore: NodeStore {
         for node in unknown.map(plan.node) {
             survey.entries[node.number] = try examine(folderOf: node, asCloneAmong: family)
             guard case .kept = survey.entries[node.number] else { continue }
+            if FolderIdentity.isDone(layout.nodePath(node.name)) { survey.doneJobs.insert(node.number) }
             survey.keptRoles[node.number] = FolderIdentity.role(in: layout.nodePath(node.name))
         }
         return survey
@@ -328,9 +329,14 @@ final class DiskStore: NodeStore {
         try folders.delete(node.name, node.folder)
     }
 
-    func markAsKept(_ node: StoredNode) throws(SystemCallError) {
+    func markAsKept(_ node: StoredNode, isDone: Bool) throws(SystemCallError) {
         guard try folders.isOurs(node.name, node.folder) else { return }
-        try node.folder.markAsKept(layout.nodePath(node.name), role: node.settings.role)
+        try node.folder.markAsKept(layout.nodePath(node.name), role: node.settings.role, isDone: isDone)
+    }
+
+    func recordRole(of node: StoredNode) throws(SystemCallError) {
+        guard try folders.isOurs(node.name, node.folder) else { return }
+        try node.folder.rename(to: node.settings.role, in: layout.nodePath(node.name))
     }
 
     func clearLeftovers() -> [String] {

@@ -112,8 +112,8 @@ extension FileChanges {
     ) throws(SystemCallError) {
         var journals = Journals(in: folder, installed)
         for path in installed.files.keys.sorted() where !present.contains(path) {
-            guard !rules.isClone || NodeTemplate.isCode(path),
-                !path.split(separator: "/").contains(where: { $0 == ".." || NodeTemplate.isLitter($0) }),
+            guard !rules.isClone || NameHint(path).isProgram,
+                !path.split(separator: "/").contains(where: { $0 == ".." || NameHint(String($0)) == .litter }),
                 try FileInfo.ifExists(at: "\(folder)/\(path)") != nil
             else { continue }
             if try installed.mayReplace(path, in: folder), try !journals.protect(path) {
@@ -127,13 +127,13 @@ extension FileChanges {
         let inUse = places.filter { place in
             let path = place == "." ? folder : "\(folder)/\(place)"
             let isNew = { (name: String) in
-                installed.files["\(place)/\(name)"] == nil && !NodeTemplate.isLitter(name)
+                installed.files["\(place)/\(name)"] == nil && NameHint(name) != .litter
                     && !installed.files.keys.contains { $0.isBelow("\(place)/\(name)") }
             }
             return spared.contains { File.split($0).folder == place }
                 || path != folder && ((try? Directory.list(path)) ?? []).contains(where: isNew)
         }
-        let data = deleted.filter { inUse.contains(File.split($0).folder) && !NodeTemplate.isCode($0) }
+        let data = deleted.filter { inUse.contains(File.split($0).folder) && !NameHint($0).isProgram }
         deleted.removeAll(where: data.contains)
         spared += data
     }

@@ -27,7 +27,7 @@ struct HandMadeClone {
             // `git clean` leaves the files that git ignores, such as .env.
             let hasOtherCode = try Directory.list(folder).contains { name in
                 let isFolder = (try? FileInfo(at: "\(folder)/\(name)"))?.kind == .folder
-                return isFolder ? !["node_modules", "__pycache__"].contains(name) : NodeTemplate.isCode(name)
+                return isFolder ? !NameHint.isInPackage(name) : NameHint(name).isProgram
             }
             return ownPort == nil || hasOtherCode ? "it is no copy of node-1" : nil
         }

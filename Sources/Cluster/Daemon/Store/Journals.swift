@@ -1,4 +1,3 @@
-import ClusterConfig
 import ClusterFiles
 import Posix
 
@@ -24,7 +23,7 @@ struct Journals {
 
     /// Whether an update has to leave this path alone.
     mutating func protect(_ path: String) throws(SystemCallError) -> Bool {
-        if NodeTemplate.isCode(path) || NodeTemplate.isSettings(path) { return false }
+        if NameHint(path).isProgramOrSettings { return false }
         let main = Self.suffixes.first(where: path.hasSuffix).map { String(path.dropLast($0.count)) } ?? path
         // Readers write to SQLite's shared memory, too.
         for relative in [main] + Self.suffixes.map({ main + $0 }) where relative != path && !relative.hasSuffix("-shm")

@@ -72,7 +72,9 @@ protocol NodeStore: AnyObject {
 
     func delete(_ node: StoredNode) throws(SystemCallError) -> NodeFolders.Deletion
     /// Notes in the folder of a removed node that it was kept, so that a later `up` can take it back.
-    func markAsKept(_ node: StoredNode) throws(SystemCallError)
+    func markAsKept(_ node: StoredNode, isDone: Bool) throws(SystemCallError)
+    /// Notes the new name of a node's role in its folder.
+    func recordRole(of node: StoredNode) throws(SystemCallError)
     /// Deletes what crashes and failed deletions have left. Returns the paths that remain, with the reasons.
     func clearLeftovers() -> [String]
     /// Returns what else has a node's name in the directory, except the paths in `named`.

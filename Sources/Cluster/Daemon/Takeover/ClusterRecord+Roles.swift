@@ -50,13 +50,13 @@ extension ClusterRecord {
             command.isEmpty
             ? (
                 "its command is not recorded",
-                "Start it once with the earlier file, and type: supervisor restart all && supervisor down --keep"
+                "Start it once with the earlier file, and type: supervisor down --keep && supervisor up && supervisor down --keep"
             )
             : ("no one role has a command like `\(program)`", "Give that command to its role for one start")
         return APIError(
             .configuration,
             "\(node.name) is older than the roles in \(layout.configFile), and \(doubt); nothing was changed\n"
-                + "\(way). Or delete all nodes with their data: supervisor down"
+                + layout.deletion.offered("\(way)\nOr start afresh")
         )
     }
 }
@@ -82,7 +82,7 @@ extension ClusterPlan {
 
 extension [String] {
     /// These words identify the program: those before the first option or placeholder, and the name of any script.
-    fileprivate var program: [String] {
+    var program: [String] {
         let start = prefix { !$0.hasPrefix("-") && !$0.contains("{{") }
         let scripts = zip(self, dropFirst()).dropFirst(Swift.max(0, start.count - 1)).filter { previous, word in
             let isFile = word.contains(".") && word.last?.isLetter == true && !word.contains { ":={".contains($0) }

@@ -28,12 +28,10 @@ struct WireRecovery {
     func reportUnanswered() {
         let own = SystemCallFilters.count(of: CurrentProcess.pid) ?? 0
         let answered = Set(intercepted.map(\.pid))
-        for node in endpoints {
-            guard let pid = node.pid, !answered.contains(pid), SystemCallFilters.count(of: pid) ?? 0 > own else {
-                continue
-            }
-            report(.lostCalls(node: node.name))
+        let lost = endpoints.filter { node in
+            node.pid.map { !answered.contains($0) && SystemCallFilters.count(of: $0) ?? 0 > own } == true
         }
+        if !lost.isEmpty { report(.lostCalls(nodes: lost.map(\.name))) }
     }
 
     /// Enters the listeners that the address book lacks, because an earlier release has started their node, or because

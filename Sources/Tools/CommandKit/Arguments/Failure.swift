@@ -115,7 +115,7 @@ extension Failure {
         return Failure(
             .noCluster,
             "no cluster is running in \(layout.directory); its nodes and their data are kept",
-            advice: "Start them again with: supervisor up\nDelete them with: supervisor down"
+            advice: "Start them again with: supervisor up\n" + layout.deletion.offered("To clean up")
         )
     }
 

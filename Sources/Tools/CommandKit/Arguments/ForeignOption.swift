@@ -13,7 +13,11 @@ package struct ForeignOption: Sendable {
 
     /// Returns what to type instead of an option, which is given with its dashes.
     package static func hint(for typed: String, after verb: Verb?) -> String? {
-        all.first { $0.spellings.contains(typed) && ($0.verbs.isEmpty || $0.verbs.contains(verb?.name ?? "")) }?.hint
+        let name = verb?.name ?? ""
+        let hint = all.first { $0.spellings.contains(typed) && ($0.verbs.isEmpty || $0.verbs.contains(name)) }?.hint
+        // Compose keeps volumes, so its users do not expect the corrected command to delete anything.
+        let warning = "\nWithout `keep_data` in cluster.yaml, `\(name)` deletes the nodes' data unless you say --keep"
+        return hint.map { ["down", "remove"].contains(name) ? $0 + warning : $0 }
     }
 
     /// The first entry that fits counts.
@@ -48,7 +52,7 @@ package struct ForeignOption: Sendable {
         .init(
             ["--force-recreate"],
             after: ["up"],
-            "--update restarts what has changed; `supervisor down` deletes the nodes"
+            "--update restarts what has changed; `down` deletes the nodes with their data"
         ),
         .init(["--attach", "--abort-on-container-exit"], after: ["up"], "--foreground stays and follows the logs"),
         .init(
@@ -57,11 +61,8 @@ package struct ForeignOption: Sendable {
             "leave it out: `down` ends whatever the nodes have started"
         ),
         .init(["--rmi"], after: ["down"], "leave it out: there are no images"),
-        .init(
-            ["-v", "--volumes"],
-            after: ["down", "remove"],
-            "leave it out: the data is deleted unless you say --keep"
-        ),
+        .init(["-v"], after: ["down"], "--volumes also deletes what `keep_data` protects"),
+        .init(["-v", "--volumes"], after: ["remove"], "--force also deletes what `keep_data` protects"),
         .init(["-f", "-s", "--stop"], after: ["remove"], "leave it out: `remove` stops the nodes, and does not ask"),
         .init(["-t"], after: ["down", "stop", "restart"], "stop.timeout in cluster.yaml is the time before SIGKILL"),
         .init(["-s", "--signal"], after: ["kill"], "`kill` sends SIGKILL, `stop` the stop.signal of cluster.yaml"),

@@ -31,18 +31,26 @@ extension Invocation {
         for word in words {
             roles[word] = nodes.filter { $0.role?.name == word }.map(\.name)
             guard roles[word] == [] else { continue }
-            let configured = (try? layout.loadPlan())?.roleNames ?? []
+            let plan = try? layout.loadPlan()
+            let configured = plan?.roleNames ?? []
             let known = Set(nodes.compactMap(\.role?.name) + configured).sorted()
             if known.isEmpty { return [:] }
             if word == NodeName.client, !configured.contains(word) {
                 roles[word] = nil
                 continue
             }
-            guard configured.contains(word) else {
+            guard let role = plan?.role(named: word) else {
                 throw .usage("\"\(word)\" is neither a node nor a role" + NearestName.advice(word, in: known), of: verb)
             }
             if nodes.isEmpty { throw .noCluster(in: layout.directory) }
-            throw Failure(.failed, "the role \(word) has no nodes", advice: "Add one with: supervisor add \(word)")
+            if layout.runningDaemon == nil { throw .noDaemon(layout) }
+            // The role may be the new name of one that has nodes.
+            let mayBeRenamed = role.nodes > 0 && known.count > configured.count
+            let advice =
+                mayBeRenamed
+                ? Advice.update(outOfDate: []).offered("Apply cluster.yaml with")
+                : Advice.add(role).offered("Add one with")
+            throw Failure(.failed, "the role \(word) has no nodes", advice: advice)
         }
         return roles
     }

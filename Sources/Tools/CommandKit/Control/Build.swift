@@ -5,7 +5,7 @@ import ControlAPI
 import Posix
 
 /// The hook `build`. The user's command runs it, not the daemon, so that it has their shell and writes to their terminal.
-package struct Build: Equatable {
+package struct Build {
     /// Tells a `supervisor` below the build that it must not build again.
     private static let variable = "SUPERVISOR_BUILDING"
     private static let signals: [Signal] = [.interrupt, .terminate, .hangUp]
@@ -15,7 +15,7 @@ package struct Build: Equatable {
     /// The time that an interrupted compiler has to delete its unfinished output.
     private static let stopTimeout: Duration = .seconds(2)
 
-    private let command: [String]
+    package let command: [String]
     private let timeout: Duration
     /// The lists of `sources`.
     private let sources: [[String]]
@@ -61,7 +61,7 @@ package struct Build: Equatable {
 
     private static func noteOnGivingUp(_ names: [String]) -> String {
         "\(ReadableText.few(names)) changed during this build too, which may have missed that\n"
-            + "If that was your edit, save it again, and type: supervisor restart all --update\n"
+            + Advice.restartAll(option: "update").offered("If that was your edit, save it again, and restart") + "\n"
             + "If the build writes there, exclude its output from `sources` with a leading !"
     }
 

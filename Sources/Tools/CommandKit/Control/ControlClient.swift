@@ -148,9 +148,11 @@ package final class ControlClient {
     /// Stops every node, then the daemon; returns when the daemon has exited.
     ///
     /// - Parameter meanwhile: runs while the nodes stop, with a descriptor that gets readable when the daemon exits.
-    package func shutDown(keep: Bool, meanwhile: (Int32) -> Void = { _ in }) throws(Failure) -> DownResult {
+    package func shutDown(keep: Bool, withVolumes: Bool = false, meanwhile: (Int32) -> Void = { _ in }) throws(Failure)
+        -> DownResult
+    {
         let daemon = try daemon()
-        let call = APICall(.down, body: DownRequest(keep: keep).json.bytes())
+        let call = APICall(.down, ["volumes": withVolumes ? true : nil], body: DownRequest(keep: keep).json.bytes())
         try send(call)
         switch daemon {
         case .some(let process): meanwhile(process.descriptor.rawValue)

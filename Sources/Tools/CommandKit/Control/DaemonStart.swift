@@ -43,10 +43,12 @@ package struct DaemonStart {
         guard let process = try daemon.client.daemon(), process.pid == old.pid else { return daemon }
         let client = try start(replacing: try reporting(Predecessor(process.pid)))
         console.note("replaced the daemon of version \(old.version) by \(Version.current); the nodes keep running")
-        if let file = daemon.found?.unappliedConfiguration {
+        if let found = daemon.found, let file = found.unappliedConfiguration {
             console.note(
                 "\(file) had changed under that daemon, which may not have recorded what its nodes were started with\n"
-                    + "To be sure that they have the change: supervisor restart all --update"
+                    + Advice.restartServers(among: found.nodes, option: "update").offered(
+                        "To be sure that they have the change"
+                    )
             )
         }
         return (client, try client.status())

@@ -131,7 +131,7 @@ extension NodeStatus {
                 lastExit?.cause == .code(0)
                     ? (["\(name) is stopped:"] + explanation.lines).joined(separator: "\n    ") : nil
             } ?? "\(name) was stopped while this command waited for it"
-        return Failure(.failed, message, advice: "Start it again with: supervisor start \(name)")
+        return Failure(.failed, message, advice: Advice.start([self]).offered("Start it again with"))
     }
 }
 

@@ -1,5 +1,6 @@
 import Basics
 import ClusterConfig
+import ClusterFiles
 import ControlAPI
 import Posix
 import Supervision
@@ -81,7 +82,12 @@ package struct Formation {
         if !progress.failures.isEmpty { throw failure(progress.failures, added, cluster.status) }
         if let failure = failure(halted: halted, added, cluster.status) { throw failure }
         if let node = cluster.status.nodes.first(where: { !$0.waitsFor.isEmpty && added?.contains($0.name) ?? true }) {
-            throw Failure(.failed, node.stateText, advice: "Start the nodes that it waits for with: supervisor up")
+            let awaited = cluster.status.nodes.filter { node.waitsFor.contains($0.name) }
+            let jobs = awaited.filter(\.runsOnRequest)
+            let verb = awaited.contains { $0.state == .paused } ? "resume all" : "up"
+            let purpose = "Start the nodes that it waits for with"
+            let advice = jobs.isEmpty ? "\(purpose): supervisor \(verb)" : Advice.start(jobs).offered(purpose)
+            throw Failure(.failed, node.stateText, advice: advice)
         }
         return cluster
     }
@@ -138,11 +144,11 @@ package struct Formation {
         let wanted = added ?? status.nodes.map(\.name)
         let code: ExitCode = wanted.allSatisfy { failures[$0] != nil || waiting.contains($0) } ? .failed : .someOnly
         let names = failed.map(\.name)
-        let again = failed.count == status.nodes.count ? "all" : names.joined(separator: " ")
+        let again = Advice.start(failed, of: status.nodes.count).offered("Try again with")
         return Failure(
             code,
             reports.joined(separator: "\n"),
-            advice: "Read more with: supervisor logs \(names.first ?? "")\nTry again with: supervisor start \(again)"
+            advice: "Read more with: supervisor logs \(names.first ?? "")\n\(again)"
         )
     }
 }
@@ -221,6 +227,8 @@ package struct FormationProgress: Equatable, Sendable {
     private var done: Set<String> = []
     /// Whether the whole cluster is being stopped. The wait then ends with the daemon.
     private var isGoingDown = false
+    /// The failed nodes that the command does not try again, such as a job that runs only on request.
+    package var excused: Set<String> = []
     /// The message about a failed hook.
     private(set) var hookFailure: String?
 
@@ -270,7 +278,13 @@ package struct FormationProgress: Equatable, Sendable {
         progress = status.progress
         failures = [:]
         failedBefore = []
-        for node in status.nodes where node.state == .failed { failures[node.name] = node.reason ?? "see its log" }
+        for node in status.nodes where node.state == .failed {
+            if excused.contains(node.name) {
+                failedBefore.insert(node.name)
+            } else {
+                failures[node.name] = node.reason ?? "see its log"
+            }
+        }
     }
 
     /// Whether every node is ready or has failed, and the ready ones are linked.

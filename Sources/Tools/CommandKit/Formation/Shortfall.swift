@@ -92,7 +92,7 @@ package struct Shortfall {
             if waiting.pid != nil, waiting.peers?.isEmpty == false, (waiting.listens ?? []).isEmpty {
                 return "\(Self.adviceOnNoPort), then type: supervisor up --update"
             }
-            return "Fix this, then type: supervisor restart \(waiting.name) --update"
+            return Advice.restart([waiting], option: "update").offered("Fix this, then type")
                 + (waiting.host == "localhost" ? "\nA program finds the port of its node in the variable PORT" : "")
         }
         let mayLinkOnDemand = !isStarting && !status.mesh.isFormed && readyNodes.contains { $0.transactions == nil }
@@ -117,7 +117,8 @@ package struct Shortfall {
             status.mesh.isFormed ? .failed : .timedOut,
             lines.joined(separator: "\n"),
             advice: "Find out why with: supervisor logs \(first.name)\n"
-                + "Start it again with: supervisor start \(first.name), or delete it and its data with: supervisor remove \(first.name)"
+                + Advice.start([first]).offered("Start it again with")
+                + Advice.remove([first]).offered("\nOr remove it")
         )
     }
 

@@ -89,7 +89,7 @@ package struct OutputFile {
             return "a file of the nodes' template"
         }
         if NamedPaths(of: plan, in: layout).contains(target) { return "named in the cluster's configuration" }
-        return NodeTemplate.isCode(name) || name == ".env" || isExecutable ? "a part of a program" : nil
+        return NameHint(name).isProgram || name == ".env" || isExecutable ? "a part of a program" : nil
     }
 
     /// Whether the file begins like a script or a binary. Its mode would mislead: Windows drives mark all files

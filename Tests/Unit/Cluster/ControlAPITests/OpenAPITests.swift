@@ -45,6 +45,8 @@ import Testing
         node.catchingUpTo = 9
         node.problems = ["refuses transactions"]
         node.isJob = true
+        node.runsOnRequest = true
+        node.keepsData = true
         node.published = [8004: 8000]
         (node.role, node.index, node.waitsFor) = ("peer", 1, ["node-2"])
         node.nat = .symmetric
@@ -75,6 +77,10 @@ import Testing
             wave: Wave(of: "v1", from: "node-1", sentMilliseconds: 1)
         )
         let contact = FaultContact(from: "node-1", to: "node-2", effect: .cut)
+        var names = NodeNames([], takenBack: ["node-1"], restarted: ["node-2"], keptPools: [keptPool])
+        names.notes = [""]
+        var down = DownResult(stopped: [], left: [])
+        down.kept = ["node-1"]
         var comparison = Comparison(file: "", configuredNodes: 1, template: "", build: nil, buildSeconds: 1)
         comparison.roles = [Comparison.Role(name: "peer", nodes: 1, template: "")]
         let documents: [(String, JSONValue)] = [
@@ -82,12 +88,12 @@ import Testing
             ("Faults", Faults().json(met: [contact])), ("FaultContact", contact.json),
             ("ResetResult", ResetResult(isFormed: true, messageCursor: 1, eventCursor: 2).json),
             ("Event", event.json), ("MeshProgress", progress.json),
-            ("NodeNames", NodeNames([], takenBack: ["node-1"], restarted: ["node-2"], keptPools: [keptPool]).json),
+            ("NodeNames", names.json),
             ("KeptPool", keptPool.json),
             ("Comparison", comparison.json),
             ("ShellVariables", ShellVariables(environment: [:]).json), ("DownRequest", DownRequest(keep: true).json),
             ("NodeSurroundings", NodeSurroundings(directory: "/x", variables: [:]).json),
-            ("DownResult", DownResult(stopped: [], left: []).json), ("Error", APIError(.conflict, "").json),
+            ("DownResult", down.json), ("Error", APIError(.conflict, "").json),
             ("PageAddress", PageAddress(url: nil, note: nil).json),
         ]
         for (name, document) in documents {

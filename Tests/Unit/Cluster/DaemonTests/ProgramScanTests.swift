@@ -17,11 +17,11 @@ import Testing
             }
             let plan = try ClusterPlan.parse("worker: {command: \(command)}", file: "cluster.yaml", variables: [:])
             let scan = ProgramScan(layout, Templates([try .builtIn()], layout), try EventLoop(), original: nil)
-            names = scan.inputs(of: plan.node(1), environment: ["PATH": "/nonexistent", "A": "1"]).filter {
-                $1.fingerprint != .output
-            }.keys.sorted()
+            names = scan.inputs(of: plan.node(1), environment: ["PATH": "/nonexistent", "A": "1"]).all.filter(
+                \.value.state.exists
+            ).keys.map(\.text).sorted()
         }
-        return names.filter { !$0.hasSuffix("/") }
+        return names
     }
 
     @Test func pythonsImportsAreFollowedThroughPackages() throws {

@@ -16,7 +16,10 @@ import Testing
         yaml: String = "nodes: 3"
     ) throws -> Changes {
         let plan = try ClusterPlan.parse(yaml, file: "cluster.yaml", variables: [:])
-        let nodes = known.sorted { $0.key < $1.key }.map { present(plan.node($0.key), $0.value, .new) }
+        var nodes = known.sorted { $0.key < $1.key }.map { present(plan.node($0.key), $0.value, .new) }
+        for index in nodes.indices where outOfDate.contains(nodes[index].settings.number) {
+            nodes[index].outOfDate = ["command"]
+        }
         let (layout, survey) = (Layout(directory: "/cluster"), FolderSurvey(entries: folders))
         let reconciler = Reconciler(
             plan: plan,
@@ -26,7 +29,7 @@ import Testing
             deleted: deleted.map { ($0, nil) }
         )
         let request = AddNodes(amount)
-        return reconciler.changes(for: request, with: try reconciler.additions(for: request), outOfDate: outOfDate)
+        return reconciler.changes(for: request, with: try reconciler.additions(for: request))
     }
 
     private func present(_ node: NodeSettings, _ state: NodeState, _ membership: Membership) -> Reconciler.Present {

@@ -28,7 +28,7 @@ class Mesh {
   constructor() {
     this.nodes = new Map();          // name → { name, states, facts }
     this.links = new Map();          // "node-1 node-2" → { key, ends, states }
-    this.sites = new Map();          // name → { role, isJob, published, region, wall }, which do not depend on the moment shown
+    this.sites = new Map();          // name → { role, isJob, keepsData, published, region, wall }, which do not depend on the moment shown
     this.roles = [];                 // { name, job, depth } in the order of `after`; empty unless there are several
     this.peerRoles = new Set();      // the roles whose nodes have linked with each other
     this.siteRevision = 0;

@@ -115,9 +115,10 @@ class Panel {
     const { state } = this.mesh.nodeAt(name, time);
     const { id, pid, host, port, listens, memoryBytes, restarts, transactions, catchingUpTo, sent, received, reason } = this.mesh.factsAt(name, time);
     const { nat, gateway, uplink, downlink } = this.mesh.factsAt(name, time);
-    const { role, isJob, published, region = 'none', wall } = this.mesh.sites.get(name) ?? {};
+    const { role, isJob, keepsData, published, region = 'none', wall } = this.mesh.sites.get(name) ?? {};
     const links = [...this.mesh.links.values()].filter(({ ends }) => ends.includes(name));
-    const possible = ACTIONS[state] ?? [], ask = (verb) => this.act(verb, { node: name });
+    const possible = (ACTIONS[state] ?? []).filter((verb) => verb !== 'remove' || !keepsData);
+    const ask = (verb) => this.act(verb, { node: name });
     const run = (verb) => () => (verb === 'remove' ? confirmRemoval(this.mesh.labelOf(name), () => ask(verb)) : ask(verb));
     const actions = BUTTONS.map((verbs) => verbs.find((verb) => possible.includes(verb)) ?? verbs[0])
       .map((verb) => [verb, possible.includes(verb) ? run(verb) : null]);
@@ -128,7 +129,7 @@ class Panel {
     const bytes = (count) => (typeof count === 'number' ? byteCount(count) : '–');
     return {
       title: this.mesh.labelOf(name), about: [name], text: reason ?? '',
-      facts: [role && ['role', role], ['state', state], ['pid', pid ?? '–'], !isJob && ['port', port],
+      facts: [role && ['role', role], keepsData && ['data', 'protected'], ['state', state], ['pid', pid ?? '–'], !isJob && ['port', port],
         ['memory', memoryBytes ? `${(memoryBytes / 1e6).toFixed(1)} MB` : '–'],
         !this.mesh.hasNoPools && !isJob && ['transactions', catchingUpTo ? `${transactions} of ${catchingUpTo}` : transactions], ['restarts', restarts], host && host !== 'localhost' && ['host', host],
         region !== 'none' && ['region', regionName(region)], uplink && ['uplink', byteRate(uplink)], downlink && ['downlink', byteRate(downlink)],

@@ -8,7 +8,7 @@
 //   node      node, state, reason; a job also has the states running and done
 //   facts     node, id, pid, host, port, listens, restarts, memoryBytes, transactions, sent, received, nat, gateway, uplink, downlink;
 //             null where unknown; catchingUpTo while the node fetches the pool of its peers
-//   site      node, role, isJob, published, region, wall (nat, firewall or null)
+//   site      node, role, isJob, keepsData, published, region, wall (nat, firewall or null)
 //   roles     roles, each with name, after and job; none unless the cluster has several
 //   traffic   flows; see flows.js
 //   link      link ("node-1 node-2"), state (open, closed, cut), delayMs, loss, rate, duplicate, reorder
@@ -115,8 +115,8 @@ class Reports {
   }
 
   #tellSites(nodes, time) {
-    for (const { name, role, job: isJob, published, region = 'none', nat, public: isPublic = true } of nodes) {
-      const site = { role, isJob, published, region, wall: nat ? 'nat' : isPublic ? null : 'firewall' }, known = this.sites.get(name);
+    for (const { name, role, job: isJob, keep_data: keepsData, published, region = 'none', nat, public: isPublic = true } of nodes) {
+      const site = { role, isJob, keepsData, published, region, wall: nat ? 'nat' : isPublic ? null : 'firewall' }, known = this.sites.get(name);
       if (JSON.stringify(known) === JSON.stringify(site)) continue;
       this.sites.set(name, site);
       this.tell({ event: 'site', time, node: name, ...site });

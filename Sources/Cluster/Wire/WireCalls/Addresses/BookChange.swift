@@ -141,7 +141,7 @@ extension BookChange {
                 "gateways": .optional(loopback.gateways?.base, JSONValue.integer),
                 "port": .optional(loopback.copy?.closedPort, JSONValue.integer),
                 "ports": .optional(loopback.copy?.ports.folder, JSONValue.string),
-                "directory": .optional(loopback.copy?.directory, JSONValue.string),
+                "directory": .optional(loopback.confinedTo, JSONValue.string),
             ]
         case .added(let node, let ports):
             ["change": "added", "node": .integer(node), "ports": .array(ports.map(JSONValue.integer))]
@@ -190,7 +190,12 @@ extension Loopback {
             )
         }
         let gateways = try fields.optionalInteger("gateways").map { HostBlock(base: UInt32($0)) }
-        self.init(hosts: hosts, copy: copy, gateways: gateways)
+        self.init(
+            hosts: hosts,
+            copy: copy,
+            gateways: gateways,
+            confinedTo: try fields.optional("directory", fields.string)
+        )
     }
 }
 

@@ -24,20 +24,25 @@ struct MachineServices {
     mutating func access(
         to address: SocketAddress,
         _ transport: IPProtocol,
-        from copy: Loopback.Copy
+        from loopback: Loopback
     ) -> Access {
-        if let spared = copy.spared {
+        if let copy = loopback.copy, let spared = copy.spared {
             // A test keeps the machine's ports, except those of the copy. Their node may be down just now.
             if copy.ports.actual(of: address.port ?? 0) != nil { return Access(isAllowed: false) }
             if !Layout(directory: spared).hasRecord { return Access(isAllowed: true) }
         }
         guard let inode = try? TCPSocket.inode(serving: address, transport) else {
-            return Access(isAllowed: copy.spared != nil)
+            return Access(isAllowed: loopback.copy == nil || loopback.copy?.spared != nil)
         }
         if let access = known[inode] { return access }
         // The youngest holder counts: whoever answers a program's call has a duplicate of its socket for a moment.
         let processes = ((try? ProcessStat.all()) ?? []).sorted(on: { ($0.startTicks, $0.pid) }, by: >)
-        let access = Self.classify(PortHolder.find(inode: inode, among: processes), at: address, transport, from: copy)
+        let access = Self.classify(
+            PortHolder.find(inode: inode, among: processes),
+            at: address,
+            transport,
+            from: loopback
+        )
         if known.count == Self.maxKnown { known = [:] }
         known[inode] = access
         return access
@@ -53,6 +58,14 @@ struct MachineServices {
             let (parent, name) = File.split(folder)
             if Layout(directory: folder).runningDaemon == pid { return folder }
             if NodeName.number(ofName: name) != nil, Layout(directory: parent).hasRecord { return parent }
+            // The wire process, which holds the published ports, outlives a killed daemon. So do the nodes.
+            if (try? ProcessStart(of: pid))?.arguments.last == Layout.wireVerb, Layout(directory: folder).hasRecord {
+                return folder
+            }
+            let owner = File.ancestry(of: folder).first { place in
+                (try? StateFile.load(Layout(directory: place)))?.nodes.contains { $0.process?.pid == pid } == true
+            }
+            if let owner { return owner }
             pid = (try? ProcessStat.read(pid: pid))?.parent ?? 0
         }
         return nil
@@ -63,13 +76,13 @@ struct MachineServices {
         _ holder: PortHolder?,
         at address: SocketAddress,
         _ transport: IPProtocol,
-        from copy: Loopback.Copy
+        from loopback: Loopback
     ) -> Access {
         let cluster = holder.flatMap { Self.cluster(of: $0.pid) }
-        if cluster == copy.directory { return Access(isAllowed: true, isInCopy: true) }
+        if cluster == loopback.confinedTo { return Access(isAllowed: true, isInCopy: true) }
         if address.port == NameService.port { return Access(isAllowed: true) }
         let port = "\(transport.rawValue.uppercased()) port \(address.port ?? 0)"
-        if let spared = copy.spared {
+        if let spared = loopback.copy?.spared {
             let remark = "a connection to \(port) was refused, because that port belongs to your own cluster"
             return cluster == spared ? Access(isAllowed: false, remark: remark) : Access(isAllowed: true)
         }

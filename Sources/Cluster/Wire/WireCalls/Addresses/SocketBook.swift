@@ -160,7 +160,14 @@ package final class SocketBook {
             return Destination(node: binding.node, address: address, binding: binding)
         }
         guard let copy = loopback.copy else {
-            return Destination(node: expectedNode(at: wanted), address: loopback.actual(wanted), binding: nil)
+            let node = expectedNode(at: wanted)
+            guard node == nil, loopback.confinedTo != nil, wanted.port != 0, wanted.isOfThisMachine else {
+                return Destination(node: node, address: loopback.actual(wanted), binding: nil)
+            }
+            let access = services.access(to: wanted, transport, from: loopback)
+            if let text = access.remark { remark(text, on: [], limitsFaults: false) }
+            // Nobody can listen on port 0.
+            return Destination(node: nil, address: access.isAllowed ? wanted : wanted.with(port: 0), binding: nil)
         }
         guard wanted.port != 0, wanted.isOfThisMachine else {
             return Destination(node: nil, address: wanted, binding: nil)
@@ -196,7 +203,7 @@ package final class SocketBook {
         if assigned != nil, node != nil || (try? TCPSocket.inode(serving: actual, transport)) != nil {
             return Destination(node: node, address: actual, binding: nil, isInCopy: node == nil)
         }
-        let access = services.access(to: wanted, transport, from: copy)
+        let access = services.access(to: wanted, transport, from: loopback)
         if let text = access.remark, access.isAllowed || node == nil { remark(text, on: [], limitsFaults: false) }
         return Destination(
             node: node,

@@ -22,6 +22,8 @@ final class ClusterSimulation {
     private var unanswered: [Int32: String] = [:]
     /// The nodes whose stop has been answered, with the pid of their last process.
     private var stopped: [Int: Int32?] = [:]
+    private var watch = WatchState(Layout(directory: "/nonexistent/cluster"))
+    private var saves: WatchState.Changes = [:]
     private var story: [String] = []
     /// What has happened, for checking that the simulation gets everywhere.
     private(set) var reached: Set<String> = []
@@ -96,6 +98,7 @@ final class ClusterSimulation {
     private func edit() {
         let kind = pick(["env", "base_port", "restart", "the program", "the template"])
         note("edit", kind)
+        saves["/nonexistent/cluster/\(kind)"] = (.declared, Fingerprint(text: "\(story.count)"), false)
         switch kind {
         case "env" where !machine.plan.roles.isEmpty:
             machine.plan.roles[pick([0, 1])].worker.environment["A"] = "\(machine.nextSerial())"
@@ -169,7 +172,8 @@ final class ClusterSimulation {
         case 10: down(keepingData: chance(60))
         case 11: reset()
         case 16..<19: change(nodes, pick([.start, .stop, .restart]))
-        case 12..<16: add(pick([.configured, .present]), updates: true)
+        case 12..<15: add(pick([.configured, .present]), updates: true)
+        case 15: letWatchLook()
         default: change([pick(nodes)], pick([.start, .stop, .stop, .restart, .restart, .kill, .pause, .resume]))
         }
     }
@@ -194,6 +198,19 @@ final class ClusterSimulation {
             answer(result.isSuccess)
             expectOrder(among: before, named: (try? result.get().restarted) ?? [], restarting: true)
         }
+    }
+
+    /// Returns whether the watch has asked for an update.
+    @discardableResult
+    private func letWatchLook() -> Bool {
+        guard let comparer = cluster?.comparer,
+            watch.looked(at: exchange(&saves, with: [:]), comparer.compareAll()) == .update
+        else { return false }
+        note("the watch updates")
+        add(.present, updates: true)
+        watch.compared(comparer.compareAll())
+        watch.updated(during: loop.now...loop.now, hasStartedNodes: true)
+        return true
     }
 
     /// The processes that nobody has told to stop.
@@ -357,6 +374,10 @@ final class ClusterSimulation {
         settle()
         add(.configured, updates: true)
         settle()
+        if chance(30) { edit() }
+        letWatchLook()
+        settle()
+        machine.require(!letWatchLook(), "the watch does not come to rest")
         let pids = groups.map(\.pid)
         add(.configured, updates: true)
         settle()

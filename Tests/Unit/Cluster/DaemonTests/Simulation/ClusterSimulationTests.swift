@@ -25,10 +25,12 @@ import Testing
             "the hook \($0) fails"
         }
         let order = hasRoles ? ["roles stop together"] : []
-        let missed = Set(requests + hooks + order + ["takeover", "crash without a daemon", "children exit"])
-            .subtracting(
-                reached
-            )
+        let missed = Set(
+            requests + hooks + order + ["takeover", "crash without a daemon", "children exit", "the watch updates"]
+        )
+        .subtracting(
+            reached
+        )
         // A few dozen runs do not reach these rare outcomes.
         let excused =
             isFullRun ? [] : ["remove fails", "the hook added fails", "the hook removed fails"]

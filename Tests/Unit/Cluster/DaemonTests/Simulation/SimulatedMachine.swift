@@ -216,10 +216,12 @@ extension SimulatedMachine: NodeStore {
 
     func save(_ record: ClusterRecord) { stateFile = record }
 
-    func markAsKept(_ node: StoredNode) {
+    func markAsKept(_ node: StoredNode, isDone: Bool) {
         folders[node.settings.number]?.isKept = true
         isFounded = false
     }
+
+    func recordRole(of node: StoredNode) { folders[node.settings.number]?.role = node.settings.role }
 
     func recover(_ node: StoredNode) -> Bool {
         folders[node.settings.number]?.identity == node.folder

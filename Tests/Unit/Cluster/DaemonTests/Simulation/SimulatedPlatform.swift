@@ -27,7 +27,7 @@ final class SimulatedPlatform: Platform {
     }
 
     func inputs(of node: NodeSettings, environment: [String: String]) -> ProgramInputs {
-        ["program": ProgramInput(fingerprint: Fingerprint(text: "\(machine.versions.program)"))]
+        ProgramInputs(all: [.file("program"): .init(state: .content(Fingerprint(text: "\(machine.versions.program)")))])
     }
 
     // The simulation has no logs, ports or strays.

@@ -1,0 +1,55 @@
+/// What a scan has found out about a file.
+package struct FileEvidence: OptionSet, Sendable {
+    /// The key `sources` names the file.
+    package static let declared = Self(rawValue: 1 << 0)
+    package static let tracked = Self(rawValue: 1 << 1)
+    /// A node's command, start script or variable names the file.
+    package static let named = Self(rawValue: 1 << 2)
+    /// The command has a placeholder in the file's path, so each node has its own.
+    package static let perNode = Self(rawValue: 1 << 3)
+    package static let imported = Self(rawValue: 1 << 4)
+    /// The file is executable, or a process has mapped it as code.
+    package static let executable = Self(rawValue: 1 << 5)
+    /// A node has the file open for writing, or the file has appeared where its command said.
+    package static let writtenByNode = Self(rawValue: 1 << 6)
+    package static let madeByBuild = Self(rawValue: 1 << 7)
+
+    package let rawValue: UInt8
+
+    package init(rawValue: UInt8) {
+        self.rawValue = rawValue
+    }
+}
+
+/// What a change of a file means. docs/reference/changes.md has these rules as a table.
+package enum FileKind: Sendable {
+    /// A change starts a build, and restarts the nodes that use the file.
+    case source
+    /// A change restarts the nodes that use the file, and starts no build.
+    case artefact
+    /// A change has no effect.
+    case data
+    /// A change counts as that of a source, but runs no job again.
+    case unknown
+
+    /// Returns the kind of a file, and the reason as a clause for a message. The first rule that applies decides.
+    package static func classify(_ path: String, _ evidence: FileEvidence) -> (kind: FileKind, reason: String) {
+        let name = NameHint(path)
+        let isLoaded = !evidence.isDisjoint(with: [.imported, .executable])
+        if evidence.contains(.writtenByNode), !name.isProgramOrSettings, !isLoaded {
+            return (.data, "the nodes seem to write")
+        }
+        if evidence.contains(.declared) { return (.source, "`sources` names") }
+        if evidence.contains(.tracked) { return (.source, "git tracks") }
+        if evidence.contains(.madeByBuild) || name == .compiled { return (.artefact, "a build makes") }
+        if name.isHandWritten { return (.source, "is named like code or settings") }
+        if isLoaded { return (.source, "the program loads") }
+        if name == .output || name == .litter { return (.data, "is named like a program's output") }
+        if name == .json, evidence.contains(.perNode) { return (.data, "each node has for itself") }
+        return (.unknown, "may be a source or data")
+    }
+
+    package init(_ path: String, _ evidence: FileEvidence = []) {
+        self = Self.classify(path, evidence).kind
+    }
+}

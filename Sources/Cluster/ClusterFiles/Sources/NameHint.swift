@@ -1,0 +1,61 @@
+import ClusterConfig
+import Posix
+
+/// What the name of a file suggests. This is the only table of such names.
+package enum NameHint: Sendable {
+    case code, compiled, settings
+    /// People write such a file, but so do programs: YAML, XML, HTML and SQL, for example.
+    case markup
+    case json, output
+    /// Editors and interpreters leave such a file beside the user's files.
+    case litter
+    case other
+
+    private static let endings: KeyValuePairs<NameHint, String> = [
+        .code: "js mjs cjs jsx ts mts cts tsx py rb php pl lua sh ex exs erl java kt kts scala clj scm jl dart",
+        .code: "go rs c h cc hh cpp hpp cxx s zig nim swift cs hs ml proto gradle cmake mk",
+        .compiled: "class jar so",
+        .settings: "env conf config cfg ini toml properties hcl template",
+        .markup: "yaml yml xml html css sql mod sum",
+        .json: "json",
+        .output: "log out pid sock tmp db sqlite sqlite3 db-wal db-shm db-journal wal rdb aof ledger",
+        .output: "o a d pyc gcda tsbuildinfo",
+        .litter: "swp swo swx kate-swp DS_Store",
+    ]
+    private static let byEnding: [Substring: NameHint] = Dictionary(
+        uniqueKeysWithValues: endings.flatMap { hint, words in words.split(separator: " ").map { ($0, hint) } }
+    )
+    /// The folders that package managers and interpreters fill.
+    package static let packageFolders: [String] = ["node_modules", "site-packages", "dist-packages", "__pycache__"]
+    /// The folders that often have other people's code or a compiler's output, but may also be the user's.
+    package static let doubtfulFolders: [String] = ["vendor", "target", "venv"]
+
+    package init(_ path: String) {
+        let name = File.split(path).name
+        let ending = name.utf8.lastIndex(of: UInt8(ascii: ".")).map { name[$0...].dropFirst() } ?? ""
+        // Vim tests whether it may write to a folder with a file called 4913.
+        if ["__pycache__", "4913"].contains(name) || name.hasPrefix(".#") || name.hasPrefix("#") && name.hasSuffix("#")
+            || ["~", "___jb_tmp___", "___jb_old___"].contains(where: name.hasSuffix)
+        {
+            self = .litter
+        } else if NodeTemplate.isWrittenByNodes(name) {
+            self = .output
+        } else if ["json", "yaml", "yml", "xml"].contains(ending),
+            ["conf", "setting", "package"].contains(where: { name.contains($0) })
+        {
+            self = .settings
+        } else {
+            self = name == "Makefile" ? .code : Self.byEnding[ending] ?? .other
+        }
+    }
+
+    package var isProgram: Bool { self == .code || self == .compiled }
+    package var isHandWritten: Bool { self == .code || self == .settings || self == .markup }
+    /// Whether the file is the user's even in a folder into which a program writes its data.
+    package var isProgramOrSettings: Bool { isProgram || self == .settings }
+
+    /// Whether a path leads into one of the ``packageFolders``.
+    package static func isInPackage(_ path: String) -> Bool {
+        path.split(separator: "/").contains { packageFolders.contains(String($0)) }
+    }
+}

@@ -1,0 +1,179 @@
+import Basics
+import ControlAPI
+import Posix
+
+/// Decides when `up --watch` builds and updates. It reads no file and no clock.
+///
+/// The kernel does not say who has written a file. A file that changes during a build may be its output, or a save that
+/// the build has missed. If in doubt, the build runs again: an output then gets the same content, or is left alone.
+package struct WatchState {
+    /// The changed files, by path.
+    package typealias Changes = [String: (evidence: FileEvidence, content: Fingerprint, isNew: Bool)]
+
+    package enum Step { case wait, build, update }
+
+    private struct History {
+        var evidence: FileEvidence = []
+        var content: Fingerprint?
+        var wasSaved = false
+        var isGenerated = false
+        /// How many rounds the file has caused, each right after another.
+        var echoes = 0
+    }
+
+    /// A file counts as generated once it has changed during this many builds in a row. A file that the user has saved
+    /// before has a higher limit, because an editor's autosave also changes it during builds.
+    private static let maxRebuilds = (unknown: 4, saved: 20)
+    /// A file that a node writes at its start makes each round follow the last. So does an autosave, which is the more
+    /// likely cause for a tracked file.
+    private static let maxEchoes = (untracked: 5, tracked: 20)
+    /// A person mostly needs longer from one save to the next.
+    private static let maxPause: Duration = .seconds(2)
+
+    /// The sentences that the caller has yet to print.
+    package var notes: [String] = []
+    /// The files that have changed since the last update.
+    package private(set) var pending: Set<String> = []
+    /// Nil until the daemon has answered.
+    package private(set) var comparison: Comparison?
+    private let layout: Layout
+    private var files: [String: History] = [:]
+    private var rebuilds: [String: Int] = [:]
+    /// The files that seem to cause an endless loop, each with whether it has changed since the last round.
+    private var setAside: [String: Bool] = [:]
+    /// How many rounds in a row each file has caused, however far apart.
+    private var streaks: [String: Int] = [:]
+    private var endOfRound = Instant.origin
+    private var written: Set<String>
+    private var explained: Set<String> = []
+    private var builtWith: [String]?
+    private var buildCount = 0
+    private var needsBuild = false
+
+    /// - Parameter written: the files that the watch's own output goes to.
+    package init(_ layout: Layout, written: Set<String> = []) {
+        self.layout = layout
+        self.written = written
+    }
+
+    package mutating func compared(_ latest: Comparison) {
+        if latest.sources != comparison?.sources { setAside = [:] }
+        written.formUnion(latest.written)
+        comparison = latest
+    }
+
+    /// Returns what to do about the changes outside of a build.
+    ///
+    /// - Parameter hasMissedSaves: whether the last build has missed a save, or has lost its program since.
+    package mutating func looked(at changes: Changes, _ latest: Comparison, hasMissedSaves: Bool = false) -> Step {
+        // A tracked file counts again if it changes twice without a round in between, because no start explains that.
+        for (path, hasChanged) in setAside where changes[path]?.evidence.contains(.tracked) == true {
+            setAside[path] = hasChanged ? nil : true
+        }
+        let stale = latest.outOfDate.subtracting(written.union(setAside.keys).map(layout.name))
+        // The daemon also finds changes in files that are not watched yet, such as a newly created module.
+        let isNews = latest.outOfDate != comparison?.outOfDate
+        compared(latest)
+        var hasSaves = hasMissedSaves
+        for (path, change) in changes {
+            let (kind, reason) = classify(path, change.evidence)
+            if kind == .data { explain(path, change.evidence, reason) } else { pending.insert(path) }
+            guard kind == .source || kind == .unknown else { continue }
+            hasSaves = true
+            files[path, default: History()].content = change.content
+            files[path]?.wasSaved = true
+        }
+        // A needless update could undo that of another shell.
+        let isStale = !stale.isEmpty && (isNews || !changes.isEmpty) || latest.problem != nil && !changes.isEmpty
+        guard hasSaves || isStale else { return .wait }
+        needsBuild = latest.build != nil && (needsBuild || hasSaves || latest.build != builtWith)
+        // After a failed build, only a save is a reason to try again.
+        return !needsBuild ? .update : hasSaves ? .build : .wait
+    }
+
+    package mutating func built(with command: [String], succeeded: Bool) {
+        builtWith = command
+        buildCount += 1
+        needsBuild = !succeeded
+    }
+
+    /// Takes the files that have changed during a build, and returns those that call for another.
+    package mutating func missedSaves(among changes: Changes) -> [String] {
+        let earlier = exchange(&rebuilds, with: [:])
+        let programs = Set(comparison?.paths ?? [])
+        for (path, change) in changes {
+            // The programs' own files are the build's output, which the daemon compares itself.
+            if programs.contains(path), change.evidence.isDisjoint(with: [.tracked, .declared]) { continue }
+            let isMade =
+                (buildCount == 1 || change.isNew) && files[path]?.wasSaved != true && !NameHint(path).isHandWritten
+            let kind = classify(path, change.evidence.union(isMade ? .madeByBuild : [])).kind
+            guard var file = files[path], kind != .data, !file.isGenerated else { continue }
+            let count = earlier[path, default: 0] + 1
+            let isEndless = count > (file.wasSaved ? Self.maxRebuilds.saved : Self.maxRebuilds.unknown)
+            if isEndless { notes.append("not building again for \(layout.name(of: path)), which each build changes") }
+            file.isGenerated = isEndless || kind == .artefact
+            if !file.isGenerated, file.content != change.content { rebuilds[path] = count }
+            file.content = change.content
+            files[path] = file
+        }
+        pending.formUnion(rebuilds.keys)
+        return rebuilds.keys.sorted()
+    }
+
+    /// Ends a round, and sets aside the files that seem to cause an endless loop.
+    package mutating func updated(during time: ClosedRange<Instant>, hasStartedNodes: Bool) {
+        let causes = exchange(&pending, with: [])
+        guard let comparison, hasStartedNodes || comparison.build != nil else { return }
+        let isEcho = time.lowerBound - exchange(&endOfRound, with: time.upperBound) < Self.maxPause || !hasStartedNodes
+        let earlier = exchange(&streaks, with: [:])
+        setAside = setAside.mapValues { _ in false }
+        let templates = comparison.templates.map(layout.path).filter { !layout.isInNodeFolder($0) }
+        for path in causes.sorted() where !NameHint(path).isProgram && !templates.contains(where: path.isWithin) {
+            // A file that the command names may be the node's output, even if it looks like a source.
+            let isNamed = hasStartedNodes && comparison.paths.contains(path)
+            guard let file = files[path], file.evidence.isDisjoint(with: [.declared, .executable]),
+                isNamed || FileKind(path, file.evidence) == .unknown
+            else { continue }
+            let limit = file.evidence.contains(.tracked) ? Self.maxEchoes.tracked : Self.maxEchoes.untracked
+            let echoes = isEcho ? file.echoes + 1 : 1
+            files[path]?.echoes = echoes % limit
+            streaks[path] = earlier[path, default: 0] + 1
+            if echoes >= limit {
+                setAside[path] = false
+                noteGivingUp(path, hasStartedNodes ? "restarting" : "building")
+            } else if streaks[path] == Self.maxEchoes.untracked {
+                notes.append(
+                    "\(layout.name(of: path)) keeps changing; if the nodes write it, list only your other files under `sources`"
+                )
+            }
+        }
+    }
+
+    private mutating func classify(_ path: String, _ evidence: FileEvidence) -> (kind: FileKind, reason: String) {
+        files[path, default: History()].evidence = evidence
+        if setAside[path] != nil { return (.data, "keeps causing builds or restarts") }
+        let isWritten = written.contains(path) || comparison?.outputs.contains(path) == true
+        return FileKind.classify(path, evidence.union(isWritten ? .writtenByNode : []))
+    }
+
+    /// Says once why a file has no effect, if the user may expect one.
+    private mutating func explain(_ path: String, _ evidence: FileEvidence, _ reason: String) {
+        if explained.contains(path) { return }
+        if comparison?.outputs.contains(path) == true { return noteGivingUp(path, "restarting") }
+        if evidence.isDisjoint(with: [.tracked, .declared]) { return }
+        explained.insert(path)
+        notes.append("not acting on changes of \(layout.name(of: path)), which \(reason)")
+    }
+
+    private mutating func noteGivingUp(_ path: String, _ activity: String) {
+        explained.insert(path)
+        notes.append(
+            "no longer \(activity) for \(layout.name(of: path)), which the nodes seem to write. "
+                + "If that is wrong, name it under `sources`"
+        )
+    }
+}
+
+extension Comparison {
+    package var templates: [String] { roles.isEmpty ? [template] : Set(roles.map(\.template)).sorted() }
+}

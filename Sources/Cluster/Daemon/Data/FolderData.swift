@@ -1,0 +1,79 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import ControlAPI
+import Posix
+
+/// Finds what a program has stored in its working directory.
+struct FolderData {
+    /// The size of a pool without transactions, such as `[\n]\n`.
+    private static let emptyPoolBytes: Int64 = 4
+
+    let layout: Layout
+
+    /// Returns the entries of a node's working directory, except the supervisor's files and unchanged ones of the template.
+    func entries(of node: NodeSettings) -> [String] {
+        let (folder, own) = (node.workingPath(in: layout), layout.nodePath(node.name))
+        let installed = InstalledFiles(in: own)
+        func isStored(_ path: String) -> Bool {
+            let name = File.split(path).name
+            guard let info = try? FileInfo(at: path), !name.hasPrefix(".supervisor"), !NodeTemplate.isLog(name),
+                NameHint(name) != .litter, info.kind == .folder || !name.hasPrefix(".")
+            else { return false }
+            // A folder that cannot be read belongs to a server with a user of its own.
+            if info.kind == .folder {
+                return (try? Directory.list(path))?.contains { isStored("\(path)/\($0)") } ?? true
+            }
+            if NodeTemplate.isWrittenByNodes(name) { return info.sizeInBytes > Self.emptyPoolBytes }
+            let relative = String(path.trimmingPrefix("\(own)/"))
+            return installed.files[relative] == nil || (try? installed.mayReplace(relative, in: own)) != true
+        }
+        return ((try? Directory.list(folder)) ?? []).filter { isStored("\(folder)/\($0)") }.sorted()
+    }
+
+    /// Whether a node's `directory` has data. That of the project itself always has files, and so tells nothing.
+    func isInDirectory(of node: NodeSettings) -> Bool {
+        node.worksOutsideItsFolder(in: layout) && !layout.directory.isWithin(node.workingPath(in: layout))
+            && entries(of: node).contains { !NameHint($0).isProgramOrSettings }
+    }
+
+    /// Throws if a configuration would start a role or one of the covered nodes without its data.
+    func check(_ latest: Configuration, for covered: [Node], among all: [Node]) throws(APIError) {
+        if let refusal = latest.renames.refusal { throw refusal }
+        for (old, new) in latest.renames.names
+        where covered.count(where: { $0.role == old }) < all.count(where: { $0.role == old }) {
+            let advice = Advice.update(outOfDate: [], resuming: all.contains { $0.state == .paused })
+            throw APIError(
+                .conflict,
+                advice.offered("the role \(old) is now called \(new); nothing was changed\nTo carry its nodes over")
+            )
+        }
+        let hasDirectories = latest.plan.allRoles.contains { $0.worker.directory != nil }
+        for node in covered where hasDirectories || node.lastSettings.worker.directory != nil {
+            if let obstacle = obstacle(toMoving: node, to: node.wanted(by: latest)) {
+                throw APIError(.conflict, obstacle)
+            }
+        }
+    }
+
+    /// Returns why a node must not start in another `directory`; nil if it leaves no data behind.
+    func obstacle(toMoving node: Node, to wanted: NodeSettings) -> String? {
+        let earlier = node.lastSettings
+        guard !wanted.isJob, earlier.workingDirectory != wanted.workingDirectory else { return nil }
+        let (from, to) = (earlier.workingPath(in: layout), wanted.workingPath(in: layout))
+        let (old, new) = (entries(of: earlier), Set(entries(of: wanted)))
+        let data = old.filter { !NameHint($0).isProgramOrSettings && !to.isWithin("\(from)/\($0)") }
+        // The project's own folder holds much besides data, so there only a move into an empty folder is suspect.
+        let isProject = layout.directory.isWithin(from)
+        guard !data.isEmpty, isProject ? new.isEmpty : new.isDisjoint(with: old) else { return nil }
+        let files =
+            isProject
+            ? "any data that it has written" : "its data (\(ReadableText.few(data.map(ReadableText.harmless))))"
+        let way = "Undo the change of `directory`, or move the files there"
+        return [
+            "\(wanted.nameWithRole) would start in \(to) without \(files), which is in \(from)",
+            node.hasProcess ? Advice.stop([node]).offered("\(way) after") : way,
+            Advice.remove([node]).offered("To start afresh, first remove the node"),
+        ].joined(separator: "\n")
+    }
+}

@@ -1,0 +1,102 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import ControlAPI
+
+/// Pairs the roles that have left cluster.yaml with those that are new in it.
+///
+/// A new role with the same command takes the old one's nodes. One that is only similar may be meant as its successor
+/// too, and must not start empty without a word.
+struct RoleRenames {
+    /// The new name of each renamed role.
+    private(set) var names: [String: String] = [:]
+    /// Why the new roles must not start; nil if they may.
+    private(set) var refusal: APIError?
+
+    init() {}
+
+    /// - Parameter hasData: whether a node's program has stored anything in its working directory.
+    init(of nodes: [Node], in plan: ClusterPlan, _ layout: Layout, hasData: (Node) -> Bool) {
+        let orphans = nodes.filter { $0.role != nil && !plan.describes($0.planned) }
+        for name in orphans.compactMap(\.role).distinct {
+            let members = orphans.filter { $0.role == name }
+            let (old, earlier) = (members[0].planned, members[0].configuration.plan)
+            let candidates = plan.roleNames.filter { new in
+                let indices = nodes.filter { $0.role == new }.map(\.planned.role?.index)
+                return earlier.role(named: new) == nil && !members.contains { indices.contains($0.planned.role?.index) }
+            }
+            .map { plan.node(old.number, as: NodeRole($0, index: old.role?.index ?? 1)) }.filter {
+                $0.isJob == old.isJob
+            }
+            if candidates.isEmpty { continue }
+            let users = earlier.roles.filter { $0.after.contains(name) }.compactMap { plan.role(named: $0.name) }
+            let holdsData = members.contains { $0.isMarked || hasData($0) }
+            // A role that has nothing to hand over counts as deleted.
+            guard holdsData || old.isJob || !users.isEmpty || !old.worker.publish.isEmpty else { continue }
+            let rivals = orphans.filter { $0.role != name }.map(\.planned)
+            if let new = Self.successor(of: old, among: candidates, rivals: rivals) {
+                names[name] = new.role?.name
+                continue
+            }
+            let similar = candidates.first { new in
+                new.worker.command.program == old.worker.command.program
+                    || users.contains { $0.after.contains(new.role?.name ?? "") }
+            }
+            if let similar, old.isJob ? similar.worker.command == old.worker.command : holdsData {
+                refusal = Self.refusal(of: similar, beside: members, layout)
+            }
+        }
+    }
+
+    /// Returns a text, and what it may have been before the renames. A job names its store as a host, and has no new work
+    /// if only that name has changed. The name may also stand for something else, as in `postgres://postgres`.
+    func earlierForms(of text: String) -> [String] {
+        let single = names.flatMap { old, new in
+            text.ranges(of: new).map { "\(text[..<$0.lowerBound])\(old)\(text[$0.upperBound...])" }
+        }
+        return [text, names.reduce(text) { $0.replacing($1.value, with: $1.key) }] + single
+    }
+
+    /// Returns a job's settings with the earlier texts where only a rename has changed them.
+    func undone(in job: NodeSettings, towards earlier: NodeSettings) -> NodeSettings {
+        var job = job
+        if job.worker.command.elementsEqual(earlier.worker.command, by: { earlierForms(of: $0).contains($1) }) {
+            job.worker.command = earlier.worker.command
+        }
+        for (name, value) in earlier.environment where job.environment[name].map(earlierForms)?.contains(value) == true
+        {
+            job.worker.environment[name] = value
+        }
+        return job
+    }
+
+    /// Returns the only new role with the old command. Among several, all keys of `worker` have to agree.
+    private static func successor(of old: NodeSettings, among candidates: [NodeSettings], rivals: [NodeSettings])
+        -> NodeSettings?
+    {
+        let tests: [(NodeSettings) -> Bool] = [
+            { $0.worker.command == old.worker.command }, { $0.worker == old.worker },
+        ]
+        guard let isAlike = tests.first(where: { candidates.count(where: $0) == 1 && !rivals.contains(where: $0) }),
+            let new = candidates.first(where: isAlike)
+        else { return nil }
+        // With `{{role}}` in a path or a host name, the program would look for its data in another place.
+        var renamed = old
+        renamed.role = new.role
+        let isSame = (try? renamed.filled(among: []).worker) == (try? old.filled(among: []).worker)
+        return old.isJob || isSame && renamed.configuredHostName == old.configuredHostName ? new : nil
+    }
+
+    private static func refusal(of new: NodeSettings, beside members: [Node], _ layout: Layout) -> APIError {
+        let (name, old) = (new.role?.name ?? "", members[0].role ?? "")
+        let places = ReadableText.few(members.map { $0.lastSettings.workingPath(in: layout) }.distinct)
+        let lines = [
+            "the role \(name) is new, and may replace \(old), whose data is in \(places); nothing was changed",
+            "To carry the nodes over, rename one role at a time, and change its command afterwards. It must not use {{role}}",
+            Advice.remove(members, keepingFolders: true).offered(
+                "To set them aside, so that \(name) can start without them"
+            ),
+        ]
+        return APIError(.conflict, lines.joined(separator: "\n"))
+    }
+}

@@ -1,0 +1,83 @@
+import Basics
+import ControlAPI
+import Testing
+
+@testable import ClusterFiles
+
+@Suite final class WatchStateTests {
+    private var state = WatchState(Layout(directory: "/p"))
+    private var comparison = Comparison(
+        file: "cluster.yaml",
+        configuredNodes: 1,
+        template: "none",
+        build: ["make"],
+        buildSeconds: 1
+    )
+
+    private func change(_ name: String, to content: Int = 0, _ evidence: FileEvidence = []) -> WatchState.Changes {
+        ["/p/\(name)": (evidence, Fingerprint(text: "\(content)"), false)]
+    }
+
+    /// Returns how many files call for another build.
+    private func build(changing changes: WatchState.Changes = [:], succeeds: Bool = true) -> Int {
+        state.built(with: ["make"], succeeded: succeeds)
+        return state.missedSaves(among: changes).count
+    }
+
+    /// Returns how many of these changes of a file cause a round.
+    private func rounds(_ count: Int, of name: String, _ evidence: FileEvidence = [], pause: Int, restarts: Bool = true)
+        -> Int
+    {
+        comparison.paths = ["/p/\(name)"]
+        return (1...count).count { round in
+            guard state.looked(at: change(name, to: round, evidence), comparison) != .wait else { return false }
+            let time = Instant.origin + .seconds(round * pause)
+            state.updated(during: time...time, hasStartedNodes: restarts)
+            return true
+        }
+    }
+
+    @Test func theFirstRuleThatFitsDecidesTheKind() {
+        let cases: [(String, FileEvidence, FileKind)] = [
+            ("a.db", [.tracked, .writtenByNode], .data), ("a.py", .writtenByNode, .source),
+            ("a.db", .declared, .source),
+            ("a.jar", .tracked, .source), ("a.jar", .named, .artefact), ("a.js", .madeByBuild, .artefact),
+            ("a.json", .imported, .source), ("a.log", .named, .data), ("1.json", .perNode, .data),
+            ("a.json", .named, .unknown), ("config.json", .perNode, .source), ("a.yaml", .writtenByNode, .data),
+        ]
+        for (name, evidence, kind) in cases { #expect(FileKind(name, evidence) == kind, "\(name)") }
+    }
+
+    @Test func aSourceIsBuiltAndAnArtefactOnlyRestarts() {
+        _ = build()
+        comparison.nodes = [.init(name: "node-1", outOfDate: ["app.jar"], changed: [], kept: [])]
+        #expect(["app.jar", "main.c"].map { state.looked(at: change($0), comparison) } == [.update, .build])
+        _ = build(succeeds: false)
+        #expect(["app.jar", "main.c"].map { state.looked(at: change($0), comparison) } == [.wait, .build])
+    }
+
+    @Test func codeThatEachBuildWritesAlikeCausesOneMoreBuild() {
+        let written = change("parser.c").merging(change("count")) { first, _ in first }
+        #expect((1...3).map { _ in build(changing: written) } == [1, 0, 0])
+    }
+
+    @Test func aSourceThatTheBuildFormatsCausesNoLoop() {
+        _ = state.looked(at: change("main.c"), comparison)
+        #expect((1...2).map { _ in build(changing: change("main.c", to: 1)) } == [1, 0])
+    }
+
+    @Test func savesDuringSeveralBuildsCountUntilTheUserIsTold() {
+        #expect((1...6).map { build(changing: change("page.tmpl", to: $0, .tracked)) } == [1, 1, 1, 1, 0, 0])
+        #expect(state.notes == ["not building again for page.tmpl, which each build changes"])
+    }
+
+    @Test(arguments: [(1, true, 5), (10, false, 5), (10, true, 8)])
+    func onlyRoundsThatComeAtOnceOrChangeNothingAreALoop(pause: Int, restarts: Bool, expected: Int) {
+        #expect(rounds(8, of: "state.json", pause: pause, restarts: restarts) == expected)
+        #expect(state.notes.map { $0.hasPrefix("no longer") } == [expected == 5])
+    }
+
+    @Test func aTrackedFileCountsAgainWhenItChangesWithoutARestart() {
+        #expect([21, 1].map { rounds($0, of: "my.cnf", .tracked, pause: 1) } == [20, 1])
+    }
+}

@@ -1,0 +1,303 @@
+"""Plays a user's week on a store, three jobs and two servers, and checks after each step that it has cost no data.
+
+The model knows only what the user knows: their files, what they have typed, what the supervisor has printed, and a
+journal that their programs write.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import random
+import re
+import shutil
+import subprocess
+from pathlib import Path
+
+from cluster import Cluster
+from edited import shell
+from eventually import eventually
+from processes import command_line, kill
+
+#: Each program notes its start: what it runs, which store it finds, and whether that store is serving.
+PRELUDE = """\
+note() {
+    grep -q ^sleep "/proc/$(cat "$OUT/store/.pid")/cmdline" && store=up || store=down
+    echo "$1 KIND $NODE_ID VERSION,$WORD,$COLOUR $(cat "$OUT/store/.id" || echo none) $store" >> "$OUT/journal"
+} 2> /dev/null
+"""
+JOB = 'note begins\nwhile [ -d "$OUT/hold-KIND" ]; do sleep 0.02; done\n%s\nnote ends\n'
+OVERWRITE = 'true > "$OUT/store/rows"'
+PROGRAMS = {
+    "db": """\
+exec 9> .lock; flock -n 9 || note twice
+[ -e rows ] || { true > rows; echo $$ > .id; }
+echo $$ > .pid; ln -sfn "$PWD" "$OUT/store"
+note begins; sleep 0.05; exec sleep 600
+""",
+    "migrate": JOB % "",
+    "seed": JOB % OVERWRITE,
+    "refill": JOB % OVERWRITE,
+    "web": "note begins; exec sleep 600\n",
+    "extra": "note begins; exec sleep 600\n",
+}
+JOBS = {"migrate", "seed", "refill"}
+AFTER = {"migrate": "db", "seed": "migrate", "refill": "db", "web": "seed"}
+VERBS = (
+    "up|up|up|up --update|up --update|up --update|down|down --keep|down --volumes|down --remove-orphans|add {web}|"
+    "add {refill}|stop {node}|stop all|start {node}|start all|restart {node}|restart {node} --update|restart all|"
+    "kill {node}|pause {node}|resume all|remove {node}|remove {node} --keep|remove {node} --force|run -- true|add {refill}"
+).split("|")
+MAX_ADVICE_DEPTH = 3
+
+
+class Week:
+    def __init__(self, cluster: Cluster, seed: int, is_marked: bool) -> None:
+        self.cluster, self.chance, self.is_marked = cluster, random.Random(seed), is_marked
+        self.top, self.out = cluster.directory, cluster.directory.parent / "out"
+        (self.out / "bin").mkdir(parents=True)
+        shutil.copy("/bin/sh", self.out / "bin/sh")
+        (self.out / "journal").touch()
+        self.variables = shell() | {"OUT": str(self.out)}
+        self.names = {kind: kind for kind in PROGRAMS}
+        self.kinds = ["db", "migrate", "seed", "refill", "web"]
+        self.versions, self.words = dict.fromkeys(PROGRAMS, 0), dict.fromkeys(PROGRAMS, 0)
+        self.keys: dict[str, dict[str, object]] = {kind: {} for kind in PROGRAMS}
+        self.colour = self.comment = self.lines_read = 0
+        self.story: list[str] = []
+        #: The rows that have to exist, by the id of their store.
+        self.rows: dict[str, list[str]] = {}
+        #: The code and the store of each job's last complete run, and the code that each node has last started with.
+        self.done: dict[str, tuple[str, str]] = {}
+        self.code: dict[str, str] = {}
+        self.requested: set[str] = set()
+        self.may_start_empty = True
+        self.store = ""
+
+    def play(self, steps: int) -> None:
+        self.save()
+        self.type("up")
+        for _ in range(steps):
+            self.chance.choices([self.edit, self.command, self.crash, self.save_during_job], [9, 9, 2, 1])[0]()
+        self.type("up --update")
+
+    def require(self, holds: object, promise: str) -> None:
+        assert holds, "\n".join([promise, *self.story])
+
+    # What the user does
+
+    def write(self, name: str, text: str) -> None:
+        if not (self.top / name).exists() or (self.top / name).read_text() != text:
+            (self.top / name).write_text(text)
+
+    def save(self) -> None:
+        roles = {}
+        for kind in self.kinds:
+            self.write(f"{kind}.sh", (PRELUDE + PROGRAMS[kind]).replace("KIND", kind).replace("VERSION", str(self.versions[kind])))
+            role = {"command": ["env", f"WORD={self.words[kind]}", "sh", f"../{kind}.sh"], "env_file": ".env"}
+            role |= {"job": True} if kind in JOBS else {"health": {"check": "none"}}
+            role |= {"nodes": {"web": 2, "refill": 0}.get(kind, 1)} | self.keys[kind]
+            if AFTER.get(kind) in self.kinds:
+                role["after"] = [self.names[AFTER[kind]]]
+            if kind == "db":
+                role["health"] = {"ready": 'until grep -qs ^sleep "/proc/$(cat .pid)/cmdline"; do sleep 0.01; done'}
+                role |= {"keep_data": True} if self.is_marked else {}
+            roles[self.names[kind]] = role
+        common = {"base_port": self.cluster.base_port, "template": "none", "mesh": {"links": "none"}}
+        self.write("cluster.yaml", f"# {self.comment}\n{json.dumps(common | {'roles': roles})}")
+        self.write(".env", f"# {self.comment}\nCOLOUR={self.colour}\n")
+
+    def edit(self) -> None:
+        serial, kind = len(self.story), self.chance.choice([*self.kinds, "db"])
+        what = self.chance.choice("comment value code command rename rename order role branch directory path sources page".split())
+        self.story.append(f"edit: {what} ({kind})")
+        match what:
+            case "comment":
+                self.comment = serial
+            case "value":
+                self.colour = serial
+            case "code":
+                self.versions[kind] = serial
+            case "command":
+                self.words[kind] = serial
+            case "rename":
+                self.names[kind] = f"{kind}_{serial}"
+            case "order":
+                self.chance.shuffle(self.kinds)
+            case "role":
+                self.kinds = [one for one in self.kinds if one != "extra"] + ["extra"] * ("extra" not in self.kinds)
+            case "branch":
+                kinds, self.kinds = self.kinds, ["web"]
+                self.save()
+                self.command()
+                self.kinds = kinds
+                self.story.append("edit: back from the branch")
+            case "directory":
+                (self.top / f"data{serial}").mkdir()
+                self.keys["db"]["directory"] = f"data{serial}"
+            case "path":
+                self.variables["PATH"] = self.chance.choice(["", f"{self.out}/bin:"]) + os.environ["PATH"]
+            case "sources":
+                self.keys[kind]["sources"] = [f"{kind}.sh"]
+            case "page":
+                (self.top / "page.html").write_text(str(serial))
+        self.save()
+
+    def command(self) -> None:
+        verb = self.chance.choice(VERBS).format(node=self.chance.randint(1, 5), **self.names)
+        if "--volumes" not in verb or self.is_marked:
+            self.type(verb)
+
+    def crash(self) -> None:
+        victims = self.cluster.processes()
+        if victims and self.chance.random() < 0.5:
+            victims = [self.chance.choice(victims)]
+        self.story.append(f"kill -9 of {len(victims)} processes")
+        subprocess.run(["kill", "-STOP", *map(str, victims)], capture_output=True, check=False)
+        kill(victims)
+        eventually(lambda: not set(victims) & set(self.cluster.processes()), "the killed processes have exited")
+        self.check("kill")
+
+    def save_during_job(self) -> None:
+        if self.type("up --update") != 0 or any(node["state"] == "paused" for node in self.nodes()):
+            return
+        (self.out / "hold-migrate").mkdir()
+        for kind in "migrate", self.chance.choice(["migrate", "db"]):
+            self.versions[kind] = len(self.story)
+            self.story.append(f"edit: code ({kind}), while migrate cannot finish")
+            self.save()
+            self.run("up --update --no-wait")
+            eventually(lambda: any(line[:2] == ["begins", "migrate"] for line in self.journal()), "the migration runs")
+        (self.out / "hold-migrate").rmdir()
+        self.run("up --update")
+        self.check("up")
+
+    def run(self, verb: str) -> tuple[int, str]:
+        # The programs of a copy get a journal of their own.
+        variables = self.variables | ({"OUT": str(self.out / "bin")} if verb.startswith("run") else {})
+        result = subprocess.run(self.cluster.command(*verb.split()), env=variables, capture_output=True, text=True, check=False)
+        self.story.append(f"$ supervisor {verb}\n{result.stderr}(exit {result.returncode})")
+        return result.returncode, result.stderr
+
+    def type(self, verb: str, advice: str | None = None, depth: int = 0) -> int:
+        """Types a verb. If it is advice, the user accepts only the consequences that its line names."""
+        name, *words = verb.split()
+        chosen = {kind for number, kind in self.folders().items() if {"all", number, f"node-{number}"} & set(words)}
+        if name in ("start", "restart", "add") and verb != "start all":
+            chosen = chosen - ({"refill"} if "all" in words else set()) | {word.split("_")[0] for word in words}
+            self.requested |= {job for job in chosen & JOBS if advice is None or re.search(f"runs the job.*{job}", advice)}
+        code, said = self.run(verb)
+        is_allowed = not self.is_marked or "--volumes" in words or "--force" in words
+        if code == 0 and name in ("down", "remove") and "--keep" not in words and (advice is None or "data" in advice):
+            gone = chosen if name == "remove" else set(PROGRAMS)
+            if is_allowed or not self.rows:
+                self.done = {job: run for job, run in self.done.items() if job not in gone}
+                self.rows = {store: rows for store, rows in self.rows.items() if store in self.stores() or "db" not in gone}
+                self.may_start_empty |= "db" in gone
+        self.may_start_empty |= name == "remove" and "--keep" in words and "db" in chosen
+        self.check(name)
+        if depth < MAX_ADVICE_DEPTH:
+            self.follow_advice(verb, said, depth + 1)
+        return code
+
+    def follow_advice(self, verb: str, said: str, depth: int) -> None:
+        """Follows one line of advice, because the lines of a message are often alternatives."""
+        if "leave it out" in said and "--keep" not in said:
+            self.type(verb.split()[0], said, depth)
+        lines = [line for line in said.splitlines() if re.search(r": supervisor [a-z]", line) and "Usage" not in line]
+        if not lines:
+            return
+        line = self.chance.choice(lines)
+        for command in re.findall(r"supervisor ([^;&]+)", line[line.index(": supervisor ") :]):
+            position = len(self.story)
+            code = self.type(command.strip(), line, depth)
+            # Advice may uncover the next problem, which then needs advice of its own.
+            answer = self.story[position]
+            self.require(code == 0 or code != 2 and ": supervisor " in answer, "advice was refused")
+            self.require(line not in answer, "advice has not ended the complaint")
+        if "move the files" in line and self.store in self.stores():
+            target = self.top / str(self.keys["db"]["directory"])
+            source = self.stores()[self.store]
+            for name in "rows", ".id":
+                (source / name).rename(target / name)
+            self.type("up --update", line, depth)
+
+    # What the user sees
+
+    def nodes(self) -> list[dict]:
+        return json.loads(self.cluster.run("status", "--json").stdout or "{}").get("nodes", [])
+
+    def folders(self) -> dict[str, str]:
+        """The kind of program in each node's folder, by the node's number."""
+        state = self.top / ".supervisor/state.json"
+        nodes = json.loads(state.read_text())["nodes"] if state.exists() else []
+        return {str(node["number"]): node["role"].split("_")[0] for node in nodes}
+
+    def stores(self) -> dict[str, Path]:
+        return {file.read_text().strip(): file.parent for file in self.top.glob("*/.id")}
+
+    def journal(self) -> list[list[str]]:
+        return [line.split() for line in (self.out / "journal").read_text().splitlines()[self.lines_read :]]
+
+    def settled_nodes(self) -> list[dict]:
+        """Waits until each server sleeps and each job has ended, unless it waits for another node."""
+        nodes: list[dict] = []
+
+        def is_settled(node: dict) -> bool:
+            if node["state"] == "ready":
+                return command_line(node["pid"])[:1] == ["sleep"]
+            return node["state"] not in ("starting", "stopping", "backoff") or bool(node.get("waits_for"))
+
+        def are_settled() -> bool:
+            nodes[:] = self.nodes()
+            self.require(all(map(is_settled, nodes)), "the cluster does not come to rest")
+            return True
+
+        eventually(are_settled, "the cluster comes to rest")
+        return nodes
+
+    def check(self, verb: str) -> None:
+        nodes, lines = self.settled_nodes(), self.journal()
+        self.lines_read += len(lines)
+        self.story += ["    " + " ".join(line) for line in lines]
+        self.check_starts(lines, is_ordered=verb == "up" and "db" in self.kinds)
+        self.check_jobs(lines)
+        # A request stays open while its job waits for another node, or for the next `up`.
+        self.requested -= {line[1] for line in lines} | {node["role"].split("_")[0] for node in nodes if node.get("done")} - {"refill"}
+        stores = self.stores()
+        for store, rows in self.rows.items():
+            self.require(store in stores and (stores[store] / "rows").read_text().split() == rows, "rows are lost")
+        is_compared = "the nodes keep their settings" not in self.cluster.run("status").stdout
+        for node in nodes:
+            kind = node.get("role", "").split("_")[0]
+            if node["state"] != "ready" or kind not in self.kinds or node["role"] != self.names[kind]:
+                continue
+            is_current = self.code[node["name"]] == f"{self.versions[kind]},{self.words[kind]},{self.colour}"
+            self.require(is_current or node["out_of_date"] or not is_compared, "a node that is up to date runs old code")
+            if kind == "db":
+                self.rows.setdefault(self.store, []).append(str(len(self.story)))
+                (stores[self.store] / "rows").write_text(" ".join(self.rows[self.store]))
+
+    def check_starts(self, lines: list[list[str]], is_ordered: bool) -> None:
+        for index, (event, kind, node, code, store, state) in enumerate(lines):
+            self.require(event != "twice", "two stores run on the same files")
+            self.code[node] = code
+            if kind == "db":
+                self.require(store == self.store or self.may_start_empty, "the store starts without its data")
+                self.store, self.may_start_empty = store, False
+            elif is_ordered and kind != "extra":
+                self.require(state == "up", "a node runs before its store is ready")
+                is_early = kind == "web" and any(later[1] in ("migrate", "seed") for later in lines[index:])
+                self.require(not is_early, "a server starts before its jobs are done")
+
+    def check_jobs(self, lines: list[list[str]]) -> None:
+        for job in JOBS:
+            events = [line[0] for line in lines if line[1] == job]
+            self.require(events.count("begins") == events.count("ends"), "a job was cut short")
+        runs = [(kind, code, store) for event, kind, _, code, store, _ in lines if event == "ends"]
+        for job, code, store in runs:
+            has_reason = job in self.requested or job != "refill" and self.done.get(job) != (code, store)
+            self.require(has_reason, f"the job {job} has run without a reason")
+            self.done[job] = (code, store)
+            if job != "migrate" and store in self.rows:
+                self.rows[store] = []

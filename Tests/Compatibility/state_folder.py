@@ -31,7 +31,7 @@ def summary(cluster: Cluster) -> dict:
 
 
 def keep(cluster: Cluster, folder: Path) -> None:
-    shutil.copytree(cluster.directory, folder, ignore=shutil.ignore_patterns("*.sock", "*.log", ".gitignore"))
+    shutil.copytree(cluster.directory, folder, ignore=shutil.ignore_patterns("*.sock", "*.log", "*.times", ".gitignore"))
     _rewrite(folder, lambda text: text.replace(str(cluster.directory), DIRECTORY).replace(THIS_BOOT, EARLIER_BOOT))
 
 

@@ -219,3 +219,31 @@ def test_a_variable_of_the_shell_that_does_not_arrive_is_named(project):
     assert "`env_file` overrides this shell's DATABASE" in said and "do not inherit this shell's LOG_LEVEL" in said
     assert "To pass on those of this shell" not in said
     assert "`env_file` overrides this shell's DATABASE" in project.say("restart", "all", "--update", DATABASE="test")
+
+
+def test_a_wildcard_is_followed_and_a_word_that_cannot_be_is_named(project):
+    project.write("lib/app.jar", "one")
+    project.worker(command="exec python3 ../server.py '../lib/*' $HOME/plugins/extra.jar")
+    project.say("up", 1)
+    said = project.say("up", 1, "--update")
+    assert "cannot follow $HOME/plugins/extra.jar" in said and "no change" not in said
+    for name in "lib/app.jar", "lib/new.jar":
+        project.write(name, "two")
+        assert f"restarted node-1: {name} has changed" in project.say("up", 1, "--update")
+
+
+@pytest.mark.parametrize("name", ["state.json", "state.yaml"])
+def test_a_state_file_that_a_variable_names_restarts_no_node(project, name):
+    project.worker(command='echo $$ > "$STATE"; exec python3 ../server.py', env={"STATE": f"../{name}"})
+    project.say("up", 1)
+    assert f"found no change, but left out {name}" in project.say("up", 1, "--update")
+
+
+def test_a_file_that_a_failed_node_has_lacked_is_not_its_output(project):
+    project.configure(nodes=1, restart={"policy": "never"})
+    project.worker(command="cat ../peers.json && exec python3 ../server.py")
+    project.say("up", code=1)
+    project.write("peers.json", "[]")
+    project.say("up")
+    project.write("peers.json", "[1]")
+    assert project.out_of_date() == [["peers.json"]]

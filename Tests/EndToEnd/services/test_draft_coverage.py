@@ -161,6 +161,7 @@ def test_settings_in_other_files_are_named(draft, name, neighbour, contents, exp
 def test_a_named_volume_warns_of_down(draft):
     text, gaps = draft(services("image: redis, volumes: ['d:/data']"))
     assert "down --keep" in gaps
+    assert "keep_data: true" in text.partition("roles:")[2]
     assert "down --keep" in text.partition("roles:")[0]
 
 

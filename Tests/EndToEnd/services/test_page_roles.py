@@ -58,3 +58,11 @@ def test_add_offers_a_role_without_nodes(page):
     page.click("#add")
     page.click("#roles [data-role=mailer]")
     page.wait("document.querySelector('[data-node=node-5][data-state=ready] .role-name')?.textContent === 'mailer'")
+
+
+def test_marked_data_cannot_be_removed(page, shop):
+    shop.configure(keep_data=True)
+    shop.say("up", "--update")
+    page.click("[data-node=node-3]")
+    page.wait("document.querySelector('[data-fact=data] dd')?.textContent === 'protected'")
+    assert page.value("document.querySelector('[data-action=remove]').disabled")

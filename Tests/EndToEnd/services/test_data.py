@@ -1,0 +1,229 @@
+"""No verb, edit or advice costs the data of a store. changes/test_week.py searches for further cases."""
+
+import glob
+import os
+import re
+import socket
+
+import pytest
+import yaml
+from cluster import REPOSITORY
+from control import Control
+from eventually import eventually
+from processes import kill
+
+pytestmark = pytest.mark.guards_data
+
+SERVER = {"command": "sleep 600", "health": {"check": "none"}}
+
+
+def change(project, role, **keys):
+    project.configure(roles=project.settings["roles"] | {role: project.settings["roles"].get(role, {}) | keys})
+
+
+def rename(project, old, new):
+    project.configure(roles=yaml.safe_load(re.sub(rf"\b{old}\b(?!\.)", new, yaml.safe_dump(project.settings["roles"], sort_keys=False))))
+
+
+def is_intact(project):
+    return project.path("node-1/rows").read_text() == "mine"
+
+
+@pytest.fixture
+def filled(project):
+    project.write("seed.sh", "echo samples > ../node-1/rows\n")
+    project.write(".env", "COLOUR=red\n")
+    seed = {"job": True, "command": "sh ../seed.sh", "after": ["db", "cache"], "env_file": ".env"}
+    project.configure(worker={}, roles={"db": SERVER | {"keep_data": True}, "cache": SERVER | {"command": "sleep 700"}, "seed": seed})
+    assert "running the job seed for the first time" in project.say("up")
+    project.write("node-1/rows", "mine")
+    return project
+
+
+def test_marked_data_and_its_job_outlast_down_but_not_volumes(filled):
+    assert "kept only the folders of node-1 and node-3" in filled.say("down")
+    assert not filled.path("node-2").exists()
+    filled.say("up")
+    filled.say("down", "--volumes", "--keep", code=2)
+    assert is_intact(filled)
+    filled.say("down", "--volumes")
+    assert filled.cluster.leftovers() == []
+
+
+def test_verbs_and_routes_refuse_to_delete_it(filled):
+    advice = "(this deletes the data in node-1 and lets a later `up` repeat the job seed): supervisor remove node-1 --force"
+    assert advice in filled.say("remove", 1, code=1)
+    with Control(filled.cluster.directory) as control:
+        assert [control.ask(*call)[0] for call in [("DELETE", "/v1/nodes/3"), ("POST", "/v1/reset")]] == [409, 409]
+        assert control.ask("POST", "/v1/down")[1]["kept"] == ["node-1", "node-3"]
+    eventually(lambda: not filled.cluster.processes(), "the daemon has exited")
+    filled.say("remove", 1, code=1)
+    assert is_intact(filled)
+    filled.say("remove", 1, "--force")
+    assert filled.cluster.processes() == []
+    assert "again, because db is made anew" in filled.say("up")
+
+
+@pytest.mark.parametrize("roles", [{"db": SERVER}, {"other": SERVER | {"command": "tail -f /dev/null"}}], ids=["key", "role"])
+def test_the_mark_holds_on_a_branch_without_it(filled, roles):
+    own = filled.settings["roles"]
+    filled.configure(roles=roles)
+    for verb in "up --update", "down", "up", "down", "down":
+        filled.say(*verb.split())
+    filled.configure(roles=own)
+    filled.say("up")
+    assert is_intact(filled)
+    change(filled, "db", keep_data=False)
+    filled.say("down")
+    assert filled.cluster.leftovers() == []
+
+
+@pytest.mark.parametrize("value", [True, "ture"])
+def test_a_new_mark_needs_no_update(filled, value):
+    change(filled, "cache", keep_data=value)
+    filled.say("down")
+    assert filled.path("node-2").exists()
+
+
+@pytest.mark.parametrize("nodes", ["1", "all"])
+def test_folders_that_were_set_aside_are_not_seeded_again(filled, nodes):
+    for verb in f"remove {nodes} --keep", "down", "up", "up --update":
+        filled.say(*verb.split())
+    assert is_intact(filled)
+
+
+def test_only_a_command_a_value_or_a_source_runs_a_job_again(filled):
+    edits = [
+        lambda: filled.write(".env", "# a comment\nCOLOUR='red'\n"),
+        lambda: filled.write("templates/node/.env", "# a comment\nCOLOUR=red\n"),
+        lambda: change(filled, "seed", env_file=[], env={"COLOUR": "red"}),
+        lambda: filled.configure(base_port=filled.cluster.base_port + 10),
+        lambda: change(filled, "seed", sources=["seed.sh", "words.py"]),
+        lambda: filled.write("templates/node/server.conf", "two"),
+        lambda: change(filled, "seed", sources=[]),
+        lambda: filled.write("seed.sh", "echo $HOME > ../node-1/rows\n"),
+        lambda: rename(filled, "seed", "samples"),
+    ]
+    for edit in edits:
+        edit()
+        assert "running the job" not in filled.say("up", "--update")
+    assert is_intact(filled)
+    change(filled, "samples", env={"COLOUR": "blue"})
+    assert "(this runs the job samples): supervisor up --update" in filled.say("restart", "cache")
+    assert "running the job samples again, because env.COLOUR has changed" in filled.say("up")
+    assert "running the job samples, as requested" in filled.say("start", "samples")
+
+
+def test_a_failed_job_on_request_neither_runs_nor_fails_up(filled):
+    change(filled, "task", job=True, nodes=0, command="echo >> runs; false")
+    filled.say("add", "task", code=1)
+    for verb in "up --update", "start all", "restart all":
+        filled.say(*verb.split())
+    assert filled.path("node-4/runs").read_text() == "\n"
+
+
+def test_a_renamed_role_with_another_command_does_not_start_empty(filled):
+    rename(filled, "db", "store")
+    change(filled, "store", command="sleep 800")
+    assert f"whose data is in {filled.path('node-1')};" in filled.say("up", "--update", code=1)
+    change(filled, "store", **SERVER)
+    filled.say("up", "--update")
+    assert (filled.cluster.do("exec", "store", "cat", "rows"), len(filled.cluster.pids())) == ("mine", 3)
+
+
+def test_a_job_that_only_follows_the_new_name_of_its_store_stays_done(filled):
+    filled.write(".env", "URL=postgres://db/shop\n")
+    change(filled, "seed", command="sh seed.sh -h db", env={"STORE": "db"}, directory=".")
+    filled.write("seed.sh", "echo samples > node-1/rows\n")
+    filled.say("up")
+    filled.write("node-1/rows", "mine")
+    filled.write(".env", "URL=postgres://postgres/shop\n")
+    rename(filled, "db", "postgres")
+    for verb in "up --update", "down", "up":
+        filled.say(*verb.split())
+    assert is_intact(filled)
+
+
+def test_data_that_is_written_only_at_the_stop_is_not_left_behind(project):
+    command = "trap 'echo mine > dump; exit' TERM; touch .ready; sleep 600 & wait"
+    project.configure(roles={"db": {"command": command, "health": {"ready": "test -e .ready"}}})
+    project.say("up")
+    project.path("data").mkdir()
+    change(project, "db", directory="data")
+    assert "without its data (dump)" in project.say("up", "--update", code=1)
+    project.path("node-1/dump").rename(project.path("data/dump"))
+    project.say("up")
+
+
+def test_a_server_gets_the_code_that_a_job_has_generated(project):
+    project.write("words.in", "WORD = 1\n")
+    generate = {"job": True, "command": "sleep 0.5; cp ../words.in ../words.py", "sources": ["words.in"]}
+    project.configure(roles={"generate": generate, "web": {"after": "generate"}})
+    project.say("up")
+    project.write("words.in", "WORD = 22\n")
+    project.say("up", "--update")
+    assert '"word": 22' in project.path("node-2/seen.json").read_text()
+
+
+def test_code_that_a_job_writes_into_a_folder_does_not_run_it_again(filled):
+    change(filled, "generate", job=True, command="mkdir -p ../out; echo $$ > ../out/api.py")
+    filled.say("up")
+    assert "running the job" not in filled.say("up")
+
+
+def test_up_does_not_deny_what_it_has_applied(filled):
+    filled.say("stop", "cache")
+    change(filled, "cache", command="sleep 800")
+    assert "To apply that" not in filled.say("up")
+
+
+@pytest.mark.parametrize("has_daemon", [True, False])
+def test_a_copy_on_separate_hosts_reaches_no_real_node_and_names_other_servers(shop, has_daemon):
+    published, outside = shop.cluster.port(50), shop.cluster.outsider_port()
+    shop.configure(roles={"web": {}, "db": {"nodes": 0, "port": 6379, "publish": [f"{published}:6379"]}})
+    shop.say("up")
+    shop.say("add", "db")
+    shop.write("dial.py", f"import socket\nfor port in {published}, {outside}: print(socket.socket().connect_ex(('127.0.0.1', port)))")
+    change(shop, "dial", job=True, command="python3 dial.py")
+    if not has_daemon:
+        shop.kill_daemon()
+    with socket.create_server(("127.0.0.1", outside)):
+        result = shop.cluster.run("run", "--", "sh", "-c", 'cat "$SUPERVISOR_CLUSTER/node-2/node.log"')
+    assert result.stdout.split() == ["111", "0"]
+    assert f"kept from TCP port {published}" in result.stderr
+    assert f"use TCP port {outside}" in result.stderr
+
+
+def test_a_copy_names_the_files_of_a_running_server(shop):
+    shop.configure(roles={"db": {"command": "exec 9>> app.db; exec python3 service.py"}})
+    shop.say("up")
+    assert f"node-1 of your cluster is writing {shop.path('app.db')}" in shop.say("run", "--", "true")
+
+
+@pytest.mark.long
+def test_a_row_in_the_postgresql_of_the_guide_survives_everything(shop, monkeypatch):
+    def query(role, statement):
+        return shop.cluster.do("exec", role, "psql", "-h", "localhost", "-U", "app", "shop", "-Atc", statement)
+
+    monkeypatch.setenv("PATH", ":".join([os.environ["PATH"], *glob.glob("/usr/lib/postgresql/*/bin")]))
+    # PostgreSQL runs as another user, who has to pass through pytest's private folders.
+    for folder in shop.path("node-1").parents:
+        if "pytest-of-" in str(folder):
+            folder.chmod(folder.stat().st_mode | 0o001)
+    recipe = (REPOSITORY / "docs/guide/from-compose.md").read_text().partition("### PostgreSQL")[2].split("```")[1]
+    seed = {"job": True, "after": "db", "command": "psql -h db -U app shop -c 'drop table if exists t; create table t (a int)'"}
+    shop.configure(worker={}, roles=yaml.safe_load(recipe.removeprefix("yaml")) | {"seed": seed})
+    shop.say("up")
+    query("db", "insert into t values (7)")
+    shop.say("down")
+    shop.say("up")
+    rename(shop, "db", "store")
+    shop.say("up", "--update")
+    for roles in {"web": SERVER}, shop.settings["roles"]:
+        shop.configure(roles=roles)
+        for verb in "up --update", "down", "up":
+            shop.say(*verb.split())
+    shop.say("run", "--", "true")
+    eventually(lambda: kill(shop.cluster.processes()) or not shop.cluster.processes(), "all processes have exited")
+    shop.say("up")
+    assert query("store", "select * from t") == "7\n"

@@ -234,7 +234,7 @@ final class Cluster {
         case .vacated: update.deliverFiles(to: node)
         case .settingsChanged(let old):
             DaemonLog.noting { try store.movePort(of: node.stored, from: old.port, to: node.settings.port) }
-            if old.role != node.settings.role { DaemonLog.noting { try store.recordRole(of: node.stored) } }
+            if old.role != node.settings.role { recordNewRole(of: node) }
             nodes.name(node)
             parts.mesh.change { $0.add(node.settings) }
             parts.network.add(node.settings, node.aliases)
@@ -256,6 +256,14 @@ final class Cluster {
             parts.network.exited(node.number)
             parts.mesh.change { $0.processEnded(of: node.name, hasCrashed: node.state == .ready) }
         case .removed: disposal.finishRemoval(of: node)
+        }
+    }
+
+    private func recordNewRole(of node: Node) {
+        DaemonLog.noting { try store.recordRole(of: node.stored) }
+        // Verbs look a role up in the state file, so that needs the new name before `up` returns.
+        parts.waiters.once({ node.lastSettings.role == node.planned.role || node.lifecycle.isRemoved }) { [saver] in
+            saver.saveChanges()
         }
     }
 

@@ -75,7 +75,7 @@ def requests(path: str, operation: dict) -> Iterator[tuple[str, str | None]]:
     yield target(), "[not JSON"
     parameters = [parameter["name"] for parameter in operation.get("parameters", []) if parameter.get("in") == "query"]
     for parameter in ["unknown", *parameters]:
-        for value in ["perhaps"] if parameter in ("follow", "keep") else VALUES:
+        for value in ["perhaps"] if parameter in ("follow", "keep", "volumes") else VALUES:
             yield target(**{parameter: value}), body
     for name in NAMES if "{name}" in path else NAMES[:1]:
         yield target(name), body

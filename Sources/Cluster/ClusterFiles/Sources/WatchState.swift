@@ -134,8 +134,10 @@ package struct WatchState {
             guard let file = files[path], file.evidence.isDisjoint(with: [.declared, .executable]),
                 isNamed || FileKind(path, file.evidence) == .unknown
             else { continue }
-            let limit = file.evidence.contains(.tracked) ? Self.maxEchoes.tracked : Self.maxEchoes.untracked
-            let echoes = isEcho ? file.echoes + 1 : 1
+            let isTracked = file.evidence.contains(.tracked)
+            let limit = isTracked ? Self.maxEchoes.tracked : Self.maxEchoes.untracked
+            // Nodes may write their untracked files in turns. A tracked file has to be among the causes of each round.
+            let echoes = isEcho && (!isTracked || earlier[path] != nil) ? file.echoes + 1 : 1
             files[path]?.echoes = echoes % limit
             streaks[path] = earlier[path, default: 0] + 1
             if echoes >= limit {

@@ -77,6 +77,10 @@ import Testing
         #expect(state.notes.map { $0.hasPrefix("no longer") } == [expected == 5])
     }
 
+    @Test func quickSavesOfTrackedFilesInTurnsAreNoLoop() {
+        #expect((1...60).allSatisfy { rounds(1, of: "\($0 % 2).conf", .tracked, pause: 1) == 1 })
+    }
+
     @Test func aTrackedFileCountsAgainWhenItChangesWithoutARestart() {
         #expect([21, 1].map { rounds($0, of: "my.cnf", .tracked, pause: 1) } == [20, 1])
     }

@@ -261,7 +261,7 @@ final class Cluster {
 
     private func recordNewRole(of node: Node) {
         DaemonLog.noting { try store.recordRole(of: node.stored) }
-        // Verbs look a role up in the state file, so that needs the new name before `up` returns.
+        // Commands resolve role names from the state file, so save the new name before `up` returns.
         parts.waiters.once({ node.lastSettings.role == node.planned.role || node.lifecycle.isRemoved }) { [saver] in
             saver.saveChanges()
         }

@@ -9,7 +9,7 @@ import Posix
 //     Operations       the Reconciler decides what `up` and `add` do; Reset and Shutdown are state machines
 //     Order            plans the stops and starts of each request, and carries them out
 //     Changes          compares the nodes with the files, and brings them up to date; Programs finds a program's files
-//     Data             keeps the user's data from being deleted, overwritten by a job, or left behind
+//     Data             enforces `keep_data`, decides when a job runs again, and handles renamed roles
 //     Admission        decides who starts next, and which hook runs
 //     Mesh             decides whether the nodes are formed and converged
 //     Nodes            a Node carries out what its NodeLifecycle decides, with a Spawner and a NodeDriver

@@ -149,7 +149,7 @@ struct ChangeNews {
             else {
                 return "\(comparison.file) no longer has the role \(role ?? "") of \(NodeName.text(of: nodes)); "
                     + Advice.remove(members).offered(
-                        "`up` removes no node\nPut the role back, or remove \(nodes.count == 1 ? "it" : "them")"
+                        "`up` removes no node\nPut the role back into the file, or remove its \(nodes.count == 1 ? "node" : "nodes")"
                     )
             }
             let wanted = count ?? configured

@@ -47,7 +47,8 @@ struct OtherSources {
         let others = changes.filter { $1 > start && !known.contains($0) && !compared.contains(where: $0.isWithin) }
         guard let latest = others.values.max() else { return [] }
         let nodes = comparison.nodes.filter { $0.guessedSince ?? .max < latest }
-        // Jobs get a command of their own, because only the user knows whether one may run again.
+        // Suggest a separate `restart` for each job. Running a job again may overwrite data, so the user has to be able
+        // to restart the servers without it.
         let groups = [nodes.filter { !$0.isJob }] + nodes.filter(\.isJob).map { [$0] }
         let advice = groups.filter { !$0.isEmpty }.map {
             Advice.restart($0, of: comparison.nodes.count).offered("\nOr type")

@@ -80,7 +80,8 @@ enum Down {
 
     /// Connects to the daemon. If it was killed, starts a new one that takes its nodes over only to stop them.
     ///
-    /// - Parameter needsMarks: whether to refuse a daemon of another version, which may not know `keep_data`.
+    /// - Parameter needsMarks: true if the request depends on `keep_data`. A running daemon of another version is then
+    ///   an error, because it may ignore that key and delete the protected folders.
     private static func connect(_ layout: Layout, _ invocation: Invocation, needsMarks: Bool) throws(Failure)
         -> ControlClient
     {

@@ -57,7 +57,8 @@ package enum FolderIdentity: Equatable, Sendable {
     /// Whether a kept folder is that of a job which had succeeded.
     package static func isDone(_ folder: String) -> Bool { notes(in: folder).contains(doneNote) }
 
-    /// Whether a folder has the note of ``markAsKept(_:role:isDone:)``. A copy under another name does not count.
+    /// Returns whether `remove --keep` has left this folder. The note in its id file includes the folder's name, so
+    /// this is false for a renamed copy.
     package static func isKept(_ folder: String) -> Bool { notes(in: folder).first == keptNote(for: folder) }
 
     /// The folder records its role, so that its data finds its program again without the state file.

@@ -5,7 +5,7 @@ package struct FileEvidence: OptionSet, Sendable {
     package static let tracked = Self(rawValue: 1 << 1)
     /// A node's command, start script or variable names the file.
     package static let named = Self(rawValue: 1 << 2)
-    /// The command has a placeholder in the file's path, so each node has its own.
+    /// The file's path in the command contains a placeholder such as `{{name}}`, so each node uses a different file.
     package static let perNode = Self(rawValue: 1 << 3)
     package static let imported = Self(rawValue: 1 << 4)
     /// The file is executable, or a process has mapped it as code.
@@ -32,7 +32,8 @@ package enum FileKind: Sendable {
     /// A change counts as that of a source, but runs no job again.
     case unknown
 
-    /// Returns the kind of a file, and the reason as a clause for a message. The first rule that applies decides.
+    /// Classifies a file by the first rule below that matches. The reason completes a sentence such as "not acting on
+    /// changes of dev.db, which …".
     package static func classify(_ path: String, _ evidence: FileEvidence) -> (kind: FileKind, reason: String) {
         let name = NameHint(path)
         let isLoaded = !evidence.isDisjoint(with: [.imported, .executable])

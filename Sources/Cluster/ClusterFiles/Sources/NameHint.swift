@@ -4,7 +4,7 @@ import Posix
 /// What the name of a file suggests. This is the only table of such names.
 package enum NameHint: Sendable {
     case code, compiled, settings
-    /// People write such a file, but so do programs: YAML, XML, HTML and SQL, for example.
+    /// A format such as YAML, XML, HTML or SQL. Such a file is usually written by hand, but a program may generate it.
     case markup
     case json, output
     /// Editors and interpreters leave such a file beside the user's files.

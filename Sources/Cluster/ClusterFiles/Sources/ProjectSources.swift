@@ -12,7 +12,8 @@ import Posix
 //     SourceTree       holds the sizes and times of files at one moment
 //     SourceRecord     keeps the project's list from one command to the next, to notice deletions
 
-/// The project's sources: what git tracks, and the other files that git does not ignore and that are no data.
+/// Lists the project's source files: all files that git tracks, plus the untracked ones that are neither ignored by git
+/// nor classified as data by ``FileKind``.
 package struct ProjectSources {
     package static let maxFiles = 50_000
     package static let timeout: Duration = .seconds(5)

@@ -2,7 +2,7 @@
 package typealias RecordedInputs = [InputName: InputState]
 
 package enum InputName: Hashable, Sendable {
-    /// A file by its path from the node's folder, or a program of the PATH by its name.
+    /// The value is a file's path, absolute or relative to the node's folder, or the name of a program found in PATH.
     case file(String)
     case variable(String)
     /// The node's `directory`. A clean build may replace it, and the running process would stay in the deleted one.

@@ -2,7 +2,8 @@ import Basics
 import ControlAPI
 import Posix
 
-/// Decides when `up --watch` builds and updates. It reads no file and no clock.
+/// The state machine that decides when `up --watch` runs the build and when it updates the nodes. It does no I/O: the
+/// caller passes in the changed files and the time.
 ///
 /// The kernel does not say who has written a file. A file that changes during a build may be its output, or a save that
 /// the build has missed. If in doubt, the build runs again: an output then gets the same content, or is left alone.
@@ -66,12 +67,14 @@ package struct WatchState {
     ///
     /// - Parameter hasMissedSaves: whether the last build has missed a save, or has lost its program since.
     package mutating func looked(at changes: Changes, _ latest: Comparison, hasMissedSaves: Bool = false) -> Step {
-        // A tracked file counts again if it changes twice without a round in between, because no start explains that.
+        // Stop ignoring a tracked file once it changes twice with no build or restart in between. A restarting node
+        // cannot have made the second change, so the user is probably editing the file.
         for (path, hasChanged) in setAside where changes[path]?.evidence.contains(.tracked) == true {
             setAside[path] = hasChanged ? nil : true
         }
         let stale = latest.outOfDate.subtracting(written.union(setAside.keys).map(layout.name))
-        // The daemon also finds changes in files that are not watched yet, such as a newly created module.
+        // `changes` misses files that the watch does not monitor yet, such as a new module. The daemon does find those,
+        // so a change in its list of out-of-date inputs also triggers an update.
         let isNews = latest.outOfDate != comparison?.outOfDate
         compared(latest)
         var hasSaves = hasMissedSaves

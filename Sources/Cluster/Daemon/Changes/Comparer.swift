@@ -289,7 +289,8 @@ final class Comparer {
         let users = Dictionary(grouping: nodes.all.filter { latest.plan.describes($0.planned) }) {
             ObjectIdentifier(inUse(by: $0))
         }
-        // The keys of a role or an override are in force once their own nodes have them.
+        // A changed key under `roles.db` or `overrides.node-3` affects only those nodes. It counts as applied once they
+        // run with the new value, even if other nodes still use an older cluster.yaml.
         func keys(of configuration: Configuration, for nodes: [Node]) -> [String] {
             latest.keys(differingFrom: configuration).filter { key in
                 let parts = key.split(separator: ".").map(String.init)

@@ -112,7 +112,8 @@ struct Update {
     /// Copies the template's changes into the folders of stopped nodes. For a running node it only records a pending
     /// delivery, which ``deliverFiles(to:)`` carries out after the node's processes have exited.
     private func deliver(_ drifts: [Drift], isRequested: Bool) throws(APIError) {
-        // Clones of the user's node-1 are there to run what it runs. A job with old files would have to run once more.
+        // Two kinds of node get the template's changes even without --update. Clones of the user's node-1 must run the
+        // same code as node-1. A job that ran with old files would be out of date at once, and run a second time.
         let takesAll = isRequested || applied.current.plan.original != nil
         let haveMoved = drifts.contains { $0.wanted.leavesPorts(of: $0.node.settings) }
         for var drift in drifts {

@@ -2,7 +2,8 @@ import ClusterConfig
 import ClusterFiles
 import ControlAPI
 
-// The rules that keep a user's data from being deleted, overwritten or left behind.
+// This folder protects the user's data from three losses: a command deletes it, a job runs again and overwrites it, or
+// a node restarts in an empty folder after an edit of cluster.yaml.
 //
 //     DataMarks    says which nodes `keep_data` protects from `down`, `remove` and a reset
 //     JobRules     says when a job runs; JobInputs narrows the files and variables that count for it
@@ -19,7 +20,8 @@ struct DataMarks {
     /// Returns the protected nodes. It reads cluster.yaml first, so that a new mark needs no `up --update`.
     func protectedNodes() -> [Node] {
         if layout.mentionsKeptData {
-            // While the file has an error, it may mean any node.
+            // If cluster.yaml cannot be parsed, we cannot tell which roles have `keep_data`, so all nodes are
+            // protected.
             guard let latest = try? comparer.read(in: nil, isExact: false) else { return nodes.all }
             for node in nodes.all { node.takeMark(from: latest) }
         }
@@ -46,7 +48,8 @@ extension Node: AdvisedNode {
         isJob ? [] : services.allNodes().filter { $0.mayHaveFilled(self) && $0.planned.comesAfter(planned) }
     }
 
-    /// A job shares the mark of the roles before and after it. Without its record, it would run again over their data.
+    /// Whether `down` and `remove` must keep this node. A job is kept if it comes before or after a role with
+    /// `keep_data`. Otherwise the next `up` would take it for a new job, run it, and overwrite that role's data.
     var keepsData: Bool { isMarked || isJob && services.allNodes().contains { $0.isMarked && mayHaveFilled($0) } }
 
     func mayHaveFilled(_ other: Node) -> Bool {

@@ -31,7 +31,8 @@ struct FolderData {
         return ((try? Directory.list(folder)) ?? []).filter { isStored("\(folder)/\($0)") }.sorted()
     }
 
-    /// Whether a node's `directory` has data. That of the project itself always has files, and so tells nothing.
+    /// Returns whether a node's `directory` already contains data. This is false for the project's own folder, whose
+    /// files say nothing about the node.
     func isInDirectory(of node: NodeSettings) -> Bool {
         node.worksOutsideItsFolder(in: layout) && !layout.directory.isWithin(node.workingPath(in: layout))
             && entries(of: node).contains { !NameHint($0).isProgramOrSettings }

@@ -14,11 +14,13 @@ extension ProgramInputs {
         let ofCommand = ScriptWords(command: job.worker.command).variables.map(InputName.variable)
         narrow.watched.formUnion(variableFiles)
         narrow.all = all.filter { name, input in
-            // With `sources`, an edit of another script must not count by the variables that it names.
+            // With `sources`, count only the shell variables in the command itself. Otherwise adding `$HOME` to a
+            // script outside of `sources` would run the job again.
             guard let path = input.path else { return job.sources == nil || ofCommand.contains(name) }
             if variableFiles.contains(path) { return false }
             if job.sources != nil { return input.evidence.contains(.declared) }
-            // Another interpreter is no new migration. A job may seed JSON that the servers then write to.
+            // Ignore interpreters and other installed tools, because a new version of one gives the job no new work.
+            // Ignore JSON too, because a job may seed a JSON file that the servers then write to.
             let isFromSearchPath = !name.text.contains("/") && !layout.isInNodeFolder(path)
             return !isFromSearchPath && !facts.isTool(path, besides: layout.directory) && input.kind != .unknown
                 && !path.hasSuffix(".json")

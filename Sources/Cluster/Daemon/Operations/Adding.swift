@@ -70,7 +70,8 @@ final class Adding {
             let reason = "the daemon and the wire process were killed, and since then it cannot connect"
             events.record(.warning, node: node.name, message: "\(node.name): restarting, because \(reason)")
         }
-        // The `up` that has started this daemon starts them together with the dead nodes, in the order of `after`.
+        // If the request of `up` has not arrived yet, only stop these servers. That request then starts them and the
+        // nodes that have died, in the dependency order of `after`.
         let awaitsUp = !hasHadRequest && servers.contains { $0.role != nil }
         if mode.current == .running { executor.begin(awaitsUp ? .stop(.request) : .restart, for: servers) }
     }

@@ -24,7 +24,8 @@ struct Changes {
     var skipped: [Int] = []
     /// All nodes afterwards, by number.
     var all: [NodeSettings] = []
-    /// Why each job runs, whether it is new or not. A new node without a reason has the folder of a job that is done.
+    /// The reason for each job that this request runs, by node number. A job in ``create`` has no entry if it gets back
+    /// a folder from `remove --keep` and had already succeeded.
     var jobs: [Int: JobReason] = [:]
     /// The starts and restarts, also of the new nodes, and what each waits for.
     var steps: [NodeStep] = []

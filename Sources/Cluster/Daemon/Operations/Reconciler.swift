@@ -20,7 +20,7 @@ struct Reconciler {
         var isMarked = false
         /// The roles that its latest process came after.
         var lastPrerequisites: Set<String> = []
-        /// What has changed since its start, as far as the request applies that.
+        /// The keys and files that have changed since the node started. For a server, this is empty without --update.
         var outOfDate: [String] = []
     }
 

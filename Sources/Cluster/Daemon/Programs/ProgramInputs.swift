@@ -20,7 +20,8 @@ struct ProgramInputs {
     }
 
     var all: [InputName: Input] = [:]
-    /// Further paths at which a watch has to look, such as a class path that may get a new file.
+    /// The paths that `up --watch` monitors although they have no fingerprint. An example is a folder on the class
+    /// path, in which a new file may appear.
     var watched: Set<String> = []
     /// The words of the command that may name files, and that the scan could not follow.
     var unresolved: Set<String> = []

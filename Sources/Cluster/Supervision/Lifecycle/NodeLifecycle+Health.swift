@@ -88,8 +88,9 @@ extension NodeLifecycle {
 
     /// Handles the armed deadline. If called too early, arms it again.
     ///
-    /// - Parameter hungTime: how long the process has been stuck, according to a ``HangDetector``. Pass nil if a missed
-    ///   deadline alone justifies a kill, as it does for a built-in node that has finished starting.
+    /// - Parameter hungTime: how long the process has been stuck, according to a ``HangDetector``. Pass nil to kill
+    ///   the process at its health timeout without further evidence. The daemon does that for a built-in node, once
+    ///   that node has finished starting.
     package mutating func deadlineReached(at now: Instant, hungTime: Duration? = nil) -> [LifecycleAction] {
         guard let reached = deadline else { return [] }
         guard now >= reached.at else { return [.arm(reached)] }

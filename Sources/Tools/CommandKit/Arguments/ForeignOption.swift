@@ -15,7 +15,8 @@ package struct ForeignOption: Sendable {
     package static func hint(for typed: String, after verb: Verb?) -> String? {
         let name = verb?.name ?? ""
         let hint = all.first { $0.spellings.contains(typed) && ($0.verbs.isEmpty || $0.verbs.contains(name)) }?.hint
-        // Compose keeps volumes, so its users do not expect the corrected command to delete anything.
+        // `docker compose down` keeps volumes, but our `down` deletes the nodes' folders. So the hint warns of that
+        // before the user retries the command without the unknown option.
         let warning = "\nWithout `keep_data` in cluster.yaml, `\(name)` deletes the nodes' data unless you say --keep"
         return hint.map { ["down", "remove"].contains(name) ? $0 + warning : $0 }
     }

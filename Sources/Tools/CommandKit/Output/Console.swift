@@ -59,7 +59,7 @@ package struct Console: Sendable {
     /// Warns people against quoting the times of an unoptimised executable. Prints nothing in a release build.
     package func noteQuickBuild() {
         #if DEBUG
-            note("this is the quick build, which runs more slowly; `swift build -c release` makes the fast one")
+            note("this is the quick build, which is mostly unoptimised; for full speed, use `swift build -c release`")
         #endif
     }
 

@@ -53,8 +53,9 @@ extension Node: AdvisedNode {
     var keepsData: Bool { isMarked || isJob && services.allNodes().contains { $0.isMarked && mayHaveFilled($0) } }
 
     func mayHaveFilled(_ other: Node) -> Bool {
+        guard isJob, !planned.runsOnRequest else { return false }
         // After a rename, only the settings of the last start may still agree on the names.
         let pairs = [(planned, other.planned), (lastSettings, other.lastSettings)]
-        return isJob && !planned.runsOnRequest && pairs.contains { $0.comesAfter($1) || $1.comesAfter($0) }
+        return pairs.contains { $0.comesAfter($1) || $1.comesAfter($0) }
     }
 }

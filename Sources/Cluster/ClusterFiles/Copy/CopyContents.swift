@@ -100,7 +100,7 @@ package struct CopyContents: Sendable {
         for node in record.nodes where record.isAlive(node, in: layout) {
             let written = node.process.map { dataWritten(by: $0.pid) } ?? []
             let copied = written.filter {
-                originals.contains(where: $0.isWithin) && !layout.isInNodeFolder($0) && !$0.hasSuffix(".log")
+                originals.contains(where: $0.isWithin) && !layout.isInNodeFolder($0) && !NameHint.isLog($0)
             }
             if let path = copied.min() { return (path, node.name) }
         }

@@ -24,7 +24,8 @@ struct UserData: Sendable {
 
     /// Whether a folder holds what programs only read: modules, a Python environment, or the history of the project.
     static func isLibrary(_ folder: String) -> Bool {
-        ["node_modules", ".git"].contains(File.split(folder).name) || (try? FileInfo(at: "\(folder)/pyvenv.cfg")) != nil
+        (NameHint.packageFolders + [".git"]).contains(File.split(folder).name)
+            || (try? FileInfo(at: "\(folder)/pyvenv.cfg")) != nil
     }
 
     /// Whether a canonical path is a file or folder with data. The cluster's directory and those above it are not.

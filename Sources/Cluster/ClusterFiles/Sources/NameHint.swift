@@ -54,6 +54,12 @@ package enum NameHint: Sendable {
     /// Whether the file is the user's even in a folder into which a program writes its data.
     package var isProgramOrSettings: Bool { isProgram || self == .settings }
 
+    /// Whether a job ignores the file, unless `sources` names it. A job may seed a JSON file that the servers then
+    /// write to.
+    package static func isIgnoredByJobs(_ path: String) -> Bool { path.hasSuffix(".json") }
+
+    package static func isLog(_ path: String) -> Bool { path.hasSuffix(".log") }
+
     /// Whether a path leads into one of the ``packageFolders``.
     package static func isInPackage(_ path: String) -> Bool {
         path.split(separator: "/").contains { packageFolders.contains(String($0)) }

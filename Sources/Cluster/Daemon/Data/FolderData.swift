@@ -18,7 +18,7 @@ struct FolderData {
         func isStored(_ path: String) -> Bool {
             let name = File.split(path).name
             guard let info = try? FileInfo(at: path), !name.hasPrefix(".supervisor"), !NodeTemplate.isLog(name),
-                NameHint(name) != .litter, info.kind == .folder || !name.hasPrefix(".")
+                NameHint(name) != .litter, name != NodeTemplate.settingsFile, !name.hasPrefix(".git")
             else { return false }
             // A folder that cannot be read belongs to a server with a user of its own.
             if info.kind == .folder {

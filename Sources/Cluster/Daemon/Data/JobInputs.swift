@@ -20,10 +20,9 @@ extension ProgramInputs {
             if variableFiles.contains(path) { return false }
             if job.sources != nil { return input.evidence.contains(.declared) }
             // Ignore interpreters and other installed tools, because a new version of one gives the job no new work.
-            // Ignore JSON too, because a job may seed a JSON file that the servers then write to.
             let isFromSearchPath = !name.text.contains("/") && !layout.isInNodeFolder(path)
             return !isFromSearchPath && !facts.isTool(path, besides: layout.directory) && input.kind != .unknown
-                && !path.hasSuffix(".json")
+                && !NameHint.isIgnoredByJobs(path)
         }
         // The program may read a `.env` itself, in which only the values count too.
         for (name, input) in narrow.all where name.isDotEnv {

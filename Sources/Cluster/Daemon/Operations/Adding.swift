@@ -167,6 +167,7 @@ final class Adding {
             }
         )
         for (index, node) in nodes.all.enumerated() { reconciler.nodes[index].outOfDate = reasons[node.number] ?? [] }
+        reconciler.withData = Set(additions.create.map(\.settings).filter(update.data.isInDirectory).map(\.number))
         var changes = reconciler.changes(for: request, with: additions)
         let page = update.applied.current.plan.pagePort
         if let page, page != latest.plan.pagePort, drifts.count == nodes.all.count { changes.vacated.insert(page) }
@@ -213,8 +214,7 @@ final class Adding {
             nodes: present,
             folders: try store.survey(besides: Set(nodes.all.map(\.number)), by: latest.plan),
             deleted: deleted,
-            applied: update.applied.current.plan,
-            findsData: update.data.isInDirectory
+            applied: update.applied.current.plan
         )
     }
 

@@ -36,8 +36,8 @@ struct Reconciler {
     var deleted: [Seat] = []
     /// The plan that the daemon has applied last, to tell which roles have grown since.
     var applied: ClusterPlan?
-    /// Whether a new node will find data in its `directory`, which outlasts `remove`.
-    var findsData: (NodeSettings) -> Bool = { _ in false }
+    /// The new nodes that will find data in their `directory`, which outlasts `remove`.
+    var withData: Set<Int> = []
 
     /// Returns the nodes that a request creates. Whether the others are out of date may depend on them.
     ///
@@ -191,7 +191,7 @@ struct Reconciler {
         let roles = { (nodes: [NodeSettings]) in Set(nodes.filter { !$0.isJob }.compactMap(\.role?.name)) }
         let filled =
             nodes.map(\.settings)
-            + changes.create.filter { $0.source != .template || findsData($0.settings) }.map(\.settings)
+            + changes.create.filter { $0.source != .template || withData.contains($0.settings.number) }.map(\.settings)
         let rules = JobRules(
             servers: roles(changes.all),
             fresh: roles(changes.all).subtracting(roles(filled)),

@@ -111,10 +111,11 @@ class Finding {
     this.history = history;
     /** @type {{promise: string, text: string, values: string[], messages?: {cursor: number}[], anomaly?: Anomaly}} */
     this.breach = history.breach;
-    /** @type {string} the breach in words, with the nodes' roles */
-    this.headline = headline ?? this.breach.text;
-    /** @type {Record<string, string>} the role of each node; empty unless there are several roles */
-    this.roles = new Set(Object.values(this.history.roles ?? {})).size > 1 ? history.roles : {};
+    const labels = new Map(run.status.nodes.map((/** @type {any} */ node) => [node.name, nodeLabel(node, run.status.nodes)]));
+    /** @type {(text: string) => string} replaces each node-N with the user's name for that node */
+    this.labelled = (text) => withLabels(text, (/** @type {string} */ node) => labels.get(node) ?? node);
+    /** @type {string} the breach in words, with the nodes' labels */
+    this.headline = headline ?? this.labelled(this.breach.text);
     // An excuse does not cover a value of the breach, such as one that only some members have kept.
     const excused = new Set(this.history.excused?.filter((value) => !this.breach.values.includes(value)));
     /** @type {PastCall[]} */
@@ -125,7 +126,7 @@ class Finding {
     this.finalReads = this.calls.filter(({ isFinal, kind }) => isFinal && kind === 'read');
     for (const call of this.finalReads) Object.assign(call, { lacked: lackedValues(call, this), clue: clueIn(call, this) });
     /** @type {PastFault[]} */
-    this.faults = read(history.faults, () => ({ is: 'fault' }));
+    this.faults = read(history.faults, ({ text }) => ({ is: 'fault', text: this.labelled(text) }));
     /** @type {PastCrash[]} */
     this.crashes = withoutRepeats(read(history.crashes, ({ at }) => ({ is: 'crash', began: at, ended: at, repeats: [] })));
     /** @type {{node: string, line: string, began: number}[]} */

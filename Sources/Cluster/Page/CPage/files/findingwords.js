@@ -140,9 +140,6 @@ function fateText({ fate, began, ended, duplicated, reordered, reason }) {
  */
 const faultLabel = ({ text }) => text.replace(/^while .* is on its way, /, '');
 
-/** @type {(node: string, roles: Record<string, string>) => string} `node-2 (web)`, or only the name */
-const nodeWithRole = (node, roles) => (roles[node] ? `${node} (${roles[node]})` : node);
-
 /** @param {PastCrash} crash */
 const crashText = ({ reason, repeats }) => `crashes${repeats.length ? ` (first of ${repeats.length + 1})` : ''}: ${reason}`;
 
@@ -152,10 +149,10 @@ const crashText = ({ reason, repeats }) => `crashes${repeats.length ? ` (first o
  * @param {Finding} finding
  */
 function itemText(item, finding) {
-  const named = (/** @type {string} */ node) => nodeWithRole(node, finding.roles);
+  const named = finding.labelled;
   if (item.is === 'call') return `${askedText(item, finding)} at ${named(item.node)}: ${toldText(item)}`;
   if (item.is === 'crash') return `${named(item.node)} ${crashText(item)}`;
-  if (item.is === 'fault') return item.text.replace(/(?<=^| )node-\d+(?=$|[ ,;])/g, named);
+  if (item.is === 'fault') return item.text;
   return [`${messageName(item)} from ${named(item.from)} to ${named(item.to)}`, fateText(item)].filter(Boolean).join(': ');
 }
 

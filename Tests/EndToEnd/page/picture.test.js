@@ -7,7 +7,7 @@ const { readFileSync } = require('node:fs');
 const { test } = require('node:test');
 const { runInThisContext } = require('node:vm');
 
-for (const name of ['math', 'dom', 'labels', 'mesh', 'agreement', 'film', 'layout', 'regions', 'rolelabels', 'roles', 'flows', 'graph', 'projector', 'reports']) {
+for (const name of ['math', 'dom', 'labels', 'mesh', 'agreement', 'film', 'filter', 'layout', 'regions', 'rolelabels', 'roles', 'flows', 'graph', 'projector', 'reports']) {
   const filename = `${__dirname}/../../../Sources/Cluster/Page/CPage/files/${name}.js`;
   runInThisContext(readFileSync(filename, 'utf8'), { filename });
 }
@@ -67,7 +67,7 @@ function chain({ formed = true, partition = [], second = {} } = {}) {
   mesh.add({ event: 'link', time: 0, link: 'node-1 node-2', state: 'open' });
   mesh.add({ event: 'link', time: 0, link: 'node-2 node-3', state: 'open', ...second });
   mesh.add({ event: 'faults', time: 0, partition });
-  mesh.add({ event: 'verdict', time: 0, formed, converged: false });
+  mesh.add({ event: 'verdict', time: 0, formed, lacksLinks: !formed, converged: false });
   return mesh;
 }
 
@@ -118,7 +118,7 @@ test('the headline says converged only if every node is ready', () => {
 test('the headline says forming only for a while', () => {
   const mesh = chain({ formed: false });
   assert.deepEqual([formation(mesh, 100), formation(mesh, 9000)], ['Forming', 'Links missing']);
-  mesh.add({ event: 'verdict', time: 9500, isLinkless: true, formed: false, converged: null });
+  mesh.add({ event: 'verdict', time: 9500, isLinkless: true, formed: true, converged: null });
   assert.equal(formation(mesh, 9600), '3 nodes ready');
   assert.equal(formation(chain({ formed: false, second: { state: 'cut' } }), 100), '1 link cut');
 });
@@ -243,7 +243,8 @@ test('a long transaction is the same however a node spaces it', () => {
 function roleGroups(text) {
   const names = nodes(200);
   return text.split(' ').map((word) => word.split(':')).map(([role, count, depth]) => (
-    { role, depth: Number(depth), isJob: role === 'migrate', hasPeers: false, members: names.splice(0, count) }));
+    { role, depth: Number(depth), isJob: role === 'migrate', hasPeers: false, members: names.splice(0, count),
+      labels: Array.from({ length: count }, (_, i) => (count > 1 ? `${role}-${i + 1}` : role)) }));
 }
 
 const SHOP = 'db:1:0 migrate:1:1 web:1:2 worker:2:2';
@@ -283,4 +284,63 @@ test('roles stand in the order of after', () => {
 test('a role that does not fit into its nodes stands beside them', () => {
   assert.deepEqual(fitRole('order-events-consumer').lines, ['order-', 'events-', 'consumer']);
   assert.deepEqual(arrangeRoles(roleGroups('tracker:1:0 peer:40:1'), [], 1075, 535).headings.map(({ text }) => text), ['tracker', 'peer']);
+});
+
+// A gateway that comes after a role with one node and a role with two. Only the last node has a label from the daemon.
+function replicas(verdict = {}) {
+  const mesh = new Mesh(), film = new Film(), reports = new Reports((event) => { mesh.add(event); film.add(event); });
+  const sites = [{ role: 'gateway', index: 1 }, { role: 'seed', index: 1 }, { role: 'peer', index: 1 }, { role: 'peer', index: 2, label: 'oslo' }];
+  reports.status({
+    roles: [{ name: 'gateway', after: ['seed', 'peer'] }], has_pools: false,
+    nodes: nodes(4).map((name, i) => ({ name, state: 'ready', ...sites[i] })),
+    mesh: { faults: { partition: [], down: [], links: [] }, ...verdict },
+  }, 0);
+  const send = (from, to, time, type, text) => reports.message({ from: `node-${from}`, to: `node-${to}`, time: new Date(time).toISOString(), type, text });
+  return { mesh, film, send };
+}
+
+test('peers of different roles do not stand in a column', () => {
+  const { mesh, send } = replicas();
+  const columns = () => new Set([...arrangeRoles(mesh.roleGroups(nodes(4)), [], 1075, 535).places.values()].map(({ x }) => Math.round(x))).size;
+  send(1, 2, 10, 'PING');
+  assert.equal(columns(), 2);
+  send(2, 3, 20, 'PING');
+  assert.ok(columns() > 2);
+});
+
+test('sentences of the daemon get labels, but paths and amounts stay', () => {
+  const { mesh } = replicas();
+  for (const [text, shown] of [
+    ['set: silently partitioned 2 | client,1,3', 'set: silently partitioned seed | client, gateway, peer-1'],
+    ['healed: 1 → 4: delayed by 2 ms', 'healed: gateway → oslo: delayed by 2 ms'],
+    ['see nodes/node-2 and node-2.log, or restart node-2.', 'see nodes/node-2 and node-2.log, or restart seed.'],
+  ]) assert.equal(mesh.labelled(text), shown);
+  assert.equal(chain().labelled('set: partitioned 2 | 1,3'), 'set: partitioned 2 | 1,3');
+});
+
+test('the filter takes labels with dashes', () => {
+  const { mesh } = replicas(), fits = (input) => parseFilter(input, (name) => [mesh.labelOf(name)])({ from: 'node-3', to: 'node-4' });
+  for (const input of ['from=peer-1', 'link=peer-1-oslo', 'link=oslo,peer-1', 'link=3-4', 'link=node-3-node-4']) assert.ok(fits(input), input);
+  assert.ok(!fits('link=peer-1-seed'));
+});
+
+test('the headline follows the verdict on a sparse mesh', () => {
+  assert.equal(formation(replicas({ formed: true, sparse: true, links: 4, links_expected: 4 }).mesh, 9000), 'Formed');
+  const { mesh } = replicas({ formed: false, sparse: true, links: 1, links_expected: 2 });
+  assert.equal(formation(mesh, 9000), 'Mesh split');
+  mesh.add({ event: 'node', time: 9500, node: 'node-2', state: 'backoff' });
+  assert.equal(formation(mesh, 9600), 'Mesh split, seed crashed');
+});
+
+test('repeats of a message have one kind', () => {
+  const messages = [{ type: 'GET', text: 'GET /v1/keys/k17?wait=1' }, { text: 'find_successor 17' }, { type: 'Vote', text: '{}' }, { hex: '00ff' }];
+  assert.deepEqual(messages.map(messageKind), ['GET /v1/keys/*', 'find_successor', 'Vote', '']);
+});
+
+test('every vote among heartbeats is notable, and few heartbeats are', () => {
+  const { film, send } = replicas();
+  for (let time = 0; time < 20_000; time += 50) send(2, 3, time, 'POST', 'POST /heartbeat {}');
+  for (const to of [2, 4]) send(3, to, 20_000, 'POST', 'POST /request-vote {}');
+  film.forgetBefore(20_000 - EXAMPLE_EVERY_MS);
+  assert.deepEqual(film.notable.map(({ message }) => message.kind), ['POST /heartbeat', 'POST /request-vote', 'POST /request-vote']);
 });

@@ -30,7 +30,8 @@ def test_roles_stand_in_their_order_also_in_a_recording(page, cluster, tmp_path)
         assert db < migrate < web
         assert page.value("[...diagram.lanes.keys()].map(nodeNumber)") == [3, 4, 2, 1]
         page.click("[data-node=node-1]")
-        page.wait("document.querySelector('#panel h2').textContent === 'node-1 (web)'")
+        page.wait("document.querySelector('#panel h2').textContent === 'web'")
+        assert page.text("[data-fact=node] dd") == "node-1"
         assert page.text("[data-fact=published] dd") == f"localhost:{cluster.port(50)}"
 
     check()
@@ -45,13 +46,16 @@ def test_a_job_runs_again_but_joins_no_partition(page, shop, cluster):
     shop.write("hold.tmp", "")
     page.click("[data-node=node-2]")
     page.click("[data-action=start]")
-    page.wait("byId('formed').textContent === 'node-2 (migrate) running'")
+    page.wait("byId('formed').textContent === 'migrate running'")
     shop.path("hold.tmp").unlink()
     page.value("cutOff(['node-2'])")
     assert "job" in page.text("#notice")
     page.value("cutOff(['node-1', 'node-2'])")
     page.wait("byId('formed').textContent === 'Partitioned web | db, cache' && document.querySelector('.tear')")
     assert cluster.status()["mesh"]["faults"]["partition"] == [["node-1"], ["node-3", "node-4"]]
+    page.press("Escape")
+    page.wait("byId('panel').textContent.includes('partitioned web | db, cache')")
+    assert [word for word in ("node-", "pool", "transaction", "converge") if word in page.value("document.body.innerText").lower()] == []
 
 
 def test_add_offers_a_role_without_nodes(page):
@@ -60,9 +64,43 @@ def test_add_offers_a_role_without_nodes(page):
     page.wait("document.querySelector('[data-node=node-5][data-state=ready] .role-name')?.textContent === 'mailer'")
 
 
+def test_add_offers_the_role_with_several_nodes_first_and_shows_notes(page):
+    page.value("act('add', { role: 'cache' })")
+    page.wait("mesh.labelOf('node-5') === 'cache-2'")
+    page.value("""{
+        const real = fetch;
+        window.fetch = (path, options) => (path === '/v1/nodes' ? Response.json({ notes: ['node-1 has an old list'] }) : real(path, options));
+    }""")
+    page.click("#add")
+    page.click("#roles [data-role=cache]:first-child")
+    page.wait("byId('notice').textContent === 'web has an old list'")
+
+
+def test_the_lanes_label_a_rare_message(page):
+    page.value("source.reports.message({ from: 'node-1', to: 'node-3', time: new Date().toISOString(), type: 'POST', text: 'POST /vote {}' })")
+    page.wait("diagram.labels.some(({ text }) => text === 'POST /vote')")
+
+
+def test_the_lanes_follow_a_jump_in_one_frame(page):
+    page.ask("Emulation.setEmulatedMedia", features=[])
+    page.wait("!reducedMotion.matches")
+    for position in ("film.end - 100", "film.end"):
+        assert 0 < page.value(f"diagram.show(momentAt({position}), 0.01), diagram.x({position}) / diagram.width") < 1
+
+
+def test_the_clock_follows_the_daemon_and_not_late_messages(page):
+    assert page.value("""{
+        const before = source.clock, data = JSON.stringify({ from: 'node-1', to: 'node-3', time: new Date(Date.now() - 27_000) });
+        source.stream.dispatchEvent(new MessageEvent('message', { data }));
+        source.clock === before;
+    }""")
+    page.value("{ const real = Date.now; Date.now = () => real() - 3_600_000; }")
+    page.wait("Math.round(source.clock / 3_600_000) === 1")
+
+
 def test_marked_data_cannot_be_removed(page, shop):
     shop.configure(keep_data=True)
     shop.say("up", "--update")
     page.click("[data-node=node-3]")
-    page.wait("document.querySelector('[data-fact=data] dd')?.textContent === 'protected'")
+    page.wait("document.querySelector('[data-fact=data] dd')?.textContent.startsWith('protected')")
     assert page.value("document.querySelector('[data-action=remove]').disabled")

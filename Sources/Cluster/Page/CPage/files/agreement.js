@@ -1,39 +1,36 @@
 'use strict';
 
-// The two halves of the headline: how the nodes are linked, and whether their pools agree. The daemon's verdict alone
-// would contradict the picture. It comes a little late, ignores nodes that are not ready, and calls no mesh converged
-// that lacks a link, even if all pools are equal.
+// The two halves of the headline: how the nodes are linked, and whether their pools agree. The daemon alone decides whether
+// the mesh is formed. Its verdict ignores nodes that are not ready, so the headline names those first. It also calls no
+// mesh converged that lacks a link, so the headline counts the nodes that have the newest transaction.
 
 const SETTLED_MS = 1_000;                // how long nothing may arrive before a difference is a problem
 const LINKING_MS = 5_000;                // how long ready nodes may take to link before a missing link is a problem
-const LONGEST_SIDES = 44;                // characters; a partition with longer names of roles is told by numbers
+const LONGEST_SIDES = 44;                // characters; a partition with longer names gives only the sizes of its groups
 const STARTING_STATES = ['created', 'starting'];
 const HARMLESS_STATES = [...STARTING_STATES, 'running', 'stopping', 'stopped'];
 
 // Returns a `level` and a `text` about the nodes and their links.
 function formationOf(mesh, { time }, { names, groups, ready, troubled, cut, verdict }) {
   const says = (level, text) => ({ level, text });
-  const groupName = (group) => (names.length > FEW_NODES ? group.length : group.map(shortName).join(' '));
-  const sides = mesh.hasRoles ? groups.map((group) => rolesIn(mesh, group, names)).join(' | ') : '';
-  if (sides && sides.length <= LONGEST_SIDES) return says('bad', `Partitioned ${sides}`);
-  if (groups.length) return says('bad', `Partitioned ${groups.map(groupName).join(' | ')}`);
-  if (troubled.length) return troubleOf(mesh, troubled);
-  if (verdict.formed) return says('good', 'Formed');
+  if (groups.length) return says('bad', `Partitioned ${sidesOf(mesh, groups, names)}`);
+  if (troubled.length) {
+    const trouble = troubleOf(mesh, troubled);
+    return verdict.isSplit && troubled.some(({ state }) => !STARTING_STATES.includes(state)) ? says('bad', `Mesh split, ${trouble.text}`) : trouble;
+  }
+  if (verdict.formed) return says('good', verdict.isLinkless ? `${count(ready.length, 'node')} ready` : 'Formed');
   if (cut) return says('bad', `${count(cut, 'link')} cut`);
-  if (verdict.isLinkless) return says('good', `${count(ready.length, 'node')} ready`);
   if (ready.length === 0) return says('bad', 'No nodes');
   const since = Math.max(verdict.time, ...ready.map((name) => mesh.nodeAt(name, time).time));
-  return time - since < LINKING_MS ? says('busy', 'Forming') : says('bad', 'Links missing');
+  if (time - since < LINKING_MS) return says('busy', 'Forming');
+  return says('bad', verdict.isSplit ? 'Mesh split' : verdict.lacksLinks ? 'Links missing' : 'Not formed');
 }
 
-// Returns "db, web" for a group of a partition. A role that is split gets the numbers of its nodes: "2 3 (web)".
-function rolesIn(mesh, group, names) {
-  const roles = mesh.roleGroups(names).flatMap(({ role, members }) => {
-    const inside = members.filter((name) => group.includes(name));
-    if (inside.length === 0) return [];
-    return inside.length < members.length ? `${inside.map(shortName).join(' ')} (${role})` : role;
-  });
-  return [...group.filter((name) => name === CLIENT), ...roles].join(', ');
+// Returns "1 2 | 3" or "db, web | cache" for the groups of a partition.
+function sidesOf(mesh, groups, names) {
+  if (!mesh.hasLabels) return groups.map((group) => (names.length > FEW_NODES ? group.length : group.map(shortName).join(' '))).join(' | ');
+  const naming = (most) => groups.map((group) => (group.length > most ? count(group.length, 'node') : group.map((name) => mesh.labelOf(name)).join(', '))).join(' | ');
+  return [Infinity, 2, 1].map(naming).find((text) => text.length <= LONGEST_SIDES) ?? naming(0);
 }
 
 function troubleOf(mesh, all) {
@@ -81,7 +78,7 @@ function agreementOf(mesh, { time, wave: newest }, { ready, troubled, groups, ve
   if (verdict.converged === null) return says('busy', 'Pools unknown');
   if (isPartial) return says(isMoving ? 'busy' : 'bad', `${has} of ${ready.length} ${has === 1 ? 'has' : 'have'} ${which}`);
   const isUneven = (one) => !one.lastSeen && ![0, ready.length].includes(holders(one));
-  if (!verdict.converged && (verdict.formed || verdict.isLinkless || mesh.waves.some(isUneven))) {
+  if (!verdict.converged && (verdict.formed || mesh.waves.some(isUneven))) {
     return isConverging ? says('busy', 'Converging') : says('bad', wave ? 'Older transactions differ' : 'Pools differ');
   }
   return says('good', has > 1 ? `${troubled.length ? 'The other' : 'All'} ${has} have ${which}` : '');

@@ -19,7 +19,7 @@ class Controls {
     for (const [id, run] of Object.entries(commands)) byId(id).addEventListener('click', run);
     byId('speed').append(...SPEEDS.map((speed) => element('option', { value: speed }, `${speed}×`)));
     byId('speed').addEventListener('change', ({ target }) => player.setSpeed(Number(target.value)));
-    byId('filter').addEventListener('input', ({ target }) => { view.matches = parseFilter(target.value, (name) => mesh.roleOf(name)); });
+    byId('filter').addEventListener('input', ({ target }) => { view.matches = parseFilter(target.value, (name) => [mesh.labelOf(name), mesh.roleOf(name)]); });
     const turn = (direction) => (story ?? lesson)?.turn(direction);
     const arrow = (direction) => ({ shiftKey }) => ((story || lesson?.isOn) && !shiftKey ? turn(direction) : this.#step(direction));
     this.keys = {
@@ -52,7 +52,7 @@ class Controls {
   showConnection() {
     const { trouble, silence, findings = [] } = this.source;
     if (silence !== undefined) setText(byId('notes'), silence);      // a recording has notes of its own
-    setText(byId('findings'), silence ? '' : findings.join('\n'));   // they would repeat its reason
+    setText(byId('findings'), silence ? '' : this.mesh.labelled(findings.join('\n')));   // they would repeat its reason
     setText(byId('trouble'), trouble ?? '');
     document.body.classList.toggle('lost', trouble !== null);
   }
@@ -113,8 +113,11 @@ class Controls {
   // Opens a menu below the button. The role of the selected node has the focus, so that Enter adds another like it.
   #offerRoles() {
     const { mesh } = this, menu = byId('roles'), { names } = mesh.arrangements.at(-1);
-    const buttons = mesh.roles.map(({ name: role, job }) => element('button', { 'data-role': role, onclick: () => this.act('add', { role }) },
-      element('b', {}, role), element('small', {}, count(names.filter((name) => mesh.roleOf(name) === role).length, job ? 'job' : 'node'))));
+    const roles = mesh.roles.map((role) => ({ ...role, size: names.filter((name) => mesh.roleOf(name) === role.name).length }));
+    // Roles with several nodes come first, because those are the ones that people grow.
+    roles.sort((a, b) => (b.size > 1) - (a.size > 1));
+    const buttons = roles.map(({ name: role, job, size }) => element('button', { 'data-role': role, onclick: () => this.act('add', { role }) },
+      element('b', {}, role), element('small', {}, count(size, job ? 'job' : 'node'))));
     menu.firstChild.replaceChildren(...buttons);
     menu.onkeydown = ({ key, target }) => ({ ArrowDown: target.nextElementSibling, ArrowUp: target.previousElementSibling })[key]?.focus();
     menu.showModal();

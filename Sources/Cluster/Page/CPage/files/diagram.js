@@ -1,8 +1,8 @@
 'use strict';
 
 // Space and time: a lane for each node, time to the right, an arrow for each message. Everything is
-// painted once on the lower canvas, as the film grows; the upper one has the messages that are chosen.
-// What lies right of the playhead is known but not shown yet, so it is veiled.
+// painted once on the lower canvas, as the film grows; the middle one has the labelled messages, and the
+// upper one those that are chosen. What lies right of the playhead is known but not shown yet, so it is veiled.
 
 const NAMES = 68;                        // the usual room for the names of the lanes
 const RULER = 40;                        // room for times above them, and the playhead's handle
@@ -16,12 +16,15 @@ const STEP_RADIUS = 10;
 const TURN_SECONDS = 0.5;                // how long it takes to turn the page
 const SHORTEST_ARROW = 1.5;              // pixels; messages that are over sooner become marks on the lanes
 const PAINT_PIXELS = 6;                  // how much new film is worth painting
+const LABEL_EMS = 14;                    // the widest label of a message
+const MAX_LABELS = 300;                  // messages on a page that compete for a label; the newest ones count
 const REACH = 8;                         // pixels between the pointer and an arrow that it means
 
 class Diagram {
   constructor(parent, { mesh, film, player, view, select }) {
     Object.assign(this, { parent, mesh, film, player, view, select });
     this.lower = canvasIn(parent);
+    this.middle = canvasIn(parent);
     this.veil = element('div', { class: 'veil' });
     this.playhead = element('div', { class: 'playhead' });
     parent.append(this.veil);
@@ -43,8 +46,7 @@ class Diagram {
     if (this.film.steps.length) {
       this.scale = Math.max(LEAST_PIXELS_PER_SECOND, (TURN_AT * (this.width - EDGE - NAMES) - 1) / this.film.end);
     }
-    resizeCanvas(this.lower, this.width, this.height);
-    resizeCanvas(this.upper, this.width, this.height);
+    for (const layer of [this.lower, this.middle, this.upper]) resizeCanvas(layer, this.width, this.height);
     this.painted = null;
   }
 
@@ -65,6 +67,7 @@ class Diagram {
     const end = Math.min(this.film.end, this.start + (this.width - this.gutter) / this.scale);
     if (!same || (end - this.paintedTo) * this.scale > PAINT_PIXELS) {
       this.#paint(this.paintedTo, end, moment);
+      this.#paintLabels(end, moment);
       this.paintedTo = end;
     }
     this.#paintMoment(moment);
@@ -74,57 +77,39 @@ class Diagram {
   y(name) { return RULER + (this.lanes.get(name) + 0.5) * this.lane; }
   positionAt(x) { return this.start + (x - this.gutter) / this.scale; }
 
-  // The page stands still while the playhead crosses it, then turns.
+  // The page stands still while the playhead crosses it, then turns. If the playhead has left the page, the page jumps:
+  // an animation would show another time than the clock does, and for long in a slow browser.
   #turnPage(position, seconds) {
     const shown = (this.width - this.gutter) / this.scale;
     const place = (position - this.start) / shown;
     const back = place < 0.01 && this.start > 0;
-    if (!this.turn && (back || place > TURN_AT)) {
+    const isOffPage = place < -0.25 || place > 1.25;      // dragging the playhead over an edge still turns slowly
+    if (isOffPage || (!this.turn && (back || place > TURN_AT))) {
       const lastPage = this.film.steps.length ? this.film.end - shown * TURN_AT + 1 / this.scale : Infinity;
       this.turn = { from: this.start, to: Math.max(0, Math.min(lastPage, position - shown * (back ? 0.6 : 0.25))), share: 0 };
     }
     if (!this.turn) return;
-    const atOnce = reducedMotion.matches || this.film.traffic > BUSY;    // a busy page takes long to paint
+    const atOnce = isOffPage || reducedMotion.matches || this.film.traffic > BUSY;    // a busy page takes long to paint
     this.turn.share = atOnce ? 1 : Math.min(1, this.turn.share + seconds / TURN_SECONDS);
     const { from, to, share } = this.turn;
     this.start = Math.round((from + (to - from) * eased(share)) * this.scale) / this.scale;
     if (share === 1) this.turn = null;
   }
 
-  // Low lanes get numbers. The longest label decides where the lanes begin.
+  // Low lanes get short labels. The longest label decides where the lanes begin.
   #paintNames(names) {
     const { lower: c, palette, lane } = this;
     const size = parseFloat(this.style.fontSize), isTall = lane >= 1.33 * size;
-    const left = EDGE + (this.mesh.hasRoles ? this.#paintRoles(names, size) : 0), isWide = left === EDGE || left < this.width / 6;
-    const label = (name) => (isTall && isWide ? name : shortName(name));
+    const label = (name) => shortened(isTall ? this.mesh.labelOf(name) : this.mesh.shortLabelOf(name), this.width / 4 / size);
     const step = [1, 2, 5, 10, 20, 50].find((every) => every * lane >= 0.86 * size) ?? 100;
-    c.font = this.#font(this.mesh.hasRoles ? 400 : 600, isTall ? 0.87 : 0.75);
-    this.gutter = left + MARGIN + Math.ceil(Math.max(0, ...names.map((name) => c.measureText(label(name)).width)));
+    c.font = this.#font(600, isTall ? 0.87 : 0.75);
+    this.gutter = EDGE + MARGIN + Math.ceil(Math.max(0, ...names.map((name) => c.measureText(label(name)).width)));
     c.fillStyle = palette.soft;
     c.textAlign = 'left';
     c.textBaseline = 'middle';
     for (const [i, name] of names.entries()) {
-      if ((this.mesh.hasRoles ? i : nodeNumber(name)) % step === 0) c.fillText(label(name), left, this.y(name));
+      if ((this.mesh.hasRoles ? i : nodeNumber(name)) % step === 0) c.fillText(label(name), EDGE, this.y(name));
     }
-  }
-
-  // Writes each role beside a bracket round its lanes, and returns the width that this takes. Where lanes are lower than
-  // the text, the roles with the most nodes get the room.
-  #paintRoles(names, size) {
-    const { lower: c, palette, lane } = this, height = within(lane, 0.7 * size, 0.87 * size), written = [];
-    Object.assign(c, { font: this.#font(600, height / size), textAlign: 'left', textBaseline: 'middle' });
-    const groups = this.mesh.roleGroups(names).map(({ role, members }) => ({ members, text: shortened(role, this.width / 5 / height) }));
-    const width = Math.ceil(Math.max(0, ...groups.map(({ text }) => c.measureText(text).width)));
-    for (const { text, members } of groups.sort((a, b) => b.members.length - a.members.length)) {
-      const top = this.y(members[0]), bottom = this.y(members.at(-1)), y = (top + bottom) / 2, end = Math.min(0.35 * lane, height / 2);
-      c.fillStyle = palette.quiet;
-      c.fillRect(EDGE + width + MARGIN / 2, top - end, 2, bottom - top + 2 * end);
-      if (written.some((other) => Math.abs(other - y) < 0.85 * height)) continue;
-      written.push(y);
-      c.fillStyle = palette.ink;
-      c.fillText(text, EDGE, y);
-    }
-    return width + MARGIN + 2;
   }
 
   // Paints a piece of film. Pieces that are painted one after the other fit together.
@@ -314,6 +299,35 @@ class Diagram {
     c.globalAlpha = 1;
   }
 
+  // Draws the notable messages as labelled arrows. A label stands between two lanes, next to the receiver. Where labels
+  // would overlap, the rarest kind gets the room. The arrows of a broadcast share one label.
+  #paintLabels(end, { matches }) {
+    const { middle: c, film, palette, lane } = this;
+    if (this.labels?.length) c.clearRect(0, 0, this.width, this.height);
+    this.labels = [];
+    if (lane <= 12) return;
+    Object.assign(c, { font: this.#font(600, 0.75), textBaseline: 'middle', lineJoin: 'round' });
+    const onPage = film.notable.slice(...[this.start, end].map((position) => lastAt(film.notable, film.timeAt(position)) + 1));
+    for (const { message, frequency } of onPage.slice(-MAX_LABELS).sort((a, b) => a.frequency - b.frequency)) {
+      const { a, b } = this.#endsOf(message) ?? {};
+      if (!a || a.y === b.y || (matches && !matches(message))) continue;
+      const text = shortened(message.kind, LABEL_EMS), width = c.measureText(text).width + MARGIN;
+      const { x, y } = mix(b, a, lane / 2 / Math.abs(b.y - a.y)), isRare = frequency <= MAX_RARE, colour = isRare ? palette.ink : palette.soft;
+      const near = this.labels.filter((other) => other.x < x + width && x < other.x + other.width);
+      const getsLabel = !near.some((other) => Math.abs(other.y - y) < 1 || (other.text === text && other.from === message.from));
+      if (getsLabel) this.labels.push({ text, x, y, width, colour, from: message.from });
+      else if (!isRare) continue;
+      c.lineWidth = isRare ? 1.75 : 1;
+      disc(c, a, 2 * c.lineWidth, colour);
+      arrow(c, a, b, 8, colour, message.lost, message.datagram);
+    }
+    for (const { text, x, y, colour } of this.labels) {
+      Object.assign(c, { fillStyle: colour, strokeStyle: palette.ground, lineWidth: 4 });
+      c.strokeText(text, x + MARGIN / 2, y);
+      c.fillText(text, x + MARGIN / 2, y);
+    }
+  }
+
   #endsOf(message) {
     if (!this.lanes.has(message.from) || !this.lanes.has(message.to)) return null;
     return {
@@ -401,7 +415,7 @@ class Diagram {
     const fate = [...fatesOf(message), !message.lost && message.delayMs && `${milliseconds(message.delayMs)} late`].filter(Boolean).join(', ');
     const [from, to] = [message.from, message.to].map((name) => this.mesh.labelOf(name, message.time));
     const way = ` ${from} → ${to}${message.datagram ? ' by UDP' : ''} `;
-    this.tip.replaceChildren(element('b', {}, message.type), way, element('b', {}, fate));
+    this.tip.replaceChildren(element('b', {}, message.type), way, element('b', {}, this.mesh.labelled(fate)));
     this.tip.style.left = `${within(spot.x - 40, 0, this.width - this.tip.offsetWidth - 8)}px`;
     this.tip.style.top = `${spot.y - this.tip.offsetHeight - 12}px`;
   }

@@ -14,8 +14,11 @@ const PATIENCE_SECONDS = 3;       // how far the film may be behind the mesh and
 const BUSY = 100;                 // messages a second from which on it has to catch up first
 const CATCH_UP_PACE = 0.3;        // seconds of film for a second of the mesh while it catches up
 const NEWS_AFTER_MS = 5_000;      // a type of message that comes more often is routine, and never stretched
-// What built-in nodes say to keep their mesh in order is never news.
-const ROUTINE = ['HANDSHAKE', 'DIGEST', 'SUMMARIES', 'IDS', 'WANT', 'HAVE', 'TUNNELS', 'GRAFT', 'PRUNE', 'WALK', 'SHUFFLE'];
+const RARE_WINDOW_MS = 10_000;
+const MAX_RARE = 20;              // messages of one kind in about that window; enough for two elections among ten nodes
+const EXAMPLE_EVERY_MS = 3_000;   // how often the lanes label a message of a more frequent kind
+// What built-in nodes say to keep their mesh in order is never news, and neither is HTTP's usual answer.
+const ROUTINE = ['HANDSHAKE', 'DIGEST', 'SUMMARIES', 'IDS', 'WANT', 'HAVE', 'TUNNELS', 'GRAFT', 'PRUNE', 'WALK', 'SHUFFLE', '200'];
 
 class Film {
   constructor(isLive = true) {
@@ -25,7 +28,8 @@ class Film {
     this.knots = [];              // between two knots time runs evenly, at the pace that the later one names
     this.bursts = [];             // not yet filmed, oldest first
     this.newest = new Map();      // cause → the last of these bursts
-    this.heard = new Map();       // type of message → when the last one came
+    this.heard = new Map();       // kind of message → { time, frequency, labelled } as of the last one
+    this.notable = [];            // { time, message, frequency } for the messages that deserve a label in the lanes
     this.traffic = 0;             // messages in about the last second
     this.lastMessage = -Infinity;
     this.slowUntil = 0;           // when the last of the messages arrives that can be seen as they are
@@ -35,7 +39,8 @@ class Film {
   }
 
   // Notes an event that belongs to a burst: a message, or a node that leaves or returns.
-  add({ event, time, type, transaction, missed, isFirst = false, latencyMs, region, start }) {
+  add(report) {
+    const { event, time, kind, transaction, missed, isFirst = false, latencyMs, region, start } = report;
     if (event === 'value' || (event === 'site' && region !== 'none')) this.shortMs = SHORT_WAVE_MS;
     if (event === 'site') return;
     if (this.start === null) {
@@ -49,10 +54,9 @@ class Film {
     this.traffic = 1 + this.traffic * Math.exp((this.lastMessage - time) / 1000);
     this.lastMessage = time;
     if (isNew && !isFirst) return;                // a duplicate, long after everybody has it
-    const burst = this.#burst(isNew ? transaction : type, time);
-    const kind = missed ? 'catching up' : type;
-    if (isNew || !(time - this.heard.get(kind) < NEWS_AFTER_MS || ROUTINE.includes(kind))) burst.isNews = true;
-    this.heard.set(kind, time);
+    const burst = this.#burst(isNew ? transaction : kind, time);
+    if (isNew || !(time - this.heard.get(kind)?.time < NEWS_AFTER_MS || ROUTINE.includes(kind))) burst.isNews = true;
+    if (!isNew) this.#countKind(report);
     if (latencyMs > this.shortMs) {
       burst.visible = true;
       this.slowUntil = Math.max(this.slowUntil, time + latencyMs);
@@ -61,6 +65,14 @@ class Film {
     burst.end = Math.max(burst.end, time + latencyMs);
     burst.flights += 1;
     burst.flightMs += (latencyMs - burst.flightMs) / burst.flights;
+  }
+
+  #countKind(message) {
+    const { kind, time, transaction } = message, last = this.heard.get(kind) ?? { time, frequency: 0, labelled: time };
+    const frequency = 1 + last.frequency * Math.exp(-Math.abs(time - last.time) / RARE_WINDOW_MS);
+    const isDue = frequency <= MAX_RARE || time - last.labelled >= EXAMPLE_EVERY_MS;
+    this.heard.set(kind, { time, frequency, labelled: isDue ? time : last.labelled });
+    if (isDue && kind && transaction === null && !ROUTINE.includes(kind)) insert(this.notable, { time, message, frequency });
   }
 
   // Nobody knows which messages carry a polled value, so each node that gets it counts as one flight.
@@ -140,6 +152,8 @@ class Film {
 
   forgetBefore(time) {
     this.knots.splice(0, Math.max(0, lastAt(this.knots, time)));
+    this.notable.splice(0, lastAt(this.notable, time) + 1);
+    for (const [kind, last] of this.heard) if (last.time < time) this.heard.delete(kind);
   }
 
   // Gives a burst as much film as it takes to follow it. Returns whether that was possible.

@@ -145,15 +145,15 @@ class Graph {
   }
 
   #showRoles(layout) {
-    const { mesh } = this, roles = mesh.hasRoles ? mesh.roleGroups([...layout.places.keys()]).map(({ role }) => role) : [];
-    const isNamed = mesh.hasRoles && !layout.headings.length && layout.size >= smallestNamedNode(roles);
-    const font = 1.2 * smallestRoleFont(roles);
+    const { mesh } = this, labels = mesh.hasLabels ? [...layout.places.keys()].map((name) => mesh.labelOf(name)) : [];
+    const isNamed = labels.length > 0 && !layout.headings.length && layout.size >= smallestNamedNode(labels);
+    const font = 1.2 * smallestRoleFont(labels);
     this.stage.classList.toggle('named', isNamed);
     this.stage.classList.toggle('by-roles', mesh.hasRoles && !layout.islands.length);
     showRoleGroups(this.bands, this.roleHeadings, layout);
     for (const [name, node] of isNamed ? this.nodeElements : []) {
-      const { role = UNKNOWN_ROLE, published = [] } = mesh.sites.get(name) ?? {};
-      list(node.querySelector('.nameplate'), [[name, role, published, font]], JSON.stringify, (facts) => shape('g', {}, ...nameplate(...facts)));
+      const { published = [] } = mesh.sites.get(name) ?? {};
+      list(node.querySelector('.nameplate'), [[mesh.labelOf(name), published, font]], JSON.stringify, (facts) => shape('g', {}, ...nameplate(...facts)));
     }
   }
 
@@ -221,9 +221,11 @@ class Graph {
     forget(this.linkElements, single);
     for (const name of mesh.nodes.keys()) {
       const { state } = mesh.nodeAt(name, time), { role, wall } = mesh.sites.get(name) ?? {};
-      const node = this.nodeElements.get(name) ?? this.#createNode(name);
+      const node = this.nodeElements.get(name) ?? this.#createNode(name), label = mesh.labelOf(name);
+      // A circle that is too small for its label shows the label's number, or else its first letters.
+      setText(node.querySelector('text'), /\d{1,4}$/.exec(label)?.[0] ?? label.slice(0, 2));
       node.dataset.state = state;
-      node.setAttribute('aria-label', [name, role, state, WALLS[wall]?.text].filter(Boolean).join(', '));
+      node.setAttribute('aria-label', [label, state, WALLS[wall]?.text].filter(Boolean).join(', '));
       setText(node.lastChild, role ?? '');
       setAttribute(node.querySelector('.wall'), 'd', WALLS[wall]?.path ?? '');
       node.setAttribute('aria-pressed', name === selected);
@@ -260,7 +262,7 @@ class Graph {
 
   #createNode(name) {
     const node = shape('g', { class: 'node', 'data-node': name, role: 'button' }, shape('path', { class: 'wall' }),
-      shape('circle', { r: NODE_SIZE }), shape('text', { dy: '.35em' }, String(nodeNumber(name))), shape('g', { class: 'nameplate' }),
+      shape('circle', { r: NODE_SIZE }), shape('text', { dy: '.35em' }), shape('g', { class: 'nameplate' }),
       shape('g', { class: 'mark', transform: 'translate(29 -29)' }, shape('circle', { r: 13 }), shape('path')), shape('text', { class: 'role', y: 26 }));
     this.nodes.append(node);
     this.nodeElements.set(name, node);
@@ -418,7 +420,7 @@ class Graph {
 
     let drawn = null;
     stage.addEventListener('pointerdown', (event) => {
-      if (event.button !== 0 || event.target.closest('.node') || !this.layout) return;
+      if (event.button !== 0 || event.target.closest('.node, #notice') || !this.layout) return;
       stage.setPointerCapture(event.pointerId);
       drawn = [spotIn(stage, event)];
     });

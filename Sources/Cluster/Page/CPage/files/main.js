@@ -6,6 +6,7 @@ const SECONDS_BETWEEN_TEXTS = 0.15;      // texts need not change with every fra
 const FILM_EVERY_MS = 20;                // how much of the past is filmed at a time
 const QUIET_FRAMES = 2;                  // while only the playhead moves, every second frame is enough
 const NOTICE_SECONDS = 6;
+const NOTICE_CHARACTERS_PER_SECOND = 8;  // a long notice stays until its command can be read and copied
 const SETTLING_MS = 3_000;               // after the end of a recorded run, in which the last wave is seen to arrive
 
 // For tests and pictures: ?theme=dark&speed=0.2
@@ -90,9 +91,9 @@ function choose(id) {
 }
 
 function notify(text) {
-  byId('notice').textContent = text;
+  byId('notice').textContent = mesh.labelled(text);
   clearTimeout(notify.timer);
-  notify.timer = setTimeout(() => { byId('notice').textContent = ''; }, 1000 * NOTICE_SECONDS);
+  notify.timer = setTimeout(() => { byId('notice').textContent = ''; }, 1000 * Math.max(NOTICE_SECONDS, text.length / NOTICE_CHARACTERS_PER_SECOND));
 }
 
 // Frames
@@ -100,7 +101,7 @@ function notify(text) {
 function frame(now) {
   requestAnimationFrame(frame);
   frames += 1;
-  const seconds = within((now - last) / 1000, 0, 0.1);      // the first frame may have begun before this script ran
+  const seconds = Math.max(0, (now - last) / 1000);      // the first frame may have begun before this script ran
   if (graph.isStill && frames % QUIET_FRAMES) return;
   last = now;
   const time = source.advance();
@@ -109,7 +110,8 @@ function frame(now) {
   if (showsTexts) controls.showConnection();
   if (film.start === null || mesh.arrangements.length === 0) return;
   if (source.isLive) runFilm(time);
-  player.advance(seconds);
+  // A replay waits for a slow browser, so that nothing is skipped. A live page has to keep up with the clock.
+  player.advance(source.isLive && player.live ? seconds : Math.min(seconds, 0.1));
   const moment = momentAt(player.position);
   story?.show(moment);
   lesson?.follow();

@@ -28,9 +28,10 @@ class Mesh {
   constructor() {
     this.nodes = new Map();          // name → { name, states, facts }
     this.links = new Map();          // "node-1 node-2" → { key, ends, states }
-    this.sites = new Map();          // name → { role, isJob, keepsData, published, region, wall }, which do not depend on the moment shown
+    // A node's site is its configuration. The page keeps only the latest one, and uses it for past moments too.
+    this.sites = new Map();          // name → { label, role, isJob, keepsData, published, region, wall }
     this.roles = [];                 // { name, job, depth } in the order of `after`; empty unless there are several
-    this.peerRoles = new Set();      // the roles whose nodes have linked with each other
+    this.peerDepths = new Set();     // the depths at which two nodes have linked with each other
     this.siteRevision = 0;
     this.messages = [];
     this.meanLength = 0;             // of their texts, roughly
@@ -103,19 +104,32 @@ class Mesh {
 
   isJob(name) { return Boolean(this.sites.get(name)?.isJob); }
 
-  // Returns "node-2 (web)". If another node has taken the name since `time`, the role of the earlier one is unknown.
+  get hasLabels() { return [...this.sites.values()].some(({ label }) => label); }
+
+  // Returns the user's name for a node, such as "web". If another node has taken the number since `time`, the label of the
+  // earlier one is unknown.
   labelOf(name, time = Infinity) {
-    const role = this.roleOf(name);
-    const isReplaced = role && this.nodes.get(name)?.states.slice(0, -1).some((one) => one.state === 'removed' && one.time >= time);
-    return role && !isReplaced ? `${name} (${role})` : name;
+    const label = this.sites.get(name)?.label;
+    const isReplaced = label && this.nodes.get(name)?.states.slice(0, -1).some((one) => one.state === 'removed' && one.time >= time);
+    return label && !isReplaced ? label : name;
+  }
+
+  // Returns the label, or in a cluster without roles the number.
+  shortLabelOf(name) { return this.sites.get(name)?.label ?? String(shortName(name)); }
+
+  // Puts labels into a sentence of the daemon. Its faults name nodes by number: "set: partitioned 2 | 1,3", "healed: 1 – 2: down".
+  labelled(text, time) {
+    if (!this.hasLabels) return text;
+    const numbers = /(?<=^(?:set|healed): (?:silently )?(?:partitioned )?)(?:client|[\d,|–→ ])+/;
+    return withLabels(text.replace(numbers, (all) => all.replace(/\d+/g, 'node-$&').replaceAll(',', ', ')), (name) => this.labelOf(name, time));
   }
 
   // Groups nodes by their roles. A new node is left out until the next status, so that it appears in its place.
   roleGroups(names) {
     const roleOf = (name) => this.roleOf(name) ?? (this.nodes.get(name)?.states.at(-1).state === 'removed' ? UNKNOWN_ROLE : null);
     return [...this.roles, { name: UNKNOWN_ROLE, depth: this.roles.at(-1)?.depth }].map(({ name: role, depth, job }) => ({
-      role, depth, isJob: Boolean(job), hasPeers: this.peerRoles.has(role), members: names.filter((name) => roleOf(name) === role),
-    })).filter(({ members }) => members.length);
+      role, depth, isJob: Boolean(job), hasPeers: this.peerDepths.has(depth), members: names.filter((name) => roleOf(name) === role),
+    })).filter(({ members }) => members.length).map((group) => ({ ...group, labels: group.members.map((name) => this.labelOf(name)) }));
   }
 
   inOrderOfRoles(names) { return this.hasRoles ? [...new Set([...membersOf(this.roleGroups(names)), ...names])] : names; }
@@ -270,9 +284,9 @@ class Mesh {
   }
 
   #notePeers(key) {
-    const [role, other] = key.split(' ').map((name) => this.roleOf(name));
-    if (!role || role !== other || this.peerRoles.has(role)) return;
-    this.peerRoles.add(role);
+    const [role, other] = key.split(' ').map((node) => this.roles.find(({ name }) => name === this.roleOf(node)));
+    if (!role || role.depth !== other?.depth || this.peerDepths.has(role.depth)) return;
+    this.peerDepths.add(role.depth);
     this.siteRevision += 1;
   }
 
@@ -335,7 +349,7 @@ class Mesh {
   // Nodes that have converged have every transaction, also those whose way could not be seen.
   #addVerdict(verdict) {
     const last = this.verdicts.at(-1);
-    if (last?.time <= verdict.time && ['formed', 'converged', 'isLinkless', 'hasNoPools', 'cannotSend'].every((name) => last[name] === verdict[name])) {
+    if (last?.time <= verdict.time && ['formed', 'converged', 'isLinkless', 'lacksLinks', 'isSplit', 'hasNoPools', 'cannotSend'].every((name) => last[name] === verdict[name])) {
       last.until = verdict.time;
     } else insert(this.verdicts, verdict);
     if (!verdict.converged) return;

@@ -3,7 +3,6 @@
 // The column beside the graph: the mesh as a whole, or the node, link or message that is selected.
 
 const SHOWN_FLOWS = 6;
-const ROLE_EMS_IN_ROW = 6;
 const SHOWN_LOG_LINES = 40;
 const COLOURS = /\x1b\[[\d;:]*m/g;
 const ERROR_LINE = /^[\w.]*(error|exception|panic)\b/i;
@@ -100,15 +99,11 @@ class Panel {
     return {
       heading: flows.length ? `Bytes sent${part}` : '',
       items: flows.slice(0, SHOWN_FLOWS).map(({ from, to, sent, rate }) => ({
-        key: `${from} ${to}`, label: this.#wayName(from, to), value: counted > time ? `by ${clockTime(counted)}` : byteRate(rate), figure: byteCount(sent),
+        key: `${from} ${to}`, label: `${this.mesh.labelOf(from)} → ${this.mesh.labelOf(to)}`,
+        value: counted > time ? `by ${clockTime(counted)}` : byteRate(rate), figure: byteCount(sent),
         run: () => this.select({ link: linkKey(from, to) }),
       })),
     };
-  }
-
-  // Two whole labels and the figures do not fit in a row, so "node-2 (web)" becomes "2 (web)".
-  #wayName(...ends) {
-    return ends.map((name) => (this.mesh.roleOf(name) ? `${nodeNumber(name)}\u00a0(${shortened(this.mesh.roleOf(name), ROLE_EMS_IN_ROW)})` : name)).join(' → ');
   }
 
   #ofNode({ node: name, time }) {
@@ -128,8 +123,8 @@ class Panel {
     const hasRow = (fact) => !isJob && this.mesh.nodes.get(name).facts.some((facts) => (facts[fact] ?? null) !== null);
     const bytes = (count) => (typeof count === 'number' ? byteCount(count) : '–');
     return {
-      title: this.mesh.labelOf(name), about: [name], text: reason ?? '',
-      facts: [role && ['role', role], keepsData && ['data', 'protected'], ['state', state], ['pid', pid ?? '–'], !isJob && ['port', port],
+      title: this.mesh.labelOf(name), about: [name], text: this.mesh.labelled(reason ?? ''),
+      facts: [...role ? [['node', name], ['role', role]] : [], ['state', state], ['pid', pid ?? '–'], !isJob && ['port', port],
         ['memory', memoryBytes ? `${(memoryBytes / 1e6).toFixed(1)} MB` : '–'],
         !this.mesh.hasNoPools && !isJob && ['transactions', catchingUpTo ? `${transactions} of ${catchingUpTo}` : transactions], ['restarts', restarts], host && host !== 'localhost' && ['host', host],
         region !== 'none' && ['region', regionName(region)], uplink && ['uplink', byteRate(uplink)], downlink && ['downlink', byteRate(downlink)],
@@ -137,7 +132,7 @@ class Panel {
         ...hasRow('sent') ? [['sent', bytes(sent)], ['received', bytes(received)]] : [],
         hasRow('listens') && ['listens on', listens === '' ? 'nothing' : listens ?? '–'],
         published && ['published', published.map((one) => `localhost:${one.port}${one.to === port ? '' : `→${one.to}`}`).join(' ')],
-        id && ['id', id]].filter(Boolean),
+        keepsData && ['data', 'protected from removal by keep_data'], id && ['id', id]].filter(Boolean),
       actions: this.source.isLive ? actions : [],
       heading: links.length ? 'Links' : '',
       items: links.map(({ key, ends }) => ({
@@ -154,7 +149,7 @@ class Panel {
     const ends = key.split(' '), isCut = state === 'cut', { isLive } = this.source;
     const choice = (name, member, value, values, describe) => (
       { name, value, values, describe, choose: (chosen) => impair({ [member]: chosen }) });
-    const bytes = this.mesh.trafficAt(time).flows.filter(({ from, to }) => linkKey(from, to) === key).map(describeFlow).sort();
+    const bytes = this.mesh.trafficAt(time).flows.filter(({ from, to }) => linkKey(from, to) === key).map((flow) => describeFlow(flow, this.mesh)).sort();
     return {
       title: ends.map((end) => this.mesh.labelOf(end)).join(' – '), about: ends, text: bytes.join('\n'),
       facts: isLive ? [['state', state]] : [['state', state], ['delay', `${delayMs} ms`], ['loss', percent(loss)],
@@ -178,7 +173,7 @@ class Panel {
       facts: [...Object.entries({ from, to }).filter(([, name]) => !this.mesh.nodes.has(name)),
         ['size', `${bytes} bytes`], datagram && ['sent as', 'UDP datagram'],
         !lost && latencyMs - delayMs > 2 * FLIGHT_MS && ['on its way', milliseconds(latencyMs)],
-        !lost && ['delay', delayMs ? milliseconds(delayMs) : 'none'], fate && ['fate', fate]].filter(Boolean),
+        !lost && ['delay', delayMs ? milliseconds(delayMs) : 'none'], fate && ['fate', this.mesh.labelled(fate)]].filter(Boolean),
       actions: transaction ? [['show how it spread', () => this.choose(transaction)]] : [],
       heading: 'From and to', items: this.#nodes([from, to], time),
     };
@@ -202,9 +197,10 @@ class Panel {
       lines = gathered(log.slice(0, lastAt(log, time) + 1).filter(matters)).slice(-SHOWN_LOG_LINES);
     }
     const subject = (line) => (node || !line.node ? '' : this.mesh.labelOf(line.node, line.time));
-    list(this.log, newestFirst(lines), (line) => line.key ?? `${line.time} ${subject(line)} ${line.text}`, (line) =>
+    const textOf = (line) => (node ? line.text : this.mesh.labelled(line.text, line.time));
+    list(this.log, newestFirst(lines), (line) => line.key ?? `${line.time} ${subject(line)} ${textOf(line)}`, (line) =>
       element('li', { 'data-level': line.level }, element('time', {}, line.time && !line.isRaw ? clockTime(line.time) : ''),
-        element('span', {}, element('b', {}, subject(line)), ` ${line.text}`)));
+        element('span', {}, element('b', {}, subject(line)), ` ${textOf(line)}`)));
   }
 
   async #askForLog(node) {
@@ -275,8 +271,8 @@ function updateChoice(label, { value, values, describe, choose }) {
 
 const percent = (share) => `${Math.round(100 * share)} %`;
 
-function describeFlow({ from, to, sent, received }) {
-  return `${nodeNumber(from)} → ${nodeNumber(to)}  ${byteCount(sent)} sent${received === null ? '' : `, ${byteCount(received)} received`}`;
+function describeFlow({ from, to, sent, received }, mesh) {
+  return `${mesh.shortLabelOf(from)} → ${mesh.shortLabelOf(to)}  ${byteCount(sent)} sent${received === null ? '' : `, ${byteCount(received)} received`}`;
 }
 
 function describeLink(link) {

@@ -8,17 +8,17 @@
 //   node      node, state, reason; a job also has the states running and done
 //   facts     node, id, pid, host, port, listens, restarts, memoryBytes, transactions, sent, received, nat, gateway, uplink, downlink;
 //             null where unknown; catchingUpTo while the node fetches the pool of its peers
-//   site      node, role, isJob, keepsData, published, region, wall (nat, firewall or null)
+//   site      node, label, role, isJob, keepsData, published, region, wall (nat, firewall or null)
 //   roles     roles, each with name, after and job; none unless the cluster has several
 //   traffic   flows; see flows.js
 //   link      link ("node-1 node-2"), state (open, closed, cut), delayMs, loss, rate, duplicate, reorder
-//   message   id, from, to, type, bytes, text, transaction, latencyMs, lost, and if true: datagram, duplicated,
+//   message   id, from, to, type, kind, bytes, text, transaction, latencyMs, lost, and if true: datagram, duplicated,
 //             reordered; told when it is sent. A message without a type has a name in its place. One that the
 //             network has dropped without a fault has a `reason`
 //   value     transaction, text, start, node; a client has written a value, or with `node`, has first read it there
 //   faults    partition (groups of nodes), slowMotion (every link takes a second longer), any
-//   verdict   formed, converged, isLinkless (some nodes need no links), hasNoPools, cannotSend; what the daemon says about
-//             the mesh as a whole
+//   verdict   formed, converged, isLinkless (some nodes need no links), lacksLinks, isSplit, hasNoPools, cannotSend; what the
+//             daemon says about the mesh as a whole
 //   log       node, level, text, kind, isWarning; lines of one kind can be gathered
 //   missed    count; messages that cannot be shown. With `since`, nobody watched from then on
 
@@ -115,9 +115,10 @@ class Reports {
   }
 
   #tellSites(nodes, time) {
-    for (const { name, role, job: isJob, keep_data: keepsData, published, region = 'none', nat, public: isPublic = true } of nodes) {
-      const site = { role, isJob, keepsData, published, region, wall: nat ? 'nat' : isPublic ? null : 'firewall' }, known = this.sites.get(name);
-      if (JSON.stringify(known) === JSON.stringify(site)) continue;
+    for (const node of nodes) {
+      const { name, role, job: isJob, keep_data: keepsData, published, region = 'none', nat, public: isPublic = true } = node;
+      const site = { label: nodeLabel(node, nodes), role, isJob, keepsData, published, region, wall: nat ? 'nat' : isPublic ? null : 'firewall' };
+      if (JSON.stringify(this.sites.get(name)) === JSON.stringify(site)) continue;
       this.sites.set(name, site);
       this.tell({ event: 'site', time, node: name, ...site });
     }
@@ -132,10 +133,11 @@ class Reports {
 
   // The daemon calls programs without links formed and converged, since scripts have nothing to wait for. That does not
   // mean that a transaction has reached them all.
-  #tellVerdict({ formed, converged, links_expected: expected, idle = 0 }, ready, time) {
+  #tellVerdict({ formed, converged, sparse = false, links, links_expected: expected, idle = 0 }, ready, time) {
     const isLinkless = formed && (expected === 0 || idle > 0) && ready > 1;
+    const lacksLinks = !formed && links < expected;
     this.tell({
-      event: 'verdict', time, isLinkless, formed: formed && !isLinkless, converged: isLinkless && converged ? null : converged,
+      event: 'verdict', time, formed, isLinkless, lacksLinks, isSplit: lacksLinks && sparse, converged: isLinkless && converged ? null : converged,
       hasNoPools: this.hasNoPools, cannotSend: this.cannotSend,
     });
   }
@@ -174,7 +176,7 @@ class Reports {
     const seconds = entry.latency_seconds ?? FLIGHT_MS / 1000 + delay;
     const { id: transaction = null, missed = false } = type === 'TRANSACTION' ? this.#identify(text ?? '') : {};
     this.tell({
-      event: 'message', id: cursor, time, from, to, type: type ?? nameOf(entry), bytes, lost, transaction, missed,
+      event: 'message', id: cursor, time, from, to, type: type ?? nameOf(entry), kind: messageKind(entry), bytes, lost, transaction, missed,
       text: hex ? [entry.readable, firstBytes(entry, Infinity)].filter(Boolean).join('\n\n') : text ?? '',
       latencyMs: 1000 * seconds, delayMs: 1000 * delay,
       datagram, duplicated, reordered, reason,
@@ -287,6 +289,15 @@ class Reports {
 
 // The daemon calls a job `starting` while it runs, and `stopped` when it is done.
 const stateWord = ({ state, job, done, pid }) => (done ? 'done' : job && state === 'starting' && pid !== null ? 'running' : state);
+
+// Returns what a message has in common with its repeats: its type, the method and path of an HTTP request, or the first word
+// of a text. Empty if it has none of these.
+function messageKind({ type, text, hex }) {
+  const [, method, path] = /^([A-Z]+) (\/[^\s?]*)/.exec(text ?? '') ?? [];
+  // A segment with a digit is usually a key or an id, except for a leading version as in /v1/keys.
+  if (method && method === type) return `${method} ${path.replace(/(?!^\/v\d+\/)\/[^/\d]*\d[^/]*/g, '/*')}`;
+  return type ?? (hex ? '' : /^[a-z][a-z_-]+\b/i.exec(text ?? '')?.[0] ?? '');
+}
 
 // Names a message without a type by the beginning of its text, or by its size and its first bytes.
 function nameOf({ text, readable, hex, bytes }) {

@@ -1,11 +1,11 @@
 'use strict';
 
-// Writes the names of roles into the graph: inside each node if they can be read there, and otherwise beside the nodes.
+// Writes names into the graph: each node's label inside it if it can be read there, and otherwise the roles beside the nodes.
 
 /** @typedef {FlowPoint & {text: string, fontSize: number}} Heading */
 
 const SMALLEST_ROLE_FONT = 9;  // pixels
-const SMALLEST_NAMED = 28;  // the radius, in pixels, at which a node's own name can still be read
+const SMALLEST_NAMED = 28;  // the radius, in pixels, at which a node's port can still be read
 // For a name of one, two and three lines, in the units of a node's drawing.
 const ROLE_FONTS = [16, 13, 11];
 const ROLE_WIDTHS = [60, 56, 54];
@@ -16,6 +16,9 @@ const ROLE_LEADING = 1.08;
  * @param {string} text
  */
 const textWidth = (text) => [...text].reduce((sum, letter) => sum + (/[mw…]/.test(letter) ? 0.9 : /[-fijlrt]/.test(letter) ? 0.38 : 0.62), 0);
+
+/** @param {RoleGroup} group */
+const headingOf = ({ role, labels }) => (labels.length === 1 ? labels[0] : role);
 
 /** @param {MapBox} box */
 const headingSize = ({ width, height }) => within(Math.sqrt(width * height) / 36, 12, 30);
@@ -31,11 +34,11 @@ function shortened(text, ems) {
 }
 
 /**
- * Breaks a role's name after its dashes into the lines that allow the largest font inside a node.
+ * Breaks a label after its dashes into the lines that allow the largest font inside a node.
  * @param {string} role
  */
 function fitRole(role) {
-  const breaks = [0, ...[...role.matchAll(/[-_]/g)].map(({ index = 0 }) => index + 1)];
+  const breaks = [0, ...[...role.matchAll(/[-_](?!\d+$)/g)].map(({ index = 0 }) => index + 1)];
   return breaks.flatMap((second, i) => breaks.slice(0, i + 1).map((first) => {
     const lines = [role.slice(0, first), role.slice(first, second), role.slice(second)].filter(Boolean);
     return { lines, fontSize: Math.min(ROLE_FONTS[lines.length - 1], ROLE_WIDTHS[lines.length - 1] / Math.max(...lines.map(textWidth))) };
@@ -61,7 +64,8 @@ const smallestNamedNode = (roles) => Math.max(SMALLEST_NAMED, NODE_SIZE * SMALLE
  */
 function ringHeadings(roles, { places, size }, box) {
   const taken = places.map(([, { x, y }]) => ({ x, y, radius: 1.1 * size })), usual = headingSize(box), small = Math.max(11, 0.75 * usual);
-  return roles.flatMap(({ role, members }) => {
+  return roles.flatMap((group) => {
+    const { members } = group, role = headingOf(group);
     const own = places.filter(([name]) => members.includes(name)).map(([, place]) => place), place = own[(own.length - 1) >> 1];
     const texts = [{ text: role, fontSize: usual }, ...[Infinity, 10, 8, 6, 5, 4, 3].map((ems) => ({ text: shortened(role, ems), fontSize: small }))];
     const sides = [{ x: 0, y: place.out.y > 0.01 ? 1 : -1 }, { x: place.out.x < 0 ? -1 : 1, y: 0 }];
@@ -95,18 +99,16 @@ function showRoleGroups(below, above, { places, size, bands, headings }) {
 }
 
 /**
- * Returns the elements inside a node: its role, its name below that, and its first published port on its edge.
- * @param {string} name
- * @param {string} role
+ * Returns the elements inside a node: its label, and its first published port below that.
+ * @param {string} label
  * @param {{port: number}[]} published
  * @param {number} largest the font that keeps a short name from dwarfing the others
  */
-function nameplate(name, role, published, largest) {
-  const { lines, fontSize: fitting } = fitRole(role), fontSize = Math.min(fitting, largest), leading = ROLE_LEADING * fontSize;
-  const last = 1 + (lines.length - 1) * leading / 2, port = `:${published[0]?.port}${published.length > 1 ? ' …' : ''}`, half = 5 + 3.2 * port.length;
+function nameplate(label, published, largest) {
+  const { lines, fontSize: fitting } = fitRole(label), fontSize = Math.min(fitting, largest), leading = ROLE_LEADING * fontSize;
+  const last = (published.length ? 1 : 0.35 * fontSize) + (lines.length - 1) * leading / 2, port = `:${published[0]?.port}${published.length > 1 ? ' …' : ''}`;
   return [
     shape('text', { class: 'role-name' }, ...lines.map((text, i) => shape('tspan', { x: 0, y: last - (lines.length - 1 - i) * leading, 'font-size': fontSize }, text))),
-    shape('text', { class: 'node-name', y: last + 5 + 0.6 * fontSize }, name),
-    ...published.length ? [shape('g', { class: 'port' }, shape('rect', { x: -half, y: 32, width: 2 * half, height: 15, rx: 7.5 }), shape('text', { y: 43 }, port))] : [],
+    ...published.length ? [shape('text', { class: 'port', y: last + 7 + 0.6 * fontSize }, port)] : [],
   ];
 }

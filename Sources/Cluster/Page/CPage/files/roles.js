@@ -4,14 +4,14 @@
 //
 //   tiers     a column for each step of `after`, the earliest on the left; in a tall room, rows from the top
 //   ring      the roles in that order, clockwise from the left, for peers or for roles that `after` does not order
-//   headings  the same ring, when the nodes are too small to hold the name of their role, which then stands outside
+//   headings  the same ring, when the nodes are too small to hold their labels; the roles then stand outside
 //   blocks    a honeycomb for each role, under its name, when the nodes are too many for a ring
 //
 // A band behind the nodes of a role holds them together. rolelabels.js writes the names.
 
 /**
  * @typedef {{name: string, after: string[], job?: boolean}} RoleEntry
- * @typedef {{role: string, depth: number, isJob: boolean, hasPeers: boolean, members: string[]}} RoleGroup
+ * @typedef {{role: string, depth: number, isJob: boolean, hasPeers: boolean, members: string[], labels: string[]}} RoleGroup
  * @typedef {FlowPoint & {out: FlowPoint, centre: FlowPoint, swerves?: Map<string, number>}} RolePlace
  * @typedef {{size: number, clearance: number, places: [string, RolePlace][], bands: string[][], headings?: Heading[]}} RoleSpread
  */
@@ -58,7 +58,7 @@ function arrangeRoles(roles, groups, width, height) {
   const { rooms, tears } = tearApart(whole, parts.map(membersOf));
   if (membersOf(roles).length > RING_UP_TO) return joined(parts.map((part, i) => roleBlocks(part, rooms[i])), tears);
 
-  const largest = Math.min(width, height) / 9.5, smallest = smallestNamedNode(roles.map(({ role }) => role));
+  const largest = Math.min(width, height) / 9.5, smallest = smallestNamedNode(roles.flatMap(({ labels }) => labels));
   const named = parts.map((part, i) => roleTiers(part, rooms[i], width > 1.3 * height, smallest, largest) ?? roleRing(part, rooms[i], largest));
   if (named.every(({ size }) => size >= smallest)) return joined(named, tears);
   return joined(parts.map((part, i) => headedRing(part, rooms[i], 0.65 * largest)), tears);
@@ -197,7 +197,7 @@ function roleRing(roles, box, largest) {
  * @returns {RoleSpread}
  */
 function headedRing(roles, box, largest) {
-  const fontSize = headingSize(box), widest = fontSize * Math.max(...roles.map(({ role }) => textWidth(role)));
+  const fontSize = headingSize(box), widest = fontSize * Math.max(...roles.map(headingOf).map(textWidth));
   const side = Math.min(widest + fontSize, box.width / 5), top = Math.min(2 * fontSize, box.height / 6);
   const spread = roleRing(roles, { x: box.x + side, y: box.y + top, width: box.width - 2 * side, height: box.height - 2 * top }, largest);
   return { ...spread, headings: ringHeadings(roles, spread, box) };
@@ -214,7 +214,7 @@ function roleBlocks(roles, box) {
   const rooms = divide(box, 'x', box.width / roles.length / 10, roles.map(({ members }) => Math.max(least, members.length)));
   const blocks = rooms.map((room, i) => {
     const { size, places } = honeycomb(roles[i].members, { ...room, x: box.x + room.x, y: box.y + 2 * fontSize, height: box.height - 2 * fontSize });
-    return { size, places, x: box.x + room.x + room.width / 2, text: shortened(roles[i].role, room.width / fontSize) };
+    return { size, places, x: box.x + room.x + room.width / 2, text: shortened(headingOf(roles[i]), room.width / fontSize) };
   });
   const size = Math.min(...blocks.map((block) => block.size));
   return {

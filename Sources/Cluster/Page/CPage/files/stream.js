@@ -16,7 +16,6 @@ const NO_KEY = 'Open the address that “supervisor ui” prints';
 const LOG_LINES = 60;
 const MOST_PER_TURN = 4_000;      // messages that are read one by one in `TURN_MS`; the others are counted
 const TURN_MS = 1_000;
-const WRONG_CLOCK_MS = 2_000;     // from this difference on, the daemon's clock counts and not the browser's
 const PEOPLE = ['ada', 'ben', 'cleo', 'dan', 'eve', 'finn', 'gus', 'hana'];
 
 class Stream {
@@ -61,9 +60,9 @@ class Stream {
   // Asks for a change. Throws what the daemon says against it, and may return a remark.
   async act(verb, { node, link, ...details } = {}) {
     switch (verb) {
-      case 'add': await this.#ask('POST', '/v1/nodes', JSON.stringify(details, ['up_to', 'role'])); break;
+      case 'add': return this.#changeNodes('POST', '/v1/nodes', JSON.stringify(details, ['up_to', 'role']));
       case 'kill': await this.#ask('POST', `/v1/nodes/${node}/kill${details.seconds ? `?for=${details.seconds}` : ''}`); break;
-      case 'remove': await this.#ask('DELETE', `/v1/nodes/${node}`); break;
+      case 'remove': return this.#changeNodes('DELETE', `/v1/nodes/${node}`);
       case 'rebind': await this.#ask('POST', `/v1/nodes/${node}/rebind`); return `The NAT of ${node} has forgotten its mappings`;
       case 'send': return this.#send(node, details.data ?? JSON.stringify((await this.#askJSON('/v1/status')).sample) ?? anyPayment());
       case 'save': save(`${byId('name').textContent}.html`, await (details.run ? this.pageWith(details.run) : this.recording())); return;
@@ -75,6 +74,13 @@ class Stream {
       default: await this.#ask('POST', `/v1/nodes/${node}/${verb}`);       // start, stop, restart, pause, resume
     }
     this.#askStatus();
+  }
+
+  // Adds or removes nodes, and returns the notes of the answer.
+  async #changeNodes(method, path, body) {
+    const { notes = [] } = JSON.parse(await this.#ask(method, path, body));
+    this.#askStatus();
+    return notes.join('\n');
   }
 
   async #send(node, data) {
@@ -226,7 +232,6 @@ class Stream {
   // Reading
 
   #readEvent(event) {
-    this.#compareClocks(timeOf(event.time));
     this.reports.event(event);
     if (event.wave) return;
     if (event.message === 'the cluster is down') this.isDown = true;
@@ -248,9 +253,7 @@ class Stream {
     if (now > turn.ends) Object.assign(turn, { ends: now + TURN_MS, read: 0 });
     turn.read += 1;
     if (turn.read > MOST_PER_TURN) { turn.missed += 1; return; }
-    const message = JSON.parse(data);
-    if (message.from) this.#compareClocks(timeOf(message.time));
-    this.reports.message({ ...message, at: this.#now });
+    this.reports.message({ ...JSON.parse(data), at: this.#now });
   }
 
   #countMissed() {
@@ -258,9 +261,11 @@ class Stream {
     this.turn.missed = 0;
   }
 
-  #compareClocks(time) {
-    const ahead = time - Date.now();
-    if (Math.abs(ahead - this.clock) > WRONG_CLOCK_MS) this.clock = ahead;
+  // Corrects the clock by the Date header, which the daemon wrote between `asked` and now, in whole seconds. The times of
+  // events cannot serve: a stream that resumes or lags delivers old ones, which would set the clock back.
+  #adjustClock(answer, asked) {
+    const date = Date.parse(answer.headers.get('date'));
+    if (date) this.clock = within(this.clock, date - Date.now(), date + 1000 - asked);
   }
 
   // Events say that something changed, the status says what is linked with what.
@@ -303,7 +308,9 @@ class Stream {
 
   async #ask(method, path, body) {
     await this.#requireProof();
+    const asked = Date.now();
     let answer = await request(method, path, body);
+    if (answer.ok) this.#adjustClock(answer, asked);
     const key = sessionStorage.getItem('key');
     if (answer.status === 401 && key) {
       answer = await request('POST', '/session', key);

@@ -26,6 +26,6 @@ class Tables {
       });
     const flying = [...this.graph.flying(moment)].slice(0, LISTED_MESSAGES).map(({ message }) => message);
     list(this.messages, flying, ({ id }) => id, ({ type, from, to }) =>
-      element('li', { 'data-message': type, 'data-from': from, 'data-to': to }, `${type} from ${from} to ${to}`));
+      element('li', { 'data-message': type, 'data-from': from, 'data-to': to }, `${type} from ${this.mesh.labelOf(from)} to ${this.mesh.labelOf(to)}`));
   }
 }

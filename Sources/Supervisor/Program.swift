@@ -35,7 +35,7 @@ enum Program {
             for option in arguments.respelled {
                 console.note("\(option) has a typographic dash in your command; it counts as the option anyway")
             }
-            return try run(verb, arguments, console, typed: words, since: start).rawValue
+            return try run(verb, arguments, &console, typed: words, since: start).rawValue
         } catch {
             console.report(error)
             return error.exitCode.rawValue
@@ -45,7 +45,7 @@ enum Program {
     private static func run(
         _ verb: Verb?,
         _ arguments: ParsedArguments,
-        _ console: Console,
+        _ console: inout Console,
         typed words: [String],
         since start: Instant
     ) throws(Failure) -> ExitCode {
@@ -72,6 +72,12 @@ enum Program {
             invocation.copyOfRun?.isEmpty != false
         {
             try TestMark.refuseBelowTest(invocation)
+        }
+        if !verb.worksOnProject, !verb.isHidden, verb.name != Verb.initialise.name {
+            console.labels = (try? invocation.layout()).map { RecordedLabels($0) }
+            // These verbs delete the records of the nodes that they then report on.
+            if [Verb.remove.name, Verb.down.name].contains(verb.name) { console.labels?.read() }
+            invocation.console = console
         }
         if verb.destroys { try invocation.refuseIgnoredParts() }
         if verb.usesDefaultNodes(arguments) { invocation.noteProjectAbove(typed: words) }

@@ -159,7 +159,7 @@ extension OpenAPI {
     private static let occasionalNodeMembers = [
         "maelstrom_id", "slow_start", "nat", "gateway", "region", "uplink_bytes_per_second",
         "downlink_bytes_per_second", "role", "index",
-        "waits_for", "keep_data", "on_request", "job", "done", "published", "catching_up_to", "problems",
+        "label", "waits_for", "keep_data", "on_request", "job", "done", "published", "catching_up_to", "problems",
     ]
 
     private static var node: JSONObject {
@@ -176,7 +176,7 @@ extension OpenAPI {
             "uptime_seconds": optional("number"), "cpu_seconds": optional("number"),
             "memory_bytes": optional("integer"), "directory": text, "maelstrom_id": text, "id": optional("string"),
             "role": text, "index": count, "waits_for": list(text), "job": flag, "done": flag, "keep_data": flag,
-            "on_request": flag,
+            "on_request": flag, "label": text,
             "published": list(object(["port": count, "to": count])),
             "nat": text, "gateway": text, "region": text, "uplink_bytes_per_second": count,
             "downlink_bytes_per_second": count,

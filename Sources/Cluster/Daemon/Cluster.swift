@@ -135,6 +135,8 @@ final class Cluster {
             faults: faults
         )
         .perform(at: parts.loop.now)
+        // The state file does not say which members a process was started with, so assume the present ones.
+        for node in nodes.all { node.noteMembers() }
         saver.changed()
     }
 
@@ -170,7 +172,10 @@ final class Cluster {
         var progress = parts.mesh.progress(during: hooks.running)
         progress.mesh.blocked = hooks.blockedCount
         guard progress != exchange(&recordedProgress, with: progress) else { return }
-        parts.events.record(.mesh, message: progress.sentence, mesh: progress)
+        // The sentence says "converged" only of programs that speak the protocol of the built-in node.
+        var told = progress
+        if parts.network.hasSeenOtherProtocol, !parts.network.hasSeenWebSocket { told.mesh.isConverged = nil }
+        parts.events.record(.mesh, message: told.sentence, mesh: progress)
     }
 
     private func planChanged(from old: ClusterPlan) {
@@ -254,7 +259,8 @@ final class Cluster {
         case .answered: parts.waiters.hasChanged = true
         case .exited:
             parts.network.exited(node.number)
-            parts.mesh.change { $0.processEnded(of: node.name, hasCrashed: node.state == .ready) }
+            parts.mesh.change { $0.hasShortLinks = parts.network.hasShortLinks }
+            parts.mesh.change { $0.processEnded(of: node.name, hasCrashed: node.state == .ready, at: parts.loop.now) }
         case .removed: disposal.finishRemoval(of: node)
         }
     }
@@ -270,7 +276,9 @@ final class Cluster {
     private func handle(_ event: NetworkEvent) {
         switch event {
         case .link(let from, let to, let isOpen):
-            if parts.mesh.current.isObserved { parts.mesh.change { $0.observed(from: from, to: to, isOpen: isOpen) } }
+            if parts.mesh.current.isObserved {
+                parts.mesh.change { $0.observed(from: from, to: to, isOpen: isOpen, at: parts.loop.now) }
+            }
         case .messages(let batch):
             if !parts.messages.isFedOnDemand { DaemonLog.noting { try batch.withUnsafeBytes(parts.messages.append) } }
         case .answered: parts.waiters.hasChanged = true
@@ -278,7 +286,8 @@ final class Cluster {
             parts.events.record(.warning, node: node, message: node.map { "\($0): \(text)" } ?? text)
         case .hint(let text, let node): parts.events.record(.nodeState, node: node, message: "\(node): \(text)")
         case .lostCalls(let names): adding.replaceCutOff(names.compactMap { nodes[$0] })
-        case .listening, .refusedDial, .loop, .pipes, .wireExited: break
+        case .wireExited: parts.mesh.change { $0.isDisturbed = true }
+        case .listening, .refusedDial, .loop, .pipes: break
         }
         platform.notice(event)
     }

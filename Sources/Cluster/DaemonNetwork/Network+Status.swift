@@ -8,6 +8,7 @@ extension Network {
     private static let searchedLogLines = 200
 
     package var hasDatagrams: Bool { links.hasDatagrams }
+    package var hasShortLinks: Bool { links.hasShortLinks }
     package var hasSeenWebSocket: Bool { links.hasSeenWebSocket }
     /// Whether nodes have spoken anything but WebSocket and HTTP, the two protocols that carry transactions.
     package var hasSeenOtherProtocol: Bool { links.hasSeenOtherProtocol }

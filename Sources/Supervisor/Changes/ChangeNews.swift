@@ -108,13 +108,27 @@ struct ChangeNews {
         }
     }
 
-    /// Names the files that list other members than the cluster has. They cause no restart, since many programs read such
-    /// a list only to join.
+    /// Names the nodes whose lists have other members than the cluster, with one command that renews them all. Such a
+    /// list causes no restart, since many programs read it only to join.
     var oldLists: [String] {
-        groups(of: nil, by: \.oldLists).map { nodes, items in
-            "\(NodeName.text(of: nodes)) still \(nodes.count == 1 ? "has" : "have") the earlier members in "
-                + Advice.restart(self[nodes], option: "update").offered("\(ReadableText.few(items)). To renew that")
-        }
+        let nodes = comparison.nodes.filter { !$0.oldLists.isEmpty }
+        if nodes.isEmpty { return [] }
+        return [
+            "\(NodeName.text(of: nodes.map(\.name))) still \(nodes.count == 1 ? "has" : "have") the earlier members in "
+                + ReadableText.few(nodes.flatMap(\.oldLists).distinct)
+                + Advice.restart(nodes, option: "update").offered(
+                    "\nUnless your program finds its members itself, renew the lists with"
+                )
+        ]
+    }
+
+    /// Prints ``oldLists`` after a command has added or removed nodes.
+    static func reportOldLists(_ client: ControlClient, _ console: Console) {
+        // The nodes have been added or removed, so a daemon that no longer answers must not fail the command.
+        guard (try? client.layout.loadPlan())?.lists.isEmpty != true,
+            let comparison = try? client.compare(isExact: false, withLists: true)
+        else { return }
+        ChangeNews(comparison: comparison).oldLists.forEach(console.note)
     }
 
     /// What the files say and the cluster does not do, with the command that applies it.
@@ -153,7 +167,7 @@ struct ChangeNews {
                     )
             }
             let wanted = count ?? configured
-            guard nodes.count > wanted, !members[0].isJob else { return nil }
+            guard nodes.count > wanted, !members[0].isJob, count == nil || roles.count == 1 else { return nil }
             let source = count == nil ? "and \(comparison.file) asks for" : "not"
             return
                 "the \(role.map { "role \($0)" } ?? "cluster") has \(ReadableText.count(nodes.count, "node")), \(source) \(wanted); "

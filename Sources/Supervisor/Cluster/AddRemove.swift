@@ -14,7 +14,7 @@ extension Verb {
         options: [Add.isPrivate],
         details: """
             The new nodes get the lowest free numbers. Returns when they have joined the mesh, and says so if they are still
-            fetching its transactions.
+            fetching its transactions. ROLE is optional if only one role has several nodes.
             """,
         examples: [
             ("add", "one more node"), ("add 2 --private", "two nodes that accept no connections"),
@@ -68,6 +68,7 @@ enum Add {
         // The daemon has time for the comparison while the new nodes start.
         let news = try client.compare(isExact: false).map(ChangeNews.init)
         for note in news?.unapplied(paused: before.pausedNodes) ?? [] { invocation.console.note(note) }
+        defer { ChangeNews.reportOldLists(client, invocation.console) }
         let progress = FormationProgress(wanted: wanted, before: before)
         let cluster = try formation.wait(from: progress, added: added.names, until: invocation.deadlineForNodes())
         try cluster.show(invocation)
@@ -94,11 +95,14 @@ enum Remove {
     )
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
-        if let (role, nodes) = try invocation.roles(in: invocation.arguments.operands).min(by: { $0.key < $1.key }) {
+        if let (role, nodes) = try invocation.roles(in: invocation.arguments.operands).filter({ $1.count > 1 }).min(
+            by: { $0.key < $1.key })
+        {
             throw Failure(
                 .usage,
-                "remove deletes data, so it takes nodes and no role; \(role) has \(NodeName.text(of: nodes))",
-                advice: "Name the nodes whose data is to be deleted, as in: supervisor remove \(nodes[nodes.count - 1])"
+                "remove deletes data, so it takes nodes and no role; \(role) has \(invocation.console.labelled(NodeName.text(of: nodes)))",
+                advice:
+                    "Name the nodes whose data is to be deleted, as in: supervisor remove \(invocation.console.labelled(nodes[nodes.count - 1]))"
             )
         }
         let selection = try NodeSelection(invocation)
@@ -135,6 +139,7 @@ enum Remove {
             }
             report.keptPools += kept
         }
+        defer { if !report.done.isEmpty { ChangeNews.reportOldLists(client, invocation.console) } }
         try report.show(invocation)
     }
 }

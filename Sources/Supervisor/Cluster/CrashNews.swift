@@ -6,14 +6,14 @@ import Inspect
 
 /// Tells of each node that crashes or is given up, and of each hook that fails, for `up --foreground` and `--watch`.
 struct CrashNews {
-    private let roles: RecordedRoles
+    private let roles: RecordedLabels
     /// Nil once the daemon has exited.
     private var events: EventStream<ClusterEvent>?
     /// Whether the daemon has said that the cluster goes down.
     private(set) var hasSeenShutdown = false
 
     /// Subscribes, so that no later crash is missed.
-    init(_ layout: Layout, _ waiter: DaemonWaiter, _ roles: RecordedRoles) throws(Failure) {
+    init(_ layout: Layout, _ waiter: DaemonWaiter, _ roles: RecordedLabels) throws(Failure) {
         self.roles = roles
         events = try EventStream(layout, waiter)
     }

@@ -36,7 +36,7 @@ struct Foreground {
         // Without a watch, `up` itself waits for the mesh.
         startedAt = watch == nil ? nil : MonotonicClock.now()
         held = startedAt.map { ([], $0 + Self.maxHold) }
-        let roles = RecordedRoles(client.layout)
+        let roles = RecordedLabels(client.layout)
         printer = try LogPrinter(invocation, roles)
         news = try CrashNews(client.layout, client.waiter, roles)
         // Following a log takes several descriptors.

@@ -20,6 +20,7 @@ extension Verb {
             Starts the daemon if none is running, creates the folders up to node-N, starts the nodes, and returns when all are
             linked. Without N, cluster.yaml says how many nodes there are. --timeout limits the start; it does not end
             --foreground. A daemon of another version is replaced, while the nodes keep running.
+            With roles, N is for the only role that has several nodes.
             """,
         examples: [
             ("up 3", "three nodes, linked with each other"),
@@ -69,8 +70,7 @@ enum Up {
         }
         var before: Comparison?
         if let found = daemon.found {
-            // The daemon refuses any count for several roles.
-            if let count, Set(found.nodes.map(\.role)).count < 2 { try refuseToShrink(found.nodes, to: count) }
+            if let count { try refuseToShrink(found.nodes, to: count, plan) }
             try build { () throws(Failure) in
                 before = try daemon.client.compare(isExact: true, withNodes: false)
                 try checkFile(of: before, layout, invocation)
@@ -212,9 +212,10 @@ enum Up {
             watch?.hasSaid(standing)
         }
         for note in DotEnv.notes(about: names, in: client.layout) { console.note(note) }
+        defer { if before != nil, !updatesOnce, !names.isEmpty { ChangeNews.reportOldLists(client, console) } }
         // Under --watch nobody waits for the mesh: a program with a mistake shows it in the logs, and may be mended.
         if watch != nil || invocation.arguments.has(noWait) { return try NodeReport(names, "started").show(invocation) }
-        let progress = try progress(of: amount, starting: names, client)
+        let progress = try progress(of: amount, starting: names, isNew: !hadNodes, client)
         let cluster = try formation.wait(from: progress, until: invocation.deadlineForNodes())
         // A job may have generated the code of a running server.
         if hadNodes, cluster.status.nodes.contains(where: { $0.isJob && names.contains($0.name) }),
@@ -232,9 +233,10 @@ enum Up {
     private static func progress(
         of amount: AddNodes.Amount,
         starting names: [String],
+        isNew: Bool,
         _ client: ControlClient
     ) throws(Failure) -> FormationProgress {
-        if case .upTo(names.count) = amount { return FormationProgress(wanted: names.count) }
+        if case .upTo(names.count) = amount, isNew { return FormationProgress(wanted: names.count) }
         let status = try client.status()
         let started = Set(names)
         let isAwaited = { (node: NodeStatus) in
@@ -257,11 +259,20 @@ enum Up {
         )
     }
 
-    private static func refuseToShrink(_ nodes: [NodeStatus], to count: Int) throws(Failure) {
+    private static func refuseToShrink(_ all: [NodeStatus], to total: Int, _ plan: ClusterPlan?) throws(Failure) {
+        var nodes = all
+        var count = total
+        var owner = "the cluster"
+        if Set(all.map(\.role)).count > 1 {
+            guard let plan, let role = plan.growingRole(among: all.map(\.role)) else { return }
+            nodes = all.filter { $0.role == role.name }
+            count = plan.share(of: role, in: total)
+            owner = "the role \(role.name ?? "")"
+        }
         guard nodes.count > count else { return }
         throw Failure(
             .failed,
-            "the cluster already has \(ReadableText.count(nodes.count, "node")), and `up` removes none",
+            "\(owner) already has \(ReadableText.count(nodes.count, "node")), and `up` removes none",
             advice: Advice.remove(Array(nodes.dropFirst(count))).offered("To remove some")
         )
     }

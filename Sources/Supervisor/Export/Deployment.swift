@@ -164,7 +164,7 @@ struct Place: Sendable {
     /// - Parameter index: 0 for the port of the mesh, 1 for the first name in `worker.ports`.
     func port(_ index: Int, of number: Int, _ plan: ClusterPlan) -> Int {
         let worker = plan.worker(of: number)
-        let written = index == 0 ? plan.overrides[number]?.port : worker.portNumbers[worker.ports[index - 1]]
+        let written = index == 0 ? plan.ownPort(of: number) : worker.portNumbers[worker.ports[index - 1]]
         return written ?? derivedPort(index, of: number, plan)
     }
 

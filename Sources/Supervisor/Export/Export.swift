@@ -135,7 +135,10 @@ enum Export {
         if files.variableFiles.isEmpty { return files }
         let config = try reporting(File.read(layout.configFile, limitInBytes: .max - 1))
         files.mentionedVariables =
-            Set(ScriptVariables.names(in: String(decoding: TextDecoder.decode(config), as: UTF8.self)).read)
+            Set(
+                ShellLexer.Dialect.anyShell.references(in: String(decoding: TextDecoder.decode(config), as: UTF8.self))
+                    .map(\.name)
+            )
         return files
     }
 

@@ -102,8 +102,12 @@ struct KubernetesManifest {
         let plan = deployment.plan
         let service = plan.roles.isEmpty ? "\(plan.name)-client" : "of a role"
         let notes = ["UDP: pods reach a node by its name, but the Service \(service) carries only TCP"]
-        guard plan.allRoles.contains(where: { $0.worker.port == nil }) else { return notes }
-        let all = plan.roles.contains { $0.worker.port != nil } ? "roles without `port`" : "every pod"
+        guard plan.allRoles.contains(where: { $0.worker.port == nil && $0.worker.portByIndex == nil }) else {
+            return notes
+        }
+        let all =
+            plan.roles.contains { $0.worker.port != nil || $0.worker.portByIndex != nil }
+            ? "roles without `port`" : "every pod"
         let pods = plan.overrides.values.contains { $0.port != nil } ? "pods without a port in overrides" : all
         let consequence =
             plan.hosts == .separate

@@ -85,7 +85,7 @@ extension NodeExporter {
 
     /// Names the ports that the wire lets a node have on a separate host, and that the kernel keeps for root.
     private func privilegedPorts() -> [String] {
-        let fixed = plan.allRoles.map(\.worker.port) + plan.overrides.values.map(\.port)
+        let fixed = plan.allRoles.map(\.worker.port) + (1...plan.nodes).map(plan.ownPort)
         let ports = (fixed.compactMap(\.self) + plan.allRoles.flatMap(\.worker.portNumbers.values)).filter { $0 < 1024 }
         guard let lowest = ports.min() else { return [] }
         return [

@@ -16,26 +16,10 @@ enum ScriptVariables {
     /// unless the user's shell has it too.
     static func expected(by command: [String], shell: [String: String]) -> [String] {
         guard let index = ShellScript.index(in: command) else { return [] }
-        let (read, bare) = names(in: command[index])
-        return read.filter { !provided.contains($0) && (shell[$0] != nil || !bare.contains($0)) }
-    }
-
-    /// Returns the names in a text that follow `$` or `${`, and all others.
-    static func names(in text: String) -> (read: [String], bare: Set<String>) {
-        var read: [String] = []
-        var bare: Set<String> = []
-        for word in text.split(whereSeparator: { !isInName($0) }) where word.first?.isNumber == false {
-            let before = text[..<word.startIndex]
-            if before.hasSuffix("$") || before.hasSuffix("${") {
-                read.append(String(word))
-            } else {
-                bare.insert(String(word))
-            }
-        }
-        return (read.distinct, bare)
-    }
-
-    static func isInName(_ character: Character) -> Bool {
-        character.isASCII && (character.isLetter || character.isNumber || character == "_")
+        let dialect = ShellLexer.Dialect.anyShell
+        let plain = dialect.tokens(in: command[index]).map { $0.reference == nil ? $0.text : " " }.joined()
+        let bare = Set(plain.split { !$0.isLetter && !$0.isNumber && $0 != "_" })
+        return dialect.references(in: command[index]).map(\.name).distinct
+            .filter { !provided.contains($0) && (shell[$0] != nil || !bare.contains($0[...])) }
     }
 }

@@ -1,3 +1,4 @@
+import ClusterFiles
 import Basics
 import ClusterConfig
 import CommandKit
@@ -84,7 +85,7 @@ enum Link {
         }
         if let preparation = order.preparation { _ = try carryOut(preparation) }
         let (before, faults) = try carryOut(order)
-        let lines = LinkReport(faults, ends.pairs(in: before), among: before.members.count).lines
+        let lines = LinkReport(faults, ends.pairs(in: before), among: before.members.count, NodeLabels(before)).lines
         try change.show(
             faults,
             lines,
@@ -112,7 +113,12 @@ enum Link {
         let status = try ControlClient(invocation).status()
         try ends.check(in: status)
         if invocation.wantsJSON { return try invocation.console.print(status.mesh.faults.json) }
-        let report = LinkReport(status.mesh.faults, ends.pairs(in: status), among: status.members.count)
+        let report = LinkReport(
+            status.mesh.faults,
+            ends.pairs(in: status),
+            among: status.members.count,
+            NodeLabels(status)
+        )
         for line in report.lines + distance(ends, status) { try invocation.console.print(line) }
     }
 
@@ -285,6 +291,6 @@ extension ClusterStatus {
     func faultLines(between ends: LinkEnds) -> [String] {
         let faulty = Set(mesh.faults.faultyLinks)
         let pairs = ends.pairs(in: self).filter { faulty.contains(NodePair($0.0, $0.1)) }
-        return LinkReport(mesh.faults, pairs, among: members.count).lines
+        return LinkReport(mesh.faults, pairs, among: members.count, NodeLabels(self)).lines
     }
 }

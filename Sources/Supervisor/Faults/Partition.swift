@@ -1,3 +1,4 @@
+import ClusterFiles
 import Basics
 import CommandKit
 import ControlAPI
@@ -41,7 +42,7 @@ enum Partition {
         }
         let members = Set(faults.partition.joined())
         let bridges = before.members.map(\.name).filter { !members.contains($0) }
-        var lines = [faults.partitionLine].compactMap(\.self)
+        var lines = [NodeLabels(before).applied(toFault: faults.partitionLine ?? "")]
         if !bridges.isEmpty {
             let verbs = bridges.count == 1 ? "is in no group and stays" : "are in no group and stay"
             lines.append("\(ReadableText.list(bridges)) \(verbs) linked with all")

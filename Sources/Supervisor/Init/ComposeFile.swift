@@ -22,7 +22,7 @@ struct ComposeFile {
 
     init(_ source: DraftSource) throws(YAMLError) {
         self.source = source
-        let expanded = EnvironmentFile(source.read(source.dotEnvPath) ?? [], variables: [:]).values
+        let expanded = EnvironmentFile(source.read(source.dotEnvPath) ?? [], variables: ["PWD": source.folder]).known
         variables = ComposeVariables(values: source.variables(in: source.dotEnvPath).merging(expanded) { $1 })
         let contents = source.contents
         let root = try YAMLNode.parse(contents.span)
@@ -52,6 +52,7 @@ struct ComposeFile {
     var draft: Draft {
         var draft = Draft(origin: source.name)
         draft.top.set("hosts", "separate")
+        draft.top.set("worker", #"{hostname: "{{role}}-{{index}}"}"#, comment: "whatever the order of the roles")
         draft.top.set("stop", "{timeout: 10s}", comment: "the default of Compose")
         if services.contains(where: { !volumeNames(of: $0).isEmpty }) { draft.top.addComment("\(Self.dataWarning).") }
         topLevelKeys.report(in: &draft.top, of: self)
@@ -59,11 +60,16 @@ struct ComposeFile {
         if !hasDefaultServices {
             draft.top.addGap("each service has `profiles`: delete the roles that you do not need")
         }
-        var claims = ComposeRole.Claims()
+        var roles: [ComposeRole] = []
         for service in services {
-            let role = ComposeRole(service, in: self, after: claims)
-            claims = role.claims
+            let role = ComposeRole(service, in: self, after: roles.last?.claims ?? ComposeRole.Claims())
+            roles.append(role)
             draft.roles.append((service.role, role.section))
+        }
+        draft.missingFolders = roles.flatMap(\.mountedFolders).filter { !source.exists($0) }.distinct
+        draft = ServiceFamily.foldAll(roles, in: draft)
+        for service in services where service.role != service.name {
+            draft[service.role].addComment("A role cannot be named \(service.name).")
         }
         return draft
     }
@@ -159,7 +165,7 @@ struct ComposeFile {
         return try entries(of: base, among: all, depth: depth + 1) + own.filter { $0.key != "extends" }
     }
 
-    /// Moves a service named `node-2` to the second place, because that host name always means the second node.
+    /// Moves a service named `node-2` to the second place, because commands take that name for the second node.
     private mutating func placeNumberedServices() {
         let numbered = services.compactMap { service in NodeName.number(ofName: service.name).map { ($0, service) } }
         services.removeAll { NodeName.number(ofName: $0.name) != nil }

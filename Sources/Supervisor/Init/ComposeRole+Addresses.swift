@@ -9,7 +9,15 @@ extension ComposeRole {
     mutating func translateAddresses() {
         let names = translateHostNames()
         let declared = translatePorts()
-        let (port, isServed) = choosePort(declared: declared, dialled: names.flatMap { file.mentionedHosts[$0] ?? [] })
+        let dialled = names.flatMap { file.mentionedHosts[$0] ?? [] }
+        // Numbered services such as etcd1 and etcd2 fold only if this guess is the same for all of them.
+        let siblings = file.services.filter { $0.name.filter { !$0.isNumber } == service.name.filter { !$0.isNumber } }
+        let shared = (file.mentionedHosts[siblings[0].name.lowercased()] ?? []).filter { port in
+            siblings.count > 1
+                && siblings.allSatisfy { file.mentionedHosts[$0.name.lowercased()]?.contains(port) == true }
+        }
+        let (port, isServed) = choosePort(declared: declared, dialled: shared + dialled)
+        identity.formUnion(names + (declared + [port].compactMap(\.self)).map(String.init))
         if let port {
             section.set(
                 "port",
@@ -18,7 +26,7 @@ extension ComposeRole {
             )
         }
         if let command = translateHealthCheck() {
-            return section.set("health", block: ["ready: \(Draft.yaml(command))"])
+            return section.set("health", entries: [Draft.Setting(key: "ready", value: .list(command))])
         }
         if isJob || isServed { return }
         section.set("health", "{check: none}", comment: "delete this line if the program listens on `port`")
@@ -92,11 +100,10 @@ extension ComposeRole {
     /// Sets `hostname`, which is the only name that a node can have besides its role's. Returns all names of the service.
     private mutating func translateHostNames() -> [String] {
         let all = collectHostNames()
-        var resolving = [service.role, "\(service.role)-1", "node-\(claims.nodeCount + 1)"]
+        var resolving = [service.role, "\(service.role)-1"]
         var hostName: String?
         for (name, entry) in all where entry.key == "hostname" || !resolving.contains(name.lowercased()) {
-            let isOfOtherNode = NodeName.number(ofName: name) != nil && !resolving.contains(name)
-            if hostName == nil, Self.isHostName(name), !isOfOtherNode {
+            if hostName == nil, Self.isHostName(name) {
                 hostName = name
                 resolving.append(name.lowercased())
             } else if entry.key == "container_name", file.mentionedHosts[name.lowercased()] == nil {
@@ -105,7 +112,7 @@ extension ComposeRole {
                 addGap(entry, "\(name) does not lead to this role, so make the other programs dial \(service.role)")
             }
         }
-        if let hostName { section.set("hostname", YAMLText.scalar(hostName)) }
+        if let hostName { section.set("hostname", text: hostName) }
         return all.map { $0.name.lowercased() }
     }
 
@@ -122,6 +129,7 @@ extension ComposeRole {
             if entry.key == "aliases" {
                 names += (entry.value.items ?? []).compactMap(file.text).map { ($0, entry) }
             } else if entry.key.hasPrefix("ipv") {
+                identity.insert(file.text(entry.value) ?? "")
                 addGap(entry, "a node cannot choose its address, so write \(service.role) or {{host}} where it is used")
             }
         }

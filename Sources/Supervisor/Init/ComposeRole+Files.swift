@@ -1,3 +1,5 @@
+import ClusterFiles
+import Posix
 import ClusterConfig
 import YAML
 
@@ -10,6 +12,8 @@ extension ComposeRole {
         let target: String
         /// The item of `volumes`, until the draft has accounted for it.
         var unreported: YAMLEntry?
+        /// Whether it is a bind-mounted folder, in which the program may create files. It may not exist yet.
+        var isFolder = false
     }
 
     /// The beginnings of paths that any machine has, and of libp2p's addresses, which only look like paths.
@@ -35,11 +39,13 @@ extension ComposeRole {
             addGap(entry, "set `directory` to the folder of this machine that stands for it")
         }
         guard let directory else { return }
-        section.set("directory", YAMLText.scalar(Draft.literal(source.rebased(directory))))
+        section.set("directory", text: Draft.literal(source.rebased(directory)))
         if let other = claims.directories[directory] {
-            section.addComment("The role \(other) has the same `directory`, and sees the files that this one writes.")
+            section.addComment(
+                "The service \(other) has the same `directory`, and sees the files that this one writes."
+            )
         } else {
-            claims.directories[directory] = service.role
+            claims.directories[directory] = service.name
         }
     }
 
@@ -47,7 +53,9 @@ extension ComposeRole {
     mutating func translatePaths(in text: String, of entry: YAMLEntry) -> String {
         let start = text.hasPrefix("-") ? text.firstIndex(of: "=").map(text.index(after:)) : nil
         let value = String(text[(start ?? text.startIndex)...])
-        if value.hasPrefix("/"), value != "/", let place = claimPlace(of: value) {
+        // A list of paths, a script or a path with a variable needs more than a new beginning.
+        let isOnePath = !value.contains { $0.isWhitespace || ",;:$".contains($0) }
+        if value.hasPrefix("/"), value != "/", let place = claimPlace(of: value, mayBeNew: isOnePath) {
             return String(text.dropLast(value.count)) + pathForProgram(place).replacing("$", with: "$$")
                 + (value.hasSuffix("/") ? "/" : "")
         }
@@ -123,9 +131,9 @@ extension ComposeRole {
         let others = (entry.value.entries ?? []).filter { !["context", "dockerfile"].contains($0.key) }
         let build = [context, path] + others.map { "\($0.key): \($0.value.quotation)" }.sorted()
         if let other = claims.builds[build] {
-            addComment(entry, "the role \(other) has the same build")
+            addComment(entry, "the service \(other) has the same build")
         } else {
-            claims.builds[build] = service.role
+            claims.builds[build] = service.name
             addGap(entry, "do the build steps of \(name) on this machine, and check `command`")
         }
         return context
@@ -148,18 +156,31 @@ extension ComposeRole {
         }.filter { $0.source.map(source.exists) == true }
     }
 
+    var mountedFolders: [String] { mounts.filter(\.isFolder).compactMap(\.source) }
+
+    /// Whether a path is a folder of the project, or may be created as one. A missing path with a name such as `app.conf`
+    /// is a file that the user has to supply, and `node-N` beside cluster.yaml belongs to the supervisor.
+    private func isUsableFolder(_ path: String) -> Bool {
+        guard [source.folder, source.clusterDirectory].contains(where: path.isWithin), source.read(path) == nil,
+            NodeName.number(ofName: String(source.rebased(path).prefix { $0 != "/" })) == nil
+        else { return false }
+        return source.exists("\(path)/.") || !source.exists(path) && !File.split(path).name.dropFirst().contains(".")
+    }
+
     private mutating func addMount(_ item: YAMLEntry) {
         let volume = ComposeVolume(item.value, in: file)
         var place: String?
         if volume.isBound, let path = volume.source, !path.hasPrefix("~") {
             place = DraftSource.path(of: path, in: source.folder)
         }
-        mounts.append(Mount(source: place, target: volume.target, unreported: item))
+        mounts.append(
+            Mount(source: place, target: volume.target, unreported: item, isFolder: place.map(isUsableFolder) == true)
+        )
         if let options = volume.options { addComment(item, "`\(options)` is left out") }
     }
 
-    /// Returns the existing file or folder behind a path of the container. Its mount then needs no gap.
-    private mutating func claimPlace(of path: String) -> String? {
+    /// Returns the file or folder behind a path of the container. Its mount then needs no gap.
+    private mutating func claimPlace(of path: String, mayBeNew: Bool = true) -> String? {
         let covering = mounts.indices.filter {
             mounts[$0].target == "/" || "\(path)/".hasPrefix("\(mounts[$0].target)/")
         }
@@ -168,12 +189,12 @@ extension ComposeRole {
             let folder = mounts[index].source
         else { return nil }
         let place = DraftSource.path(of: "./\(path.dropFirst(mounts[index].target.count))", in: folder)
-        guard source.exists(place) else { return nil }
+        guard mayBeNew && mounts[index].isFolder || source.exists(place) else { return nil }
         mounts[index].unreported = nil
         return place
     }
 
-    private func pathForProgram(_ place: String) -> String {
+    func pathForProgram(_ place: String) -> String {
         let path = DraftSource.relativePath(to: place, from: directory ?? "\(source.clusterDirectory)/node-N")
         return path.contains("/") || path == "." || path == ".." ? path : "./\(path)"
     }

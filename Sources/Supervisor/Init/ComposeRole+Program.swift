@@ -19,14 +19,7 @@ extension ComposeRole {
             "\(Draft.literal($0.name))=\($0.value ?? "")"
         }
         section.set("command", list: (assignments.isEmpty ? [] : ["env"] + assignments) + command)
-        // Only a list can have a name without a value.
-        let isList = plain.contains { $0.value == nil }
-        let block = plain.map { name, value in
-            isList
-                ? "- " + YAMLText.scalar(name + (value.map { "=\($0)" } ?? ""))
-                : "\(YAMLText.scalar(name)): \(YAMLText.scalar(value ?? ""))"
-        }
-        section.set("env", block: block)
+        section.set("env", entries: plain.map { Draft.Setting(key: $0, value: $1.map(Draft.Value.text) ?? .inherited) })
         for (key, ours) in [("tty", "tty"), ("stdin_open", "stdin")] {
             if file.flag(service[key]?.value) == true { section.set(ours, "true") }
         }
@@ -145,7 +138,7 @@ extension ComposeRole {
         var result: [(name: String, value: String?)] = []
         let overridden = Set(service.environment.map(\.name) + ["PORT", ""]).union(variablesOfFiles.keys)
         for (name, value) in dockerfile.environment.sorted(by: { $0.key < $1.key }) where !overridden.contains(name) {
-            if name == "PATH" || value.contains("$") {
+            if name == "PATH" || dockerfile.unresolved.contains(name) {
                 section.addLeftOut(["`ENV \(name)=\(value)`"], of: "the Dockerfile")
             } else {
                 result += translate(fromDockerfile: [value]).map { (name, $0) }

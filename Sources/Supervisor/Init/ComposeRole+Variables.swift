@@ -48,7 +48,7 @@ extension ComposeRole {
     mutating func reportVariables(inFile path: String) {
         let values = source.variables(in: path)
         for name in Set(values.values.flatMap(ComposeVariables.references).map(\.name)).sorted() {
-            guard values[name] != nil || file.variables.values[name] != nil else { continue }
+            guard name != "PWD", values[name] != nil || file.variables.values[name] != nil else { continue }
             if values[name] == nil { usesDotEnv = true }
             section.addComment(
                 "Unlike in Compose, your shell cannot override ${\(name)} inside \(source.rebased(path))."
@@ -56,7 +56,8 @@ extension ComposeRole {
         }
     }
 
-    private mutating func reportFixed(_ reference: ComposeVariables.Reference, of entry: YAMLEntry) {
+    private mutating func reportFixed(_ reference: VariableReference, of entry: YAMLEntry) {
+        if reference.name == "PWD" { return }
         if file.variables.lacksValue(for: reference) {
             addGap(entry, "no .env gives \(reference.name) a value, so write this setting yourself")
         } else {

@@ -8,9 +8,9 @@ struct ComposeRole {
     struct Claims {
         var nodeCount = 0
         var publishedPorts: Set<Int> = []
-        /// The first role with each build, by the settings of that build.
+        /// The first service with each build, by the settings of that build.
         var builds: [[String]: String] = [:]
-        /// The first role in each working directory.
+        /// The first service in each working directory.
         var directories: [String: String] = [:]
     }
 
@@ -32,6 +32,8 @@ struct ComposeRole {
     /// The absolute working directory; nil for the node's own folder.
     var directory: String?
     var nodeCount = 1
+    /// The names, addresses and ports by which other services may mention this one.
+    var identity: Set<String> = []
     /// Whether a translated text needs a variable of `.env`.
     var usesDotEnv = false
 
@@ -48,7 +50,6 @@ struct ComposeRole {
         environment = Dictionary(service.environment.map { ($0.name, $0) }) { _, later in later }
         variablesOfFiles = file.environmentFiles(of: service)
             .reduce([:]) { $0.merging(file.source.variables(in: $1)) { _, later in later } }
-        if service.role != service.name { section.addComment("A role cannot be named \(service.name).") }
         translateCount()
         translateFolders()
         translateProgram()
@@ -128,11 +129,11 @@ struct ComposeRole {
     }
 
     private mutating func translateStop() {
-        var settings: [String] = []
+        var settings = Draft.Section()
         let own = service["stop_signal"]
         if let text = own.map({ file.text($0.value) ?? "" }) ?? dockerfile.stopSignal {
             if let signal = Self.stopSignals.first(where: { [$0, "SIG\($0)"].contains(text.uppercased()) }) {
-                settings.append("signal: \(signal)")
+                settings.set("signal", signal)
             } else {
                 let origin = own.map(file.quote) ?? "the Dockerfile has `STOPSIGNAL \(text)`"
                 section.addGap("\(origin): set `stop.signal` to one of \(Self.stopSignals.joined(separator: ", "))")
@@ -140,12 +141,12 @@ struct ComposeRole {
         }
         if let entry = service["stop_grace_period"] {
             if let timeout = file.text(entry.value).flatMap(Self.duration) {
-                settings.append("timeout: \(DurationFormat.text(timeout))")
+                settings.set("timeout", DurationFormat.text(timeout))
             } else {
                 addGap(entry, "set `stop.timeout` to a duration of up to 24h")
             }
         }
-        section.set("stop", block: settings)
+        section.set("stop", entries: settings.settings)
     }
 
     /// Reads a duration that may have several units, such as `1m30s`.

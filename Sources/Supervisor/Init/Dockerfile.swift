@@ -1,3 +1,4 @@
+import Basics
 import ClusterConfig
 import YAML
 
@@ -22,8 +23,9 @@ struct Dockerfile {
     private(set) var stopSignal: String?
     private(set) var workingDirectory: String?
     private(set) var ports: [Int] = []
-    /// A value that contains `$` could not be expanded.
     private(set) var environment: [String: String] = [:]
+    /// The names whose values use a variable that only the base image or the build knows.
+    private(set) var unresolved: Set<String> = []
     /// The first source and the destination of each COPY from the build context.
     private(set) var copies: [(source: String, target: String)] = []
     /// The instructions that a program usually runs without.
@@ -65,19 +67,21 @@ struct Dockerfile {
     private static func instructions(in contents: [UInt8]) -> [Instruction] {
         var result: [Instruction] = []
         // The directive "# escape=`" only looks like a comment. It stays, and is reported as unread.
-        var lines = DraftSource.lines(of: contents).filter { line in
-            !line.isEmpty && (!line.hasPrefix("#") || line.lowercased().replacing(" ", with: "") == "#escape=`")
+        let text = String(decoding: TextDecoder.decode(contents), as: UTF8.self)
+        var lines = text.split(whereSeparator: \.isNewline).map {
+            String($0.reversed().drop(while: \.isWhitespace).reversed())
+        }.filter { line in
+            !line.isEmpty
+                && (line[...].unindented.first != "#" || line.lowercased().replacing(" ", with: "") == "#escape=`")
         }[...]
         while var line = lines.popFirst() {
-            while line.hasSuffix("\\") {
-                line.removeLast()
-                line += " " + (lines.popFirst() ?? "")
-            }
+            // Docker adds no blank between the lines, and keeps the indentation of the second.
+            while line.hasSuffix("\\") { line = line.dropLast() + (lines.popFirst() ?? "") }
             for opening in line.split(separator: "<<").dropFirst() {
                 let marker = opening.drop { "-'\"".contains($0) }.prefix { !$0.isWhitespace && !"'\">".contains($0) }
-                if let end = lines.firstIndex(of: String(marker)) { lines = lines[(end + 1)...] }
+                if let end = lines.firstIndex(where: { $0[...].unindented == marker }) { lines = lines[(end + 1)...] }
             }
-            result.append(instruction(line))
+            result.append(instruction(String(line[...].unindented)))
         }
         return result
     }
@@ -96,20 +100,44 @@ struct Dockerfile {
 
     private func commandLine(_ argument: String) -> [String] { Self.list(argument) ?? shell + [argument] }
 
-    /// Splits the argument, and expands each word whose variables are all known.
+    /// Returns the words of an argument, with their quotes and variables as they are written.
+    private static func rawWords(of argument: String) -> [String] {
+        ShellLexer.Dialect.dockerfile.words(in: argument) { String($0.source) } ?? []
+    }
+
     private func words(of instruction: Instruction) -> [String] {
-        let argument = instruction.argument
-        let words = Self.list(argument) ?? ComposeVariables.words(of: argument) ?? []
-        // Splitting has removed the quotes and backslashes that make a `$` literal.
-        if !argument.contains("$") || ["'", "\\$", "$$"].contains(where: { argument.contains($0) }) { return words }
-        return words.map { word in
-            var values: [String: String] = [:]
-            for name in ComposeVariables.references(in: word).map(\.name) {
-                guard let value = environment[name] ?? arguments[name], !value.contains("$") else { return word }
-                values[name] = value
+        (Self.list(instruction.argument) ?? Self.rawWords(of: instruction.argument)).map { expanded($0) ?? $0 }
+    }
+
+    /// Removes the quotes of a text, and replaces its variables. Returns nil if the value of one is unknown.
+    private func expanded(_ text: String) -> String? {
+        var result = ""
+        for token in ShellLexer.Dialect.dockerfile.tokens(in: text) {
+            guard let reference = token.reference else {
+                result += token.text
+                continue
             }
-            let expanded = ComposeVariables(values: values).resolved(word)
-            return expanded.utf8.count <= Self.maxValueLength ? expanded : word
+            guard reference.isSupported, !unresolved.contains(reference.name),
+                let found = environment[reference.name] ?? arguments[reference.name],
+                let argument = expanded(reference.argument),
+                let value = reference.value(given: found, expand: { _ in argument }),
+                result.utf8.count + value.utf8.count <= Self.maxValueLength
+            else { return nil }
+            result += value
+        }
+        return result
+    }
+
+    /// Reads `NAME=VALUE …`, or the older `NAME VALUE`, whose value is the rest of the line.
+    private mutating func readVariables(_ argument: String) {
+        let name = argument.prefix { !$0.isWhitespace }
+        let pairs =
+            name.contains("=") ? Self.rawWords(of: argument) : ["\(name)=\(argument[name.endIndex...].unindented)"]
+        // All values of one instruction see the variables as they were before it.
+        for (raw, pair) in zip(pairs, pairs.map(expanded)) {
+            let (name, value) = ComposeVariables.assignment(pair ?? raw)
+            environment[name] = value
+            if pair == nil { unresolved.insert(name) } else { unresolved.remove(name) }
         }
     }
 
@@ -137,12 +165,10 @@ struct Dockerfile {
             copies.append((source, destination))
         case "ARG":
             for (name, value) in words.map(ComposeVariables.assignment) {
-                arguments[name] = given[name] ?? value ?? global[name] ?? arguments[name]
+                let chosen = given[name] ?? value ?? global[name] ?? arguments[name]
+                arguments[name] = chosen?.contains("$") == true ? nil : chosen
             }
-        case "ENV" where words.first?.contains("=") == false:
-            environment[words[0]] = words.dropFirst().joined(separator: " ")
-        case "ENV" where !words.isEmpty:
-            for (name, value) in words.map(ComposeVariables.assignment) { environment[name] = value }
+        case "ENV" where !words.isEmpty: readVariables(argument)
         case "USER", "VOLUME": leftOut.append(instruction.text)
         // The gap of each build covers RUN, and the other two only describe the image.
         case "RUN", "LABEL", "MAINTAINER": return

@@ -10,34 +10,80 @@ import YAML
 //     ComposeService     one service as it is written; Dockerfile and StockImage know what its image adds
 //     ComposeKeys        names the keys that nothing translates
 //     ComposeRole        translates one service, with ComposeVariables for each `$NAME`
+//     Folding/           makes one role of numbered services
 //
 // Each setting becomes a key if its translation is certain, a comment if the program runs without it, and otherwise a gap.
 
 /// A cluster.yaml that may have gaps, which the user has to fill before anything starts.
 struct Draft {
+    enum Value: Equatable {
+        /// A value that is quoted as YAML requires.
+        case yaml(String)
+        case text(String)
+        case list([String])
+        case mapping([Setting])
+        /// The value of a variable that comes from the user's shell.
+        case inherited
+
+        var entries: [Setting]? { if case .mapping(let entries) = self { entries } else { nil } }
+
+        var texts: [String] {
+            switch self {
+            case .yaml(let text), .text(let text): [text]
+            case .list(let words): words
+            case .mapping, .inherited: []
+            }
+        }
+    }
+
+    struct Setting: Equatable {
+        let key: String
+        var value: Value
+        var comment: String?
+
+        fileprivate var lines: [String] {
+            let start = "\(YAMLText.scalar(key)):"
+            let end = comment.map { "  # \(Draft.printable($0))" } ?? ""
+            switch value {
+            case .yaml(let text): return ["\(start) \(text)\(end)"]
+            case .text(let text): return ["\(start) \(YAMLText.scalar(text))\(end)"]
+            case .list(let words): return ["\(start) [\(words.map(YAMLText.scalar).joined(separator: ", "))]\(end)"]
+            // Only a list can have a variable without a value.
+            case .mapping(let entries) where entries.contains { $0.value == .inherited }:
+                return [start]
+                    + entries.map { "  - " + YAMLText.scalar(([$0.key] + $0.value.texts).joined(separator: "=")) }
+            case .mapping, .inherited: return [start] + (value.entries ?? []).flatMap(\.lines).map { "  \($0)" }
+            }
+        }
+    }
+
     /// The top level of the file, or one role.
     struct Section {
-        private var settings: [String] = []
-        private var comments: [String] = []
+        var settings: [Setting] = []
+        private(set) var comments: [String] = []
         private var addedGaps: [String] = []
 
         var gaps: [String] { addedGaps.distinct }
 
+        subscript(key: String) -> Value? { settings.first { $0.key == key }?.value }
+
         /// - Parameter yaml: the value, quoted as YAML requires.
         mutating func set(_ key: String, _ yaml: String, comment: String? = nil) {
-            settings.append("\(key): \(yaml)" + (comment.map { "  # \(Draft.printable($0))" } ?? ""))
+            settings.append(Setting(key: key, value: .yaml(yaml), comment: comment))
         }
+
+        mutating func set(_ key: String, text: String) { settings.append(Setting(key: key, value: .text(text))) }
 
         mutating func set(_ key: String, list: [String], comment: String? = nil) {
-            if !list.isEmpty { set(key, Draft.yaml(list), comment: comment) }
+            if !list.isEmpty { settings.append(Setting(key: key, value: .list(list), comment: comment)) }
         }
 
-        mutating func set(_ key: String, block: [String]) {
-            if !block.isEmpty { settings += ["\(key):"] + block.map { "  \($0)" } }
+        mutating func set(_ key: String, entries: [Setting]) {
+            if !entries.isEmpty { settings.append(Setting(key: key, value: .mapping(entries))) }
         }
 
         mutating func addComment(_ text: String) {
-            comments.append("# \(Draft.printable(text))")
+            comments.append(Draft.printable(text))
         }
 
         mutating func addLeftOut(_ names: [String], of origin: String? = nil) {
@@ -49,12 +95,14 @@ struct Draft {
             addedGaps.append(Draft.printable(text))
         }
 
-        fileprivate var lines: [String] {
+        fileprivate func lines(withRemarks: Bool) -> [String] {
+            guard withRemarks else { return settings.flatMap(\.lines) }
             let items = gaps.map { gap in
                 let escaped = gap.replacing("${", with: "$${")
                 return "  - \(YAMLText.quoted(escaped))" + (escaped == gap ? "" : "  # $${ stands for ${")
             }
-            return settings + comments.distinct + (items.isEmpty ? [] : ["todo:"] + items)
+            return settings.flatMap(\.lines) + comments.distinct.map { "# \($0)" }
+                + (items.isEmpty ? [] : ["todo:"] + items)
         }
     }
 
@@ -64,6 +112,9 @@ struct Draft {
     let origin: String
     var top = Section()
     var roles: [(name: String, section: Section)] = []
+    var lists: [(name: String, list: NodeList)] = []
+    /// The absolute paths of the bind-mounted folders that do not exist yet. Docker would create them.
+    var missingFolders: [String] = []
 
     init(origin: String) {
         self.origin = origin
@@ -75,16 +126,32 @@ struct Draft {
         top.gaps.map { (nil, $0) } + roles.flatMap { role in role.section.gaps.map { (role.name, $0) } }
     }
 
-    var text: String {
+    subscript(role: String) -> Section {
+        get { roles.first { $0.name == role }?.section ?? Section() }
+        set { for index in roles.indices where roles[index].name == role { roles[index].section = newValue } }
+    }
+
+    var text: String { text(withRemarks: true) }
+
+    /// - Parameter withRemarks: false leaves out the gaps, and the comments on lines of their own.
+    func text(withRemarks: Bool) -> String {
         var lines = ["# Translated from \(Self.printable(origin)); see the supervisor's \(Self.guide)."]
         // An empty line ends each `todo`, which the `sed` command of the guide relies on.
-        lines += top.lines + ["", "roles:"]
-        let blocks = roles.map { ["  \(YAMLText.scalar($0.name)):"] + $0.section.lines.map { "    \($0)" } }
+        lines += top.lines(withRemarks: withRemarks) + (lists.isEmpty ? [] : ["", "lists:"])
+        for (name, list) in lists {
+            let join = list.separator.map { ", join: \(YAMLText.quoted($0))" } ?? ""
+            let role = YAMLText.scalar(list.role ?? "")
+            lines.append(
+                "  \(name): {role: \(role), of: \(list.members.rawValue), each: \(YAMLText.quoted(list.each))\(join)}"
+            )
+        }
+        lines += ["", "roles:"]
+        let blocks = roles.map {
+            ["  \(YAMLText.scalar($0.name)):"] + $0.section.lines(withRemarks: withRemarks).map { "    \($0)" }
+        }
         lines += blocks.joined(separator: [""])
         return lines.joined(separator: "\n") + "\n"
     }
-
-    static func yaml(_ list: [String]) -> String { "[" + list.map(YAMLText.scalar).joined(separator: ", ") + "]" }
 
     /// Escapes what cluster.yaml would take for a variable or a placeholder.
     static func literal(_ text: String) -> String { text.replacing("${", with: "$${").replacing("{{", with: "{{{{") }

@@ -54,6 +54,12 @@ extension Init {
             or: advice + ReadableText.forShell(file)
         )
         let console = invocation.console
+        for folder in draft.missingFolders { try reporting(Directory.createParents(of: "\(folder)/.")) }
+        if !draft.missingFolders.isEmpty {
+            console.note(
+                "created \(ReadableText.few(draft.missingFolders.map(source.rebased))), which \(source.name) mounts"
+            )
+        }
         for name in ComposeFile.fileVariables + [ComposeFile.profilesVariable]
         where !source.isProcfile && CurrentProcess.environment()[name] != nil {
             console.note("your shell sets \(name), which the draft ignores")

@@ -12,7 +12,8 @@ extension Verb {
         options: [Init.example, Init.list, Init.from],
         details: """
             Without an example, cluster.yaml and templates/node contain the defaults, for you to edit. Existing files are never
-            overwritten. With --from, each service becomes a role, and `todo` lists what you have to supply.
+            overwritten. With --from, each service becomes a role, and `todo` lists what you have to supply. Numbered
+            services such as node1, node2 and node3 become one role.
             """,
         examples: [
             ("init", "in the current directory"),

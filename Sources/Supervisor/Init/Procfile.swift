@@ -1,3 +1,4 @@
+import Basics
 import ClusterConfig
 import YAML
 
@@ -43,21 +44,32 @@ struct Procfile {
 
     var draft: Draft {
         var draft = Draft(origin: source.name)
-        var worker = ["directory: " + YAMLText.scalar(Draft.literal(source.rebased(source.folder)))]
-        if source.read(source.dotEnvPath) != nil {
-            worker.append("env_file: " + YAMLText.scalar(source.rebased(source.dotEnvPath)))
-        }
-        draft.top.set("worker", block: worker)
-        setPorts(in: &draft.top)
+        var worker = Draft.Section()
+        worker.set("directory", text: Draft.literal(source.rebased(source.folder)))
+        if source.read(source.dotEnvPath) != nil { worker.set("env_file", text: source.rebased(source.dotEnvPath)) }
+        draft.top.set("worker", entries: worker.settings)
+        let ports = choosePorts(in: &draft.top)
         reportOptions(in: &draft.top)
+        reportAlteredValues(in: &draft.top)
         draft.roles = zip(Draft.roleNames(for: processes.map(\.name)), processes).map { name, process in
             (name, role(process.name, running: process.command))
         }
+        for (index, port) in ports.enumerated() { draft.roles[index].section.set("port", "\(port)") }
         return draft
     }
 
+    /// Reports the values of `.env` in which `env_file` replaces a dollar sign, and foreman does not.
+    private func reportAlteredValues(in top: inout Draft.Section) {
+        let ours = EnvironmentFile(source.read(source.dotEnvPath) ?? [], variables: [:]).known
+        let names = source.variables(in: source.dotEnvPath).filter { $1.contains("$") && ours[$0] != $1 }.keys.sorted()
+        if names.isEmpty { return }
+        top.addGap(
+            ".env has a `$` in \(ReadableText.few(names)), which foreman passes on as it is: put such a value in single quotes"
+        )
+    }
+
     private func reportOptions(in top: inout Draft.Section) {
-        let advice = "check the ports under `overrides`, `env_file`, and each role's `nodes`"
+        let advice = "check `env_file`, and each role's `port` and `nodes`"
         for name in Self.optionFiles where source.hasNeighbour(name) { top.addGap("\(name) was not read: \(advice)") }
         for name in source.variables(in: source.dotEnvPath).keys.sorted()
         where Self.optionPrefixes.contains(where: { name.hasPrefix($0) }) {
@@ -66,59 +78,74 @@ struct Procfile {
         top.addLeftOut(Self.platformFiles.filter(source.hasNeighbour))
     }
 
-    private func setPorts(in top: inout Draft.Section) {
+    /// Sets `base_port`, and returns the port of each server.
+    private func choosePorts(in top: inout Draft.Section) -> [Int] {
         var first = Self.firstPort
         if let text = source.variables(in: source.dotEnvPath)["PORT"] {
             if let port = Int(text), (2...65535 - Self.portDistance * processes.count).contains(port) {
                 first = port
             } else {
-                top.addGap(".env has `PORT=\(text)`: choose the ports under `overrides`")
+                top.addGap(".env has `PORT=\(text)`: choose each role's `port`")
             }
         }
-        top.set("base_port", "\(first - 1)")
+        let base = max(1, first - Self.portDistance)
+        top.set("base_port", "\(base)", comment: "for the page, and for roles without `port`")
         let servers = processes.prefix { $0.name != Self.release }
         var ports = servers.indices.map { first + $0 * Self.portDistance }
         for index in servers.indices {
-            // Two more ports are reserved: `base_port` for the web page, and the default port of the release job.
-            let taken = ports + [first - 1] + (servers.count < processes.count ? [first + servers.count] : [])
-            if let own = Self.assignedPort(in: servers[index].command), !taken.contains(own) { ports[index] = own }
+            if let own = Self.assignedPort(in: servers[index].command), !(ports + [base]).contains(own) {
+                ports[index] = own
+            }
         }
-        let lines = servers.indices.map { "node-\($0 + 1): {port: \(ports[$0])}  # the PORT of \(servers[$0].name)" }
-        top.set("overrides", block: lines)
+        return ports
     }
 
     /// Returns the unprivileged port that a command such as `PORT=3000 node app.js` gives to its program.
     private static func assignedPort(in command: String) -> Int? {
         // In `PORT=3000 serve $PORT`, the shell expands the argument before it assigns the variable.
-        if command.prefix(while: { $0 != "'" }).replacing("${", with: "$").contains("$PORT") { return nil }
-        let assignments = command.split(whereSeparator: \.isWhitespace).prefix { $0 == "env" || $0.contains("=") }
+        let dialect = ShellLexer.Dialect.foreman
+        if dialect.tokens(in: command).contains(where: { $0.quote != "'" && $0.reference?.name == "PORT" }) {
+            return nil
+        }
+        let assignments = (dialect.words(in: command) ?? []).prefix { $0 == "env" || $0.contains("=") }
         guard let word = assignments.last(where: { $0.hasPrefix("PORT=") }),
-            let port = Int(word.dropFirst("PORT=".count).filter { !"\"'".contains($0) })
+            let port = Int(word.dropFirst("PORT=".count))
         else { return nil }
         return (1024...65535).contains(port) ? port : nil
+    }
+
+    /// Foreman replaces `$NAME` for PORT and the variables of `.env` even between single quotes, where a shell does not.
+    /// A command such as `sh -c '…'` needs no help, because its inner shell replaces them.
+    private func expandingInSingleQuotes(_ command: String) -> String {
+        let dialect = ShellLexer.Dialect.foreman
+        guard ShellScript.index(in: dialect.words(in: command) ?? []) == nil else { return command }
+        let known = Set((source.variables(in: source.dotEnvPath).keys + ["PORT"]).map { "$\($0)" })
+        return dialect.tokens(in: command).map {
+            $0.quote == "'" && known.contains($0.text) ? "'\"\($0.source)\"'" : String($0.source)
+        }.joined()
     }
 
     private func role(_ name: String, running command: String) -> Draft.Section {
         var role = Draft.Section()
         // The supervisor leaves `${NAME}` to the shell, except between single quotes.
         let text = command.contains("'") ? Draft.literal(command) : command.replacing("{{", with: "{{{{")
-        role.set("command", YAMLText.scalar(text))
+        role.set("command", text: expandingInSingleQuotes(text))
         if name == Self.release {
             role.set("job", "true")
             role.set("restart", "{policy: never}")
             return role
         }
         if processes.last?.name == Self.release { role.set("after", list: [Self.release]) }
-        let words = command.replacing("${", with: "$").replacing("$", with: " $")
-            .split { !$0.isLetter && !$0.isNumber && !"$_".contains($0) }
-        for variable in Set(words).sorted()
-        where ["$PS", "$DYNO"].contains(variable) || variable.hasPrefix("$OVERMIND_") {
+        let variables = ShellLexer.Dialect.foreman.references(in: command).map(\.name)
+        for variable in Set(variables).sorted()
+        where ["PS", "DYNO"].contains(variable) || variable.hasPrefix("OVERMIND_") {
             role.addGap(
-                "the command uses \(variable.dropFirst()), which the supervisor does not set: set it under `env`"
+                "the command uses \(variable), which the supervisor does not set: set it under `env`"
             )
         }
         // A bare PORT is an assignment or a calculation, so the program may listen elsewhere.
-        if !words.contains("$PORT") || words.contains("PORT") {
+        let mentions = command.split { !$0.isLetter && !$0.isNumber && $0 != "_" }.count { $0 == "PORT" }
+        if mentions == 0 || mentions > variables.count(where: { $0 == "PORT" }) {
             role.set("health", "{check: none}", comment: "delete this line if the program listens on its PORT")
         }
         return role

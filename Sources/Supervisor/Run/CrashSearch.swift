@@ -19,7 +19,7 @@ final class CrashSearch {
         let isReport: Bool
 
         /// Returns a sentence for each kind of crash, in the order of their first appearance.
-        static func sentences(_ crashes: [Crash], _ labels: RoleLabels) -> [String] {
+        static func sentences(_ crashes: [Crash], _ labels: NodeLabels) -> [String] {
             var counts: [Crash: Int] = [:]
             var kinds: [Crash] = []
             for crash in crashes {

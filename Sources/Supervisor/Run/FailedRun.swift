@@ -36,7 +36,7 @@ struct FailedRun {
     }
 
     /// Returns the end of each node's log.
-    func lastLines(of mesh: TemporaryMesh, _ labels: RoleLabels) -> [String] {
+    func lastLines(of mesh: TemporaryMesh, _ labels: NodeLabels) -> [String] {
         // `keep` reports a folder that cannot be listed.
         ((try? Self.nodes(of: mesh.layout)) ?? []).map { name in
             let lines = LogFile(of: name, at: mesh.layout.logPath(of: name)).tail(lines: Self.shownLines)

@@ -29,7 +29,7 @@ final class RunReview {
     private let invocation: Invocation
     private let crashes: CrashSearch
     private let coverage: CoverageFiles
-    private let roles: RecordedRoles
+    private let roles: RecordedLabels
 
     init(of mesh: TemporaryMesh, _ coverage: CoverageFiles, _ failedRun: FailedRun, _ invocation: Invocation) {
         self.mesh = mesh
@@ -37,7 +37,7 @@ final class RunReview {
         self.invocation = invocation
         crashes = CrashSearch(mesh.layout, readsLogs: mesh.plan.runsOwnPrograms)
         self.coverage = coverage
-        roles = RecordedRoles(mesh.layout)
+        roles = RecordedLabels(mesh.layout)
     }
 
     /// Call this before the test begins, which may delete the cluster's events.

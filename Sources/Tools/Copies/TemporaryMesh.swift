@@ -188,7 +188,10 @@ package struct TemporaryMesh {
         let hasLoopback = obstacle == nil && (purpose != .run || plan.hosts == .shared)
         translatesPorts = hasLoopback && !moves
         // A copy on free ports ignores fixed ones, which would collide with the cluster and other copies.
-        if moves { for number in own.overrides.keys { own.overrides[number]?.port = nil } }
+        if moves {
+            for number in own.overrides.keys { own.overrides[number]?.port = nil }
+            for index in own.roles.indices { own.roles[index].worker.portByIndex = nil }
+        }
         let spare = purpose == .run && moves ? Self.spareNodes : 0
         ports = try moves ? PortClaim(for: own, spare: spare) : PortClaim(offsets: [0])
         let closedPort = hasLoopback ? UInt16(ports.basePort) : nil

@@ -31,7 +31,7 @@ enum Events {
         if follows { Readable.endWaitsWithReaderOfOutput() }
         let layout = try invocation.layout()
         var cursor = try invocation.arguments.number(since, in: 0...(.max), of: invocation.verb) ?? (follows ? nil : 0)
-        let roles = RecordedRoles(layout, includingPast: cursor != nil)
+        let roles = RecordedLabels(layout, includingPast: cursor != nil)
         var isConnected = false
         do throws(Failure) {
             let stream = try EventStream<ClusterEvent>(
@@ -73,12 +73,12 @@ enum Events {
         if follows { invocation.console.note("the cluster was taken down") }
     }
 
-    private static func show(_ event: ClusterEvent, _ roles: RecordedRoles, _ invocation: Invocation) throws(Failure) {
+    private static func show(_ event: ClusterEvent, _ roles: RecordedLabels, _ invocation: Invocation) throws(Failure) {
         let console = invocation.console
         try console.print(invocation.wantsJSON ? event.json.text() : text(event, roles.read(), console))
     }
 
-    private static func text(_ event: ClusterEvent, _ labels: RoleLabels, _ console: Console) -> String {
+    private static func text(_ event: ClusterEvent, _ labels: NodeLabels, _ console: Console) -> String {
         let style = console.style
         let tone: Style.Tone? = [.warning, .hookFailed].contains(event.kind) || event.state == .failed ? .bad : nil
         // Most messages begin with the node's name.

@@ -50,7 +50,7 @@ enum Logs {
         let follows = arguments.has(follow)
         if follows { Readable.endWaitsWithReaderOfOutput() }
         try check(logs, layout, needing: follows ? [] : names ?? [])
-        var printer = try LogPrinter(invocation, RecordedRoles(layout), nodes: names)
+        var printer = try LogPrinter(invocation, RecordedLabels(layout), nodes: names)
         let daemon = follows ? try daemon(of: layout, invocation) : nil
         if follows { try reporting(logs.follow()) }
         if follows, let names, (try? layout.loadPlan())?.roleNames.contains(where: arguments.operands.contains) == true
@@ -133,13 +133,13 @@ package struct LogPrinter {
     private let showsTime: Bool
     /// Selects lines; nil for all.
     private let expression: RegularExpression?
-    private let roles: RecordedRoles?
+    private let roles: RecordedLabels?
     /// The nodes whose lines may come; nil for all.
     private let nodes: Set<String>?
     /// The length of the longest label so far.
     private var width = 0
 
-    package init(_ invocation: Invocation, _ roles: RecordedRoles? = nil, nodes: [String]? = nil) throws(Failure) {
+    package init(_ invocation: Invocation, _ roles: RecordedLabels? = nil, nodes: [String]? = nil) throws(Failure) {
         self.roles = roles
         self.nodes = nodes.map { Set($0) }
         console = invocation.console
@@ -151,7 +151,7 @@ package struct LogPrinter {
     package mutating func print(_ all: [LogLine]) throws(Failure) {
         let lines = expression.map { expression in all.filter { expression.matches($0.text) } } ?? all
         if lines.isEmpty { return }
-        let labels = roles?.read() ?? RoleLabels()
+        let labels = roles?.read() ?? NodeLabels()
         // Leave room for the roles that have printed nothing yet, so that their first line does not move the column.
         let expected = labels.nodes.filter { nodes?.contains($0) ?? true }
         width = (expected + lines.map(\.node)).reduce(width) { max($0, labels.label(of: $1).count) }

@@ -1,3 +1,4 @@
+import ClusterFiles
 import Basics
 import ClusterConfig
 import CommandKit
@@ -20,12 +21,12 @@ struct MessageLines {
     private static let gap = "  "
     private static let timeWidth = "10:34:01.123456".count
     private static let sizeWidth = "999 kB".count
-    /// A role may take one in this many of a terminal's columns. Longer ones are cut.
-    private static let columnsPerRoleCharacter = 8
+    /// A label may take one in this many of a terminal's columns. Longer ones are cut.
+    private static let columnsPerLabelCharacter = 4
 
-    var labels = RoleLabels()
+    var labels = NodeLabels()
     private let style: Style
-    private var maxRoleLength = Int.max
+    private var maxLabelLength = Int.max
     private var nodeWidth = 0
     private var typeWidth = "TRANSACTION".count
 
@@ -35,7 +36,7 @@ struct MessageLines {
 
     /// - Parameter width: the most characters in a line; nil for no limit.
     mutating func text(of messages: [NodeMessage], width: Int?) -> [String] {
-        maxRoleLength = width.map { $0 / Self.columnsPerRoleCharacter } ?? .max
+        maxLabelLength = width.map { $0 / Self.columnsPerLabelCharacter } ?? .max
         for message in messages {
             nodeWidth = max(nodeWidth, label(message.from, in: message).count, label(message.to, in: message).count)
             typeWidth = max(typeWidth, min((message.type ?? message.kind).count, Self.maxTypeLength))
@@ -63,7 +64,8 @@ struct MessageLines {
     }
 
     private func label(_ name: String, in message: NodeMessage) -> String {
-        labels.label(of: name, at: message.time, maxRoleLength: maxRoleLength)
+        let label = labels.label(of: name, at: message.time)
+        return label == name ? name : label.truncated(to: maxLabelLength)
     }
 
     private func node(_ name: String, in message: NodeMessage) -> String {

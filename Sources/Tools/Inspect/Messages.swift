@@ -53,7 +53,7 @@ enum Messages {
             // An unknown node is a usage error here, unlike in other verbs. Scripts may rely on that exit code.
             if !missing.isEmpty { throw Failure.noNodes(missing).exiting(with: .usage) }
         }
-        var output = MessageOutput(invocation, filter, RecordedRoles(layout, includingPast: true))
+        var output = MessageOutput(invocation, filter, RecordedLabels(layout, includingPast: true))
         guard arguments.has(follow) else {
             try showRecorded(count ?? 100, &output, layout, invocation)
             return
@@ -199,11 +199,11 @@ struct MessageOutput {
     let filter: MessageFilter
     private let console: Console
     private let asJSON: Bool
-    private let roles: RecordedRoles
+    private let roles: RecordedLabels
     private var lines: MessageLines
     private(set) var hasShownMessages = false
 
-    init(_ invocation: Invocation, _ filter: MessageFilter, _ roles: RecordedRoles) {
+    init(_ invocation: Invocation, _ filter: MessageFilter, _ roles: RecordedLabels) {
         self.roles = roles
         self.filter = filter
         console = invocation.console

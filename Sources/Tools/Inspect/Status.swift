@@ -161,7 +161,7 @@ enum Status {
         guard let diagnosis = CrashDiagnosis(status, in: layout),
             diagnosis.nodes.contains(where: table.selection.contains)
         else { return table.text }
-        let lines = "\n\n\(diagnosis.text)"
+        let lines = "\n\n\(NodeLabels(status).applied(to: diagnosis.text))"
         if let lineLimit {
             let rest = lineLimit - lines.count { $0 == "\n" }
             // In a small window, show only the table.
@@ -178,6 +178,7 @@ extension ClusterRecord {
     func status(in layout: Layout) throws(SystemCallError) -> ClusterStatus {
         // A node that was restarted right before the daemon died may be missing from the record, but has its marker.
         let marked = try ProcessMarker.processes(of: layout)
+        let labels = NodeLabels(aliases)
         var statuses: [NodeStatus] = []
         for node in nodes {
             let recorded = try identity(of: node, in: layout)?.isAlive() == true ? node.process?.pid : nil
@@ -193,6 +194,7 @@ extension ClusterRecord {
             )
             status.role = node.role?.name
             status.index = node.role?.index
+            if node.role != nil { status.label = labels.label(of: node.name) }
             status.published = node.aliases.published
             (status.isJob, status.isDone) = (node.isDone, node.isDone)
             status.host = hosts?.host(of: node.number) ?? status.host

@@ -96,7 +96,13 @@ enum Send {
             guard [.failed, .usage].contains(error.exitCode), (try? HuntPlan.exists(in: invocation.layout())) == false,
                 (try? ControlClient(invocation).status())?.takesSubmissions == false
             else { throw error }
-            throw error.advisingToDescribe
+            // The details of a refused WebSocket handshake mean nothing to the author of another protocol.
+            guard error.message.contains("cannot submit to") else { throw error.advisingToDescribe }
+            throw Failure(
+                error.exitCode,
+                "cannot submit: the program does not answer in the protocol of the built-in node",
+                advice: "If it takes POST /broadcast instead of WebSocket, set `websocket: false` for its nodes"
+            ).advisingToDescribe
         }
     }
 

@@ -96,7 +96,7 @@ def test_a_file_is_compared_only_when_the_node_has_ended(shop):
     assert shop.path("node-1/server.conf").read_text() == "one"
     shop.write("node-2/server.conf", "saved at the stop")
     shop.path("hold").unlink()
-    assert "node-2 keeps its own server.conf" in shop.say("up", "--update") + shop.cluster.do("events")
+    assert "app keeps its own server.conf" in shop.say("up", "--update") + shop.cluster.do("events")
     assert [shop.path(f"node-{number}/server.conf").read_text() for number in (1, 2)] == ["two", "saved at the stop"]
 
 

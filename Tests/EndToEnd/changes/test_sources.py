@@ -47,7 +47,7 @@ def test_sources_replace_the_guess_for_the_cluster_or_a_role(project):
     with project.watching() as output:
         output.expect("watching cluster.yaml, templates/node, ../lib and typo")
         project.write("../lib/new/table.csv", "")
-        output.expect("restarted node-1: ../lib/new/table.csv has changed")
+        output.expect("restarted app: ../lib/new/table.csv has changed")
 
 
 @pytest.mark.parametrize(("sources", "words"), [(["!*.md"], "begins with an exclusion"), (["*.{c,h}"], "without { and }")])

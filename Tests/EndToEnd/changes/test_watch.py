@@ -232,10 +232,10 @@ def test_a_healthy_node_is_heard_while_the_others_crash(project):
     project.configure(roles={"store": {}, "app": {"nodes": 2, "command": ["python3", "../app.py"]}})
     with project.watching() as output:
         output.expect("waiting for the next change")
-        output.expect("node-1 (store) | version 1")
+        output.expect("store | version 1")
         with project.path("node-1/node.log").open("a") as log:
             log.write("a request\n")
-        output.expect("node-1 (store) | a request")
+        output.expect("store | a request")
 
 
 def test_it_tells_of_a_failed_hook_and_of_a_killed_daemon(project):

@@ -73,7 +73,7 @@ def running(cluster):
 
 
 def test_roles_start_in_order_and_stop_in_reverse(running):
-    assert running.do("status").split()[:2] == ["NODE", "ROLE"]
+    assert running.do("status").split()[:2] == ["NODE", "NAME"]
     running.do("down")
     said = notes(running)
     assert (said[0], said[-1]) == ("start node-1 tracker", "stop node-1 tracker")
@@ -102,12 +102,14 @@ def test_a_node_keeps_its_role_for_life(running):
 
 
 def test_commands_without_a_role_say_what_to_type(running):
+    configure(running, roles=swarm() | {"relay": server("relay", nodes=2)})
+    running.do("up")
     assert "supervisor add peer" in refusal(running, "add")
-    assert "supervisor add peer" in refusal(running, "up", 5)
+    assert "supervisor add peer" in refusal(running, "up", 6)
     assert "did you mean peer?" in refusal(running, "add", "peers")
-    assert "supervisor remove node-3" in refusal(running, "remove", "peer")
+    assert "supervisor remove peer-2" in refusal(running, "remove", "peer")
     assert "by its name" in api(running, "/v1/nodes/peer", "-X", "DELETE")
-    assert len(roles(running)) == 3
+    assert len(roles(running)) == 5
 
 
 def test_a_role_stands_for_its_nodes(running):
@@ -115,7 +117,7 @@ def test_a_role_stands_for_its_nodes(running):
     assert [node["state"] for node in running.status()["nodes"]] == ["ready", "stopped", "stopped"]
     started = json.loads(api(running, "/v1/nodes/peer/start", "-X", "POST"))
     assert [node["name"] for node in started["nodes"]] == ["node-2", "node-3"]
-    assert "1 | 2,3" in running.run("partition", "tracker", "peer").stderr
+    assert "tracker | peer-1,peer-2" in running.run("partition", "tracker", "peer").stderr
     assert json.loads(api(running, "/v1/nodes", "-d", '{"role":"peer"}'))["nodes"] == ["node-4"]
     assert 'role="tracker"' in api(running, "/metrics")
 
@@ -149,7 +151,7 @@ def test_an_edit_restarts_only_its_role_and_deletes_nothing(running):
     assert after[0] == before[0] and not set(after[1:]) & set(before)
     assert roles(running)[3] == (4, "relay", 1)
     configure(running, roles=swarm(env={"A": "b"}) | {"proxy": server("relay")})
-    assert "supervisor remove node-4" in running.run("up", "--update").stderr
+    assert "supervisor remove relay" in running.run("up", "--update").stderr
     assert running.pids()[:4] == after and roles(running)[4] == (5, "proxy", 1)
 
 
@@ -350,7 +352,7 @@ class TestFirstAttempts:
         cluster.do("kill", "hub")
         eventually(lambda: cluster.status()["nodes"][0]["state"] == "failed", "the hub has failed")
         message = refusal(cluster, "up", "--timeout", "1h")
-        assert "node-1 failed" in message and "supervisor start node-1" in message
+        assert "hub failed" in message and "supervisor start hub" in message
 
     def test_a_program_without_a_port_gets_advice(self, cluster):
         configure(cluster, roles={"server": server(), "logger": {"command": ["sleep", "1000"]}})
@@ -376,7 +378,7 @@ class TestFirstAttempts:
         cluster.do("up")
         cluster.do("add", "shard")
         news = cluster.run("up", "--update").stderr
-        assert "node-1 still has the earlier members in shards. To renew that: supervisor restart node-1 --update" in news
+        assert "proxy still has the earlier members in shards" in news and "supervisor restart proxy --update" in news
         assert "found no change" not in news
         cluster.do("restart", "node-1", "--update")
         assert (cluster.directory / "node-1/shards").read_text() == "node-2,node-3"

@@ -10,14 +10,15 @@ from console_blocks import blocks, examples, matches
 PAGE = REPOSITORY / "docs/guide/from-compose.md"
 
 
-@pytest.mark.skipif(not shutil.which("redis-server"), reason="needs redis-server")
+@pytest.mark.skipif(not all(map(shutil.which, ["redis-server", "nats-server"])), reason="needs redis-server and nats-server")
 def test_a_compose_file_leads_to_a_partition(cluster, type_command):
-    compose, role, *_ = blocks(PAGE, "yaml")
+    compose, role, peers, *_ = blocks(PAGE, "yaml")
     (cluster.directory / "compose.yaml").write_text(compose)
+    (cluster.directory / "peers.yaml").write_text(peers)
     for command, shown in examples(PAGE):
         printed = type_command(command)
         assert matches(printed, shown), printed
-        if "--from" in command:
+        if "--from compose" in command:
             assert matches(type_command("cat cluster.yaml"), role)
 
 

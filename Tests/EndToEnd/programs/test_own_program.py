@@ -186,7 +186,8 @@ def test_programs_that_make_no_links_count_as_formed_and_people_are_told_what_is
     assert "1 node ready" in cluster.run("up", 1).stderr
     up = cluster.run("up", 3)
     assert (up.returncode, "3 nodes ready" in up.stderr) == (0, True)
-    assert "mesh: 3 nodes ready, no links between them seen, daemon" in up.stdout
+    assert "nodes ready" not in up.stdout
+    assert "mesh: 3 nodes ready, no links between them seen, daemon" in cluster.do("status")
     status = cluster.status()
     assert (status["mesh"]["formed"], status["mesh"]["converged"], status["mesh"]["links_expected"]) == (True, True, 0)
     assert [node["peers"] for node in status["nodes"]] == [None, None, None]

@@ -41,7 +41,7 @@ def filled(project):
 
 
 def test_marked_data_and_its_job_outlast_down_but_not_volumes(filled):
-    assert "kept only the folders of node-1 and node-3" in filled.say("down")
+    assert "kept only the folders of db and seed" in filled.say("down")
     assert not filled.path("node-2").exists()
     filled.say("up")
     filled.say("down", "--volumes", "--keep", code=2)
@@ -51,7 +51,7 @@ def test_marked_data_and_its_job_outlast_down_but_not_volumes(filled):
 
 
 def test_verbs_and_routes_refuse_to_delete_it(filled):
-    advice = "(this deletes the data in node-1 and lets a later `up` repeat the job seed): supervisor remove node-1 --force"
+    advice = "(this deletes the data in db and lets a later `up` repeat the job seed): supervisor remove db --force"
     assert advice in filled.say("remove", 1, code=1)
     with Control(filled.cluster.directory) as control:
         assert [control.ask(*call)[0] for call in [("DELETE", "/v1/nodes/3"), ("POST", "/v1/reset")]] == [409, 409]
@@ -145,8 +145,8 @@ def test_a_job_that_only_follows_the_new_name_of_its_store_stays_done(filled):
 
 
 def test_data_that_is_written_only_at_the_stop_is_not_left_behind(project):
-    command = "trap 'echo mine > dump; exit' TERM; touch .ready; sleep 600 & wait"
-    project.configure(roles={"db": {"command": command, "health": {"ready": "test -e .ready"}}})
+    command = "trap 'echo mine > dump; exit' TERM; touch ../$PORT.pid; sleep 600 & wait"
+    project.configure(roles={"db": {"command": command, "health": {"ready": "test -e ../$PORT.pid"}}})
     project.say("up")
     project.path("data").mkdir()
     change(project, "db", directory="data")

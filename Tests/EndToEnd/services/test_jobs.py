@@ -81,7 +81,7 @@ def test_a_job_that_exits_with_0_at_its_stop_signal_is_not_done(shop):
 
 def test_a_job_gets_no_faults(shop):
     shop.say("up")
-    assert "node-2 (migrate) is a job" in shop.say("partition", "migrate", code=1)
+    assert "migrate is a job" in shop.say("partition", "migrate", code=1)
     shop.say("link", "db", "all", "--delay", "1ms")
     shop.say("partition", "db")
     assert shop.cluster.status()["mesh"]["faults"]["partition"] == [["node-1"], ["node-3"]]

@@ -31,44 +31,43 @@ def following(cluster, *words):
 
 def test_logs_messages_and_events_name_roles_also_without_a_daemon(shop, cluster):
     cluster.do("up")
-    eventually(lambda: "node-1 (db)  → node-2 (web)  " in cluster.do("messages"), "the greeting")
+    eventually(lambda: "db  → web  " in cluster.do("messages"), "the greeting")
     eventually(lambda: "reached" in cluster.do("logs"), "the link")
     assert json.loads(cluster.do("messages", "--json").splitlines()[0])["from"] == "node-1"
     cluster.do("partition", "db")
     cluster.do("down", "--keep")
-    assert {"node-1 (db)  | opened", "node-2 (web) | reached db"} <= set(cluster.do("logs").splitlines())
-    assert cluster.do("logs", "db").startswith("node-1 (db) | opened\n")
+    assert {"db  | opened", "web | reached db"} <= set(cluster.do("logs").splitlines())
+    assert cluster.do("logs", "db").startswith("db | opened\n")
     events = cluster.do("events")
-    assert "  node-2 (web): ready" in events and "partitioned 1 | 2 (db | web)" in events
-    assert "(web)" not in cluster.do("events", "--json") + cluster.do("logs", "--json")
+    assert "  web: ready" in events and "partitioned db | web" in events
+    assert "node-2: ready" in cluster.do("events", "--json") and "node-2" in cluster.do("logs", "--json")
 
 
 def test_a_new_node_gets_its_own_role_although_its_number_was_used(cluster):
     cluster.do("up")
     with following(cluster, "logs") as logs, following(cluster, "events", "--since", 0) as events:
-        logs.expect("node-2 (web) | reached")
-        events.expect("node-2 (web): ready")
+        logs.expect("web | reached")
+        events.expect("web: ready")
         cluster.do("remove", 2)
-        events.expect("node-2 (web): removed")
+        events.expect("web: removed")
         cluster.do("add", "mailer")
-        logs.expect("node-2 (mailer) | reached")
-        events.expect("node-2 (mailer): created")
-    assert re.findall(r"(node-2.*): created", cluster.do("events")) == ["node-2", "node-2 (mailer)"]
+        logs.expect("mailer | reached")
+        events.expect("mailer: created")
+    assert re.findall(r"(\S+): created", cluster.do("events")) == ["db", "node-2", "mailer"]
 
 
-def test_the_only_role_is_not_named(shop, cluster):
+def test_the_only_role_is_named_too(shop, cluster):
     shop.configure(roles={"db": shop.settings["roles"]["db"]})
     cluster.do("up")
-    assert cluster.do("logs") == "node-1 | opened\n"
-    assert "(db)" not in cluster.do("events")
+    assert cluster.do("logs") == "db | opened\n"
 
 
 def test_a_failed_run_says_whose_log_it_shows(shop):
-    assert "the log of node-1 (db) ends with:\n    opened" in shop.say("run", "--", "false", code=1)
+    assert "the log of db ends with:\n    opened" in shop.say("run", "--", "false", code=1)
 
 
 def test_a_watch_says_who_has_crashed(shop, cluster):
     with shop.watching() as output:
-        output.expect("node-2 (web) | reached")
+        output.expect("web | reached")
         os.kill(cluster.node(2)["pid"], signal.SIGKILL)
-        output.expect("node-2 (web) crashed")
+        output.expect("web crashed")

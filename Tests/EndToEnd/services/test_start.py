@@ -16,10 +16,10 @@ LINKED = {"db": {"port": 6379}, "web": {"command": "python3 service.py db:6379",
 def test_a_node_that_nobody_calls_is_a_remark_unless_links_are_demanded(shop):
     shop.configure(roles=LINKED | {"dashboard": {}})
     result = shop.cluster.run("up")
-    assert result.returncode == 0 and "node-3 (dashboard) has no link with the other nodes" in result.stdout
+    assert result.returncode == 0 and "dashboard has no link with the other nodes" in result.stdout
     assert "connected" not in result.stdout + result.stderr
     shop.configure(mesh={"links": "connected"})
-    assert "node-3 has no links" in shop.say("up", "--update", "--timeout", "4s", code=5)
+    assert "dashboard has no links" in shop.say("up", "--update", "--timeout", "4s", code=5)
 
 
 def test_a_worker_without_a_port_gets_the_advice_that_cures_it(shop):
@@ -36,7 +36,7 @@ def test_a_worker_without_a_port_gets_the_advice_that_cures_it(shop):
 def test_a_failed_node_ends_the_wait_for_the_others(shop):
     shop.configure(roles={"db": {"command": "echo bad option; exit 1", "restart": {"policy": "never"}}, "web": {"command": "sleep 600"}})
     said = shop.say("up", "--timeout", "10m", code=6)
-    assert "bad option" in said and "not waiting for node-2" in said
+    assert "bad option" in said and "not waiting for web" in said
 
 
 @pytest.mark.guards_data
@@ -57,7 +57,7 @@ def test_a_directory_is_used_by_hooks_and_exec_and_never_deleted(shop):
 def test_a_directory_that_a_clean_build_replaces_restarts_its_node(shop):
     shop.configure(hooks={"build": "rm -rf dist; mkdir dist; cp service.py dist"}, roles={"web": {"directory": "dist"}})
     shop.say("up")
-    assert "restarted node-1: the folder dist has changed" in shop.say("up", "--update")
+    assert "restarted web: the folder dist has changed" in shop.say("up", "--update")
 
 
 def test_a_list_in_a_shell_command_needs_single_quotes(shop):
@@ -79,7 +79,7 @@ def test_variables_come_from_files_that_the_state_does_not_repeat(shop):
     assert values == ["first", "second", "env", "first#second$UNSET$B$B", "firstenv", "hidden#{{port}}"]
     assert "hidden" not in shop.path(".supervisor/state.json").read_text()
     shop.write("web.env", "B=third\n")
-    assert "restarted node-1: web.env has changed" in shop.say("up", "--update")
+    assert "restarted web: web.env has changed" in shop.say("up", "--update")
 
 
 def test_a_name_that_a_shell_drops_gets_a_warning(shop):

@@ -183,6 +183,7 @@ class Week:
         """Types a verb. If it is advice, the user accepts only the consequences that its line names."""
         name, *words = verb.split()
         chosen = {kind for number, kind in self.folders().items() if {"all", number, f"node-{number}"} & set(words)}
+        chosen |= {re.split("[_-]", word)[0] for word in words} & set(PROGRAMS)
         if name in ("start", "restart", "add") and verb != "start all":
             chosen = chosen - ({"refill"} if "all" in words else set()) | {word.split("_")[0] for word in words}
             self.requested |= {job for job in chosen & JOBS if advice is None or re.search(f"runs the job.*{job}", advice)}

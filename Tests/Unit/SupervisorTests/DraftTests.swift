@@ -77,6 +77,32 @@ struct DraftTests {
         #expect(text.contains("../tests/plan.py]") && !text.contains("nothing is mounted"))
     }
 
+    @Test(arguments: [
+        ("ENV A=a,\\\nb", "a,b"), ("ENV A=\"a \\\n  b\"", "a   b"), (#"ENV A="^\d\"""#, #"^\d""#),
+        ("ENV A a  'b'", "a  b"),
+        ("ENV B=1\nENV A='$B'\\$B\"$B\"c", "$B$B1c"), ("ENV B=1\nENV B=2 A=$B", "1"),
+    ])
+    func aVariableHasTheValueThatDockerGivesIt(lines: String, value: String) {
+        #expect(Dockerfile(Array("FROM a\n\(lines)".utf8), target: nil, arguments: [:])?.environment["A"] == value)
+    }
+
+    @Test(arguments: [("${A:-{}}", "1"), ("${B:-{}}", "{}"), (#""$A"b"#, "1b"), ("$$A", "$A"), ("${PWD}x", "/shopx")])
+    func anArgumentHasTheValueThatComposeGivesIt(word: String, value: String) throws {
+        let text = try translate("services: {a: {command: 'say \(word)'}}").text(withRemarks: false)
+        #expect(try ClusterPlan.parse(text, file: "", variables: ["A": "1"]).node(1).worker.command == ["say", value])
+    }
+
+    @Test func foremanReplacesVariablesInQuotesButNotInItsFile() throws {
+        let draft = try translate("web: serve ':$PORT $1'", named: "Procfile", beside: [".env": "KEY=a$$b"])
+        #expect(draft["web"]["command"] == .text(#"serve ':'"$PORT"' $1'"#))
+        #expect(draft.text.contains("has a `$` in KEY"))
+    }
+
+    @Test func onlyFoldersOfTheProjectAreCreated() throws {
+        let compose = "services: {a: {volumes: ['./data:/a', './a.conf:/b', '/srv/data:/c', './node-1/data:/d']}}"
+        #expect(try translate(compose).missingFolders == ["/shop/data"])
+    }
+
     @Test func unreadFilesAreGaps() throws {
         let draft = try translate(
             "{include: [b.yaml], services: {a: {image: a}}}",
@@ -104,7 +130,7 @@ struct DraftTests {
     ])
     func aProcessKeepsThePortThatItAssigns(command: String, port: Int) throws {
         let text = try translate("web: \(command)\nworker: work", named: "Procfile").text
-        #expect(text.contains("node-1: {port: \(port)}"))
+        #expect(try YAMLNode.parse(text)["roles"]?["web"]?["port"]?.quotation == "\(port)")
     }
 
     @Test(arguments: [("redis-cli ping", false), ("sh -c 'redis-cli ping'", false), ("sh start.sh", true)])

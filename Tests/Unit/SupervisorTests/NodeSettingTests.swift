@@ -11,7 +11,7 @@ struct NodeSettingTests {
         case .addresses:
             [
                 "number", "name", "role", "host", "port", "usualPort", "address", "usesWebSocket", "worker.port",
-                "worker.ports", "worker.portNumbers",
+                "worker.portByIndex", "worker.ports", "worker.portNumbers",
             ]
         case .program: ["worker.command", "commandKey", "worker.environment", "sources"]
         case .template: ["template"]

@@ -107,6 +107,8 @@ package struct WorkerPlan: Equatable, Sendable {
     package var publish: [PublishedPort] = []
     /// The port of every node, which needs separate hosts; nil if each has its own.
     package var port: Int?
+    /// A role's ports, if `port` gives each of its nodes another one. ``port`` is then nil.
+    package var portByIndex: Progression?
     /// The names of each node's additional ports.
     package var ports: [String] = []
     /// Their numbers, if cluster.yaml gives them. That needs separate hosts, too.

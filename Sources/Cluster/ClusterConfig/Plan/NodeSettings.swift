@@ -144,7 +144,7 @@ package struct NodeSettings: Equatable, Sendable {
     /// The section `worker`, with the node's role and its override applied.
     package var worker: WorkerPlan
     var commandKey: String
-    /// The port that the node would have without its override; nil unless that sets ``port``.
+    /// The port that the node would have without a port of its own; nil unless its override or its index sets ``port``.
     package var usualPort: Int?
     package var id = ID.unused
     /// Whether the node was added with `--private`, whatever the configuration says.
@@ -169,6 +169,12 @@ package struct NodeSettings: Equatable, Sendable {
     package var driver: Driver {
         maelstrom.map(Driver.piped) ?? (isBuiltIn || worker.reports && !isJob ? .reporting : .observed)
     }
+    /// The key of cluster.yaml that gives the node a port of its own.
+    package var portKey: String {
+        role.flatMap { worker.portByIndex?[$0.index] == port ? "roles.\($0.name).port" : nil }
+            ?? "overrides.\(name).port"
+    }
+
     package var isBuiltIn: Bool { worker.command == NodeProgram.builtIn }
     package var environment: [String: String] { worker.environment }
     package var isPublic: Bool { place.isPublic }
@@ -222,7 +228,8 @@ extension ClusterPlan {
         let override = overrides[number]?.completed(by: kind.network) ?? kind.network
         let host = separateHosts?.host(of: number) ?? NodeSettings.sharedHost
         let usualPort = kind.worker.port ?? basePort + number
-        let port = earlier ?? override.port ?? usualPort
+        let ownPort = override.port ?? kind.worker.portByIndex?[role?.index ?? number]
+        let port = earlier ?? ownPort ?? usualPort
         let usesWebSocket = override.usesWebSocket != false
         var place = network.place(of: number, override)
         if isPrivate { place.isPublic = false }
@@ -245,7 +252,7 @@ extension ClusterPlan {
             usesWebSocket: usesWebSocket,
             worker: own,
             commandKey: override.command == nil ? "\(section).command" : "overrides.\(name).command",
-            usualPort: override.port == nil ? nil : usualPort,
+            usualPort: ownPort == nil ? nil : usualPort,
             id: givesIDs ? .awaited : .unused,
             isPrivateByRequest: isPrivate,
             template: kind.template,
@@ -265,13 +272,21 @@ extension ClusterPlan {
         roles.isEmpty ? node.role == nil : roles.contains { $0.name == node.role?.name }
     }
 
-    /// Returns the number of the node whose override sets this port; nil if there is none.
-    package func number(withOwnPort port: Int) -> Int? { overrides.filter { $0.value.port == port }.keys.min() }
+    /// Returns the port that cluster.yaml gives to this node alone, in its override or by its index.
+    package func ownPort(of number: Int) -> Int? {
+        overrides[number]?.port ?? role(of: number).flatMap { role(named: $0.name)?.worker.portByIndex?[$0.index] }
+    }
+
+    /// Returns the number of the node with this ``ownPort(of:)``; nil if there is none.
+    package func number(withOwnPort port: Int) -> Int? {
+        let numbers = roles.contains { $0.worker.portByIndex != nil } ? Array(1...nodes) : []
+        return (numbers + overrides.keys).filter { ownPort(of: $0) == port }.min()
+    }
 
     /// Returns an error message if the port in a node's override has another use; otherwise nil.
     package func portClash(of node: NodeSettings, among nodes: @autoclosure () -> [NodeSettings]) -> String? {
         guard node.usualPort != nil else { return nil }
-        let setting = "overrides.\(node.name).port is \(node.port)"
+        let setting = "\(node.portKey) is \(node.port)"
         if let named = node.namedPorts.first(where: { $0.port == node.port }) {
             return "\(setting), which is also its port '\(named.name)'; choose another"
         }

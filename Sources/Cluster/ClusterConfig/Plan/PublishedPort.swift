@@ -2,17 +2,20 @@
 package struct PublishedPort: Equatable, Sendable, CustomStringConvertible {
     package enum Target: Equatable, Sendable {
         case number(Int)
+        case byIndex(Progression)
         case main
         case named(String)
     }
 
-    /// The machine's port for the first node of the role. Further nodes take the next numbers.
-    package let outer: Int
+    /// The machine's port for each node of the role. After a plain number, further nodes take the next numbers.
+    let outer: Progression
     /// Nil if the entry is a single number.
     let target: Target?
 
     package var description: String {
-        switch target {
+        let outer = outer.step == 1 ? "\(outer.first)" : "\(outer)"
+        return switch target {
+        case .byIndex(let ports): "\(outer):\(ports)"
         case nil: "\(outer)"
         case .number(let port): "\(outer):\(port)"
         case .main: "\(outer):{{port}}"
@@ -25,10 +28,11 @@ extension NodeSettings {
     /// The node's published ports, by the machine's port that leads to each.
     package var published: [Int: Int] {
         worker.publish.reduce(into: [:]) { ports, entry in
-            ports[entry.outer + (role?.index ?? number) - 1] =
+            ports[entry.outer[role?.index ?? number]] =
                 switch entry.target {
                 // On a shared host, a port cannot lead to its own number.
-                case nil: host == Self.sharedHost ? port : entry.outer
+                case nil: host == Self.sharedHost ? port : entry.outer.first
+                case .byIndex(let inner): inner[role?.index ?? number]
                 case .number(let inner): inner
                 case .main: port
                 case .named(let name): namedPorts.first { $0.name == name }?.port

@@ -1,3 +1,4 @@
+import Basics
 import Supervision
 
 /// One kind of node. It has the keys of its entry in `roles`, and the cluster's values for those that the entry omits.
@@ -123,6 +124,25 @@ extension ClusterPlan {
             index -= role.nodes
         }
         return largestRole.name.map { NodeRole($0, index: largestRole.nodes + index) }
+    }
+
+    /// Returns the role that `up N` and `add` mean: the only one with several nodes, in the file or else in the cluster.
+    ///
+    /// - Parameter present: the role of each existing node.
+    package func growingRole(among present: [String?]) -> RolePlan? {
+        let declared = memberRoles.filter { $0.nodes > 1 }
+        let grown = memberRoles.filter { role in present.count { $0 == role.name } > 1 }
+        return [allRoles, memberRoles, declared, grown].first { $0.count == 1 }?.first
+    }
+
+    /// Returns how many nodes `up N` gives to the growing role. A seed such as `node1`, beside the role `node`, is one
+    /// of the N.
+    package func share(of role: RolePlan, in count: Int) -> Int {
+        let seeds = memberRoles.filter { other in
+            let suffix = role.name.flatMap { other.name?[...].behind($0) }
+            return other.nodes == 1 && suffix.flatMap { Int($0.drop(while: "-_".contains)) } != nil
+        }
+        return max(0, count - seeds.count)
     }
 
     /// Sets the number of nodes. Returns false if that would leave open which of several roles is meant.

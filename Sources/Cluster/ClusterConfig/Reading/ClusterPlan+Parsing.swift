@@ -6,6 +6,7 @@ import YAML
 //
 //     Shorthands         rewrites the forms of Compose, such as a command in one text
 //     Variables          replaces `${NAME}` in the values, from the shell and the EnvironmentFiles
+//     ShellLexer         finds the quotes and variables in a text, for these two and for `init --from`
 //     ConfigSection      reads one mapping, and checks each value against a ConfigValueKind
 //     ConfigProblems     collects all errors, so that the user sees them at once; NearestName suggests keys
 //     ConfigSchema       records what the sections are asked for, and makes a JSON Schema of it
@@ -46,6 +47,7 @@ extension ClusterPlan {
         var plan = ClusterPlan(filled, defaults: defaults, problems)
         try problems.check()
         files.warnOfLostVariables(in: plan)
+        files.warnOfVariablesOfOtherRoles()
         RoleHostCheck(plan: plan, files: files).run()
         plan.warnings = problems.warnings
         return plan
@@ -155,6 +157,7 @@ extension ClusterPlan {
         hooks = HookPlan(in: file)
         roles = RolePlan.all(in: file, defaults: unnamedRole)
         countNodes(ofRolesIn: file)
+        if hosts == .shared, worker.port == nil { countUpPortsOfSingleNodes() }
         lists = NodeList.all(in: file, roles: roleNames)
         (pagePort, pageAccess) = file.page(basePort: basePort, named: derivedPortCount)
         logs = LogPolicy(in: file)
@@ -183,6 +186,13 @@ extension ClusterPlan {
         var placeholders = PlaceholderCheck(self, file.problems)
         placeholders.check(file)
         file.reportGaps()
+    }
+
+    /// Lets a role with one node have a `port` on a shared host. Nodes that are added to it take the next numbers.
+    private mutating func countUpPortsOfSingleNodes() {
+        for index in roles.indices where roles[index].nodes < 2 {
+            if let port = roles[index].worker.port.take() { roles[index].worker.portByIndex = Progression(first: port) }
+        }
     }
 
     private func checkPorts(_ file: ConfigSection) {
@@ -214,11 +224,8 @@ extension ClusterPlan {
             {
                 let (path, position) = file.origin(of: key, in: "worker", for: role)
                 let message = "\(path) gives all nodes the same port, so each needs an address; add: hosts: separate"
-                let isAlone = key == "port" && role.name != nil && role.nodes == 1
-                let other =
-                    ". Or, if the others dial it at localhost, write instead: "
-                    + "overrides: {\(sample(of: role).name): {port: \(worker.port ?? 0)}}"
-                file.problems.report(message + (isAlone ? other : ""), at: position)
+                let other = ". Or give each node its own: port: \"\(Progression(first: worker.port ?? 0))\""
+                file.problems.report(message + (key == "port" && path.hasPrefix("roles.") ? other : ""), at: position)
             }
             return
         }
@@ -235,9 +242,11 @@ extension ClusterPlan {
     }
 
     private func checkOwnPorts(_ file: ConfigSection) {
-        for own in overrides.keys.sorted().map(node) {
+        for own in Set(overrides.keys).union(1...nodes).sorted().filter({ ownPort(of: $0) != nil }).map(node) {
             guard let message = portClash(of: own, among: (1...nodes).map(node)) else { continue }
-            file.problems.report(message, at: file.node("overrides")?[own.name]?["port"]?.position ?? file.position)
+            let written =
+                file.node("overrides")?[own.name]?["port"] ?? file.node("roles")?[own.role?.name ?? ""]?["port"]
+            file.problems.report(message, at: written?.position ?? file.position)
         }
     }
 

@@ -32,6 +32,31 @@ struct EnvironmentFiles {
         }
     }
 
+    /// Warns of each `${NAME}` that stays unset, although the `env_file` of another role has it.
+    func warnOfVariablesOfOtherRoles() {
+        let roles = (root["roles"]?.entries ?? []).map { (entry: $0, values: variables(of: $0.value)) }
+        if roles.allSatisfy(\.values.isEmpty) { return }
+        func check(_ node: YAMLNode, isSet: (String) -> Bool) {
+            // The node's own shell replaces the variables of a script.
+            var children = node.items ?? node.entries?.map(\.value) ?? []
+            if let script = ShellScript.index(in: node.items?.map { $0.text ?? "" } ?? []) {
+                children.remove(at: script)
+            }
+            for child in children { check(child, isSet: isSet) }
+            for name in ShellLexer.Dialect.cluster.references(in: node.text ?? "").map(\.name) where !isSet(name) {
+                guard shell[name] == nil, let owner = roles.first(where: { $0.values[name] != nil }) else { continue }
+                problems.warn(
+                    "\(name) is not set here, because only the role \(owner.entry.key) has it in its `env_file`; "
+                        + "name that file under `worker` to use it everywhere",
+                    at: node.position
+                )
+            }
+        }
+        let shared = variables(of: nil)
+        for entry in root.entries ?? [] where entry.key != "roles" { check(entry.value) { shared[$0] != nil } }
+        for role in roles { check(role.entry.value) { role.values[$0] != nil } }
+    }
+
     /// Returns the variables from the files of `worker`, and from those of a role.
     ///
     /// - Parameter visit: gets each file, with its path and the place where cluster.yaml names it.
@@ -40,13 +65,15 @@ struct EnvironmentFiles {
     {
         guard let read else { return [:] }
         var values: [String: String] = [:]
+        var known = shell
         for item in [root["worker"], role].compactMap({ $0?["env_file"] }).flatMap({ $0.items ?? [$0] }) {
             guard let path = item.text.flatMap({ Variables.replace(in: $0, by: shell) }), !path.isEmpty else {
                 continue
             }
             switch read(path) {
             case .success(let contents):
-                let file = EnvironmentFile(contents, variables: shell.merging(values) { _, own in own })
+                let file = EnvironmentFile(contents, variables: known)
+                known = file.known
                 values.merge(file.values) { _, later in later }
                 visit(file, path, item.position)
             case .failure(let error):

@@ -11,9 +11,12 @@ extension PublishedPort {
         func port(_ digits: Substring) -> Int? {
             Int(digits).flatMap { (1...ConfigLimits.port).contains($0) ? $0 : nil }
         }
-        guard parts.count <= 2, let outer = port(parts[0]) else { return nil }
+        guard parts.count <= 2,
+            let outer = port(parts[0]).map({ Progression(first: $0) }) ?? Progression(ofPorts: parts[0])
+        else { return nil }
         let target: Target? = parts.dropFirst().first.flatMap { inner in
-            inner == "{{port}}"
+            if let ports = Progression(ofPorts: inner) { return .byIndex(ports) }
+            return inner == "{{port}}"
                 ? .main
                 : port(inner).map(Target.number) ?? portNames.first { inner == "{{port.\($0)}}" }.map(Target.named)
         }
@@ -36,7 +39,7 @@ extension PublishedPort {
         )
         let path = section.path(of: "publish")
         let ports = section.oneOrMore("publish").compactMap { kind.read($0, path: path, section.problems) }
-        if Set(ports.map(\.outer)).count < ports.count {
+        if Set(ports.map(\.outer.first)).count < ports.count {
             section.problems.report("\(path) has a port of this machine twice", at: section.position(of: "publish"))
         }
         return section.node("publish") == nil ? nil : ports

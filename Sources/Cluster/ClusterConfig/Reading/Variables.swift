@@ -26,6 +26,8 @@ struct Variables {
         case program
         /// A node's shell. It replaces variables itself, and knows more of them: the node's, and those of its script.
         case shell
+        /// The value stands in an `env_file`, which has the syntax of Compose.
+        case file
     }
 
     private let values: [String: String]
@@ -64,9 +66,14 @@ struct Variables {
     }
 
     /// Returns a text with its variables replaced; nil if that fails.
-    static func replace(in text: String, by values: [String: String]) -> String? {
-        try? Variables(values: values, ofNode: [:], problems: ConfigProblems(file: ""), reader: .supervisor)
-            .replaced(in: text[...], depth: 0)
+    static func replace(in text: String, by values: [String: String], isOfFile: Bool = false) -> String? {
+        try? Variables(
+            values: values,
+            ofNode: [:],
+            problems: ConfigProblems(file: ""),
+            reader: isOfFile ? .file : .supervisor
+        )
+        .replaced(in: text[...], depth: 0)
     }
 
     /// Returns a command from another file with its variables replaced as in `worker.command`.
@@ -141,75 +148,56 @@ struct Variables {
         forgives: (Problem) -> Bool = { _ in false }
     ) throws(Problem) -> String {
         if depth > Self.maxDepth { throw Problem(message: "variables are nested too deeply") }
-        var script = reader == .shell && depth == 0 ? ShellScript() : nil
+        let dialect: ShellLexer.Dialect =
+            reader == .file ? .compose : reader == .shell && depth == 0 ? .clusterScript : .cluster
         var result = ""
-        var rest = text
-        while let character = rest.first {
-            if rest.hasPrefix("$${") {
-                rest.removeFirst()
-            } else if rest.hasPrefix("${"), script?.isInSingleQuotes != false {
-                do {
-                    let inside = try upToBrace(rest.dropFirst(2))
-                    result += try value(of: inside, depth: depth)
-                    rest = rest[inside.endIndex...].dropFirst()
-                    continue
-                } catch {
-                    if !forgives(error) { throw error }
-                }
+        for token in dialect.tokens(in: text) {
+            do throws(Problem) {
+                result += try value(of: token, in: text, depth: depth)
+            } catch {
+                if !forgives(error) { throw error }
+                result +=
+                    "$"
+                    + (try read(by: .program).replaced(in: token.source.dropFirst(), depth: depth, forgives: forgives))
             }
-            script?.read(character)
-            result.append(rest.removeFirst())
         }
         return result
     }
 
-    /// Returns the text before the brace that closes a variable.
-    private func upToBrace(_ text: Substring) throws(Problem) -> Substring {
-        var depth = 0
-        var previous: Character?
-        for index in text.indices {
-            switch text[index] {
-            case "{" where previous == "$": depth += 1
-            case "}" where depth == 0: return text[..<index]
-            case "}": depth -= 1
-            default: break
-            }
-            previous = text[index]
+    private func value(of token: ShellLexer.Token, in text: Substring, depth: Int) throws(Problem) -> String {
+        switch token.kind {
+        case .escapedDollar: return "$"
+        case .unclosedVariable:
+            let rest = String(text[token.source.startIndex...].dropFirst(2)).abridged
+            throw Problem(message: "'${\(rest)' has no closing brace; write $${ for a literal ${")
+        // `$NAME` counts only if that variable is set, because a password may contain a dollar sign.
+        case .variable(let reference) where token.source.hasPrefix("${") || values[reference.name] != nil:
+            return try value(of: reference, depth: depth)
+        default: return String(token.source)
         }
-        throw Problem(message: "'${\(String(text).abridged)' has no closing brace; write $${ for a literal ${")
     }
 
-    /// Returns what `${inside}` stands for.
-    private func value(of inside: Substring, depth: Int) throws(Problem) -> String {
-        let name = String(inside.prefix { $0 == "_" || $0.isASCII && ($0.isLetter || $0.isNumber) })
-        var rest = inside.dropFirst(name.count)
-        guard EnvironmentName.isValid(name) else {
-            let expected = "expected a name such as ${HOME}, or $${ for a literal ${"
-            throw Problem(message: "'${\(String(inside).abridged)}' is not a variable; \(expected)")
+    private func value(of reference: VariableReference, depth: Int) throws(Problem) -> String {
+        let name = reference.name
+        guard reference.isSupported else {
+            let problem =
+                name.isEmpty
+                ? "is not a variable; expected a name such as ${HOME}, or $${ for a literal ${"
+                : "is not supported; expected ${\(name)}, ${\(name):-default} or ${\(name):?reason}"
+            throw Problem(message: "'${\((name + reference.operation + reference.argument).abridged)}' \(problem)")
         }
+        func expand(_ text: String) throws(Problem) -> String { try replaced(in: text[...], depth: depth + 1) }
         let found = (reader == .supervisor ? nil : ofNode[name]) ?? values[name]
-        guard !rest.isEmpty else {
-            if let found { return found }
+        if let value = try reference.value(given: found, expand: expand) { return value }
+        if reference.operation.isEmpty {
             let advice = "set it, write ${\(name):-default}, or $${\(name)} to leave it to the program"
             throw Problem(message: "the variable \(name) is not set; \(advice)")
         }
-        let present = rest.first == ":" && found?.isEmpty == true ? nil : found
-        if rest.first == ":" { rest = rest.dropFirst() }
-        let text = rest.dropFirst()
-        switch rest.first {
-        case "-":
-            if let present { return present }
-            return try replaced(in: text, depth: depth + 1)
-        case "+": return present == nil ? "" : try replaced(in: text, depth: depth + 1)
-        case "?":
-            if let present { return present }
-            let reason = try replaced(in: text, depth: depth + 1)
-            let message = "the variable \(name) is not set" + (reason.isEmpty ? "" : ": \(reason)")
-            throw Problem(message: message, isDemanded: true)
-        default:
-            let expected = "expected ${\(name)}, ${\(name):-default} or ${\(name):?reason}"
-            throw Problem(message: "'${\(String(inside).abridged)}' is not supported; \(expected)")
-        }
+        let reason = try expand(reference.argument)
+        throw Problem(
+            message: "the variable \(name) is not set" + (reason.isEmpty ? "" : ": \(reason)"),
+            isDemanded: true
+        )
     }
 }
 

@@ -11,7 +11,7 @@ extension WorkerPlan {
         ("directory", "The working directory, relative to cluster.yaml, instead of the node's folder."),
         ("hostname", "The host name with separate hosts, instead of node-N."),
         ("publish", "Ports of this machine that lead to the node, such as \"8004:8000\"."),
-        ("port", "The port of every node, with separate hosts."),
+        ("port", "The port of every node, with separate hosts. A role may have {{index + 8000}}."),
         ("ports", "The names of further ports; with separate hosts also a mapping to their numbers."),
         ("tty", "Gives a terminal to a program that otherwise holds back its output."),
         ("stdin", "Programs read what you type in `supervisor attach`."),
@@ -31,7 +31,11 @@ extension WorkerPlan {
         hostName = section.value("hostname", as: .string("a host name such as db1") { !$0.isEmpty }) ?? hostName
         if section.node("ports") != nil { portNumbers = [:] }
         let number = ConfigValueKind.integer(1...ConfigLimits.port)
-        port = section.value("port", as: number) ?? port
+        if section.path != "worker" {
+            section.record(.scalar(.string(pattern: #"\{\{ *index[ 0-9*+-]*\}\}"#)), of: "port")
+        }
+        portByIndex = section.path == "worker" ? nil : section.node("port")?.text.flatMap { Progression(ofPorts: $0) }
+        port = portByIndex == nil ? section.value("port", as: number) ?? port : nil
         if case .mapping(let entries) = section.node("ports")?.content {
             ports = entries.map(\.key)
             if let sample = ports.first {

@@ -9,6 +9,8 @@ package struct EnvironmentFile {
     package typealias Reader = (_ path: String) -> Result<[UInt8], any Error>
 
     package private(set) var values: [String: String] = [:]
+    /// The values for `${NAME}` in a later file. They include a PORT, although the node does not get that.
+    package private(set) var known: [String: String]
     /// The lines that have no effect, each with the reason. None quotes a value, which may be secret.
     private(set) var skipped: [(line: Int, reason: String)] = []
     /// The numbers in the skipped lines that set PORT.
@@ -17,7 +19,7 @@ package struct EnvironmentFile {
     /// - Parameter variables: the values for `${NAME}` that no earlier line sets.
     package init(_ contents: [UInt8], variables: [String: String]) {
         let text = TextDecoder.decode(contents)
-        var known = variables
+        known = variables
         for statement in DotEnvParser(text) {
             guard let key = statement.key, let written = statement.value else {
                 skipped.append((statement.line, (statement.oddity ?? .noSetting).rawValue))
@@ -31,6 +33,7 @@ package struct EnvironmentFile {
             let value = isLiteral || !written.contains("$") ? written : Self.expand(raw, by: known)
             if let reason = ConfigSection.reservedVariables[key] {
                 skipped.append((statement.line, "\(key) cannot be set: \(reason)"))
+                known[key] = value
                 if key == "PORT" { portsByLine[statement.line] = value.flatMap { Int($0) } }
             } else if isLiteral, written.hasSuffix("\\"), raw.contains("\\'#") {
                 skipped.append((statement.line, DotEnvOddity.strayQuote.rawValue))
@@ -43,19 +46,12 @@ package struct EnvironmentFile {
         }
     }
 
-    /// Returns the value that stands behind the `=`, with its variables. `\$` and `$$` are plain dollar signs, and `$NAME`
-    /// counts only if that variable is set, because a password may contain a dollar sign.
+    /// Returns the value that stands behind the `=`, with its variables. `\$` and `$$` are plain dollar signs.
     private static func expand(_ raw: String, by variables: [String: String]) -> String? {
-        // Unicode reserves these two characters for private use.
-        let (dollar, backslashes) = ("\u{10FFFC}", "\u{10FFFD}")
-        let marked = raw.replacing(#"\\"#, with: backslashes).replacing("\\$", with: dollar)
-            .replacing("$$", with: dollar).replacing(backslashes, with: #"\\"#)
-        let text = Array(DotEnvParser(Array("A=\(marked)".utf8))).first?.value ?? ""
-        let pieces = text.split(separator: "$", omittingEmptySubsequences: false)
-        let braced = pieces.dropFirst().map { piece -> String in
-            let name = piece.prefix { $0 == "_" || $0.isLetter || $0.isNumber }
-            return variables[String(name)] == nil ? "$\(piece)" : "${\(name)}\(piece[name.endIndex...])"
-        }
-        return Variables.replace(in: pieces[0] + braced.joined(), by: variables)?.replacing(dollar, with: "$")
+        // The parser would turn `\$` into a dollar sign that begins a variable.
+        let escaped = raw.split(separator: #"\\"#, omittingEmptySubsequences: false)
+            .map { $0.replacing(#"\$"#, with: "$$") }.joined(separator: #"\\"#)
+        let text = Array(DotEnvParser(Array("A=\(escaped)".utf8))).first?.value ?? ""
+        return Variables.replace(in: text, by: variables, isOfFile: true)
     }
 }

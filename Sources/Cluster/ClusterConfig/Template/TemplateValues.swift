@@ -10,7 +10,8 @@
 /// | `{{list.members}}` | a list of nodes |
 /// | `{{env.X}}` | a variable that cluster.yaml sets for it |
 ///
-/// A whole number can be added to ports and numbers or subtracted from them, as in `{{number - 1}}`.
+/// A whole number can be added to ports and numbers or subtracted from them, as in `{{number - 1}}`. The index can
+/// be multiplied too; see ``Progression``.
 package struct TemplateValues: Equatable, Sendable {
     /// Where a text with placeholders stands.
     ///
@@ -81,6 +82,7 @@ package struct TemplateValues: Equatable, Sendable {
         if place == .list { return false }
         guard let inside else { return true }
         if ["port.", "list.", "env."].contains(where: inside.hasPrefix) { return false }
+        if node.role != nil, Progression("{{\(inside)}}") != nil { return false }
         let word = Self.trimmed(inside.prefix { $0 != "+" && $0 != "-" })
         if word == "host" { return false }
         // Earlier releases have passed words like `hosts` on, so they are no mistyped `host`.
@@ -144,6 +146,7 @@ package struct TemplateValues: Equatable, Sendable {
 
     /// Returns the value of a placeholder such as `port`, `port.client` or `number - 1`; nil for one that is not a number.
     private func number(_ placeholder: String) throws(TemplateError) -> Int? {
+        if let index = node.role?.index, let numbers = Progression("{{\(placeholder)}}") { return numbers[index] }
         guard let sign = placeholder.firstIndex(where: { $0 == "+" || $0 == "-" }) else {
             return try number(named: placeholder)
         }

@@ -102,6 +102,7 @@ extension WorkerPlan {
     var members: JSONObject {
         var members: JSONObject = ["command": .strings(command), "env": .variables(environment)]
         members["port"] = port.map { .number(JSONNumber($0)) }
+        if let portByIndex { members["port"] = .string(portByIndex.description) }
         if !environmentFiles.isEmpty { members["env_file"] = .strings(environmentFiles) }
         members["directory"] = directory.map(JSONValue.string)
         members["hostname"] = hostName.map(JSONValue.string)

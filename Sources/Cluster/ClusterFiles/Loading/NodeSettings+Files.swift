@@ -15,9 +15,11 @@ extension NodeSettings {
         -> [String: String]
     {
         var values: [String: String] = [:]
+        var known = inherited
         for path in worker.environmentFiles {
             let contents = try File.read(layout.path(of: path), limitInBytes: DotEnv.limitInBytes)
-            let file = EnvironmentFile(contents, variables: inherited.merging(values) { _, own in own })
+            let file = EnvironmentFile(contents, variables: known)
+            known = file.known
             values.merge(file.values) { _, later in later }
         }
         return values

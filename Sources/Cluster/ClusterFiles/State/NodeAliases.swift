@@ -1,3 +1,4 @@
+import Basics
 import ClusterConfig
 import ControlAPI
 import JSON
@@ -34,4 +35,40 @@ package struct NodeAliases: Equatable, Sendable {
         if !published.isEmpty { members["published"] = .publishedPorts(published) }
         return .object(members)
     }
+}
+
+extension NodeAliases {
+    /// `worker-2`; nil if the node's host name counts differently, as in a role whose nodes begin with `worker-0`.
+    fileprivate var indexedName: String? {
+        guard let role, hostName?[...].behind("\(role.name)-").flatMap({ Int($0) }) == nil else { return nil }
+        return "\(role.name)-\(role.index)"
+    }
+
+    /// The role with the number of a chosen host name, such as `node2` for the host `raft-2`. This keeps the name of a
+    /// service valid after `init --from` has folded it into a role.
+    fileprivate var numberedNames: [String] {
+        guard let role, role.name.last?.isNumber == false, let hostName, NodeName.number(ofName: hostName) == nil,
+            let number = hostName.split(whereSeparator: { !$0.isNumber }).last
+        else { return [] }
+        return ["", "-", "_"].map { role.name + $0 + number }
+    }
+}
+
+extension [Int: NodeAliases] {
+    /// Returns the nodes with a host name, which is in lower case. A role called `db-1` hides the first node of a role `db`.
+    package func nodes(named name: String) -> [Int] {
+        if let node = NodeName.number(ofName: name) {
+            // A node that does not exist yet has its address already, so a program need not look it up again. But
+            // `hostname` may have given this name to a node with another number.
+            return [filter { $0 != node && $1.hostName == name }.keys.min() ?? node]
+        }
+        var found = filter { $1.role?.name == name || $1.hostName?.lowercased() == name }
+        if found.isEmpty { found = filter { $1.indexedName == name } }
+        if found.isEmpty { found = filter { $1.numberedNames.contains(name) } }
+        return found.keys.sorted()
+    }
+}
+
+extension ClusterRecord {
+    package var aliases: [Int: NodeAliases] { Dictionary(nodes.map { ($0.number, $0.aliases) }) { first, _ in first } }
 }

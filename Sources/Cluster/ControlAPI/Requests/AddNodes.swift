@@ -17,7 +17,7 @@ package struct AddNodes: Equatable, Sendable {
     private static let words: [String: Amount] = ["configured": .configured, "present": .present]
 
     package var amount: Amount
-    /// The role of the nodes that ``Amount/more(_:)`` adds. A cluster with several roles requires it.
+    /// The role of the nodes that ``Amount/more(_:)`` adds. Nil means the only role with several nodes.
     package var role: String?
     package var isPublic: Bool
     /// The variables of the user's shell; nil for those that the cluster has.

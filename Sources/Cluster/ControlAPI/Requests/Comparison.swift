@@ -34,7 +34,7 @@ package struct Comparison: Equatable, Sendable {
         package var changed: [String]
         /// The files of the template that it does not get, because its copies were changed.
         package var kept: [String]
-        /// The files in its folder whose lists were made before nodes were added or removed.
+        /// The keys, and the files in its folder, whose lists were made before nodes were added or removed.
         package var oldLists: [String]
         /// The inherited variables that a restart with `--update` would take away or change.
         package var variables: [String] = []

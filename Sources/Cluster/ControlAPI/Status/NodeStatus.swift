@@ -9,6 +9,8 @@ package struct NodeStatus: Equatable, Sendable {
     /// The node's role, and its number within that; nil in a cluster without roles.
     package var role: String?
     package var index: Int?
+    /// The name for people, such as `web` or `worker-2`; nil in a cluster without roles.
+    package var label: String?
     /// Whether the node runs to its end. A job is `starting` while it runs, and `stopped` when it is done.
     package var isJob = false
     /// Whether the latest run of a job has succeeded.
@@ -101,6 +103,7 @@ package struct NodeStatus: Equatable, Sendable {
         number = try fields.integer("number")
         role = try fields.optional("role", fields.string)
         index = try fields.optionalInteger("index")
+        label = try fields.optional("label", fields.string)
         isJob = try fields.optional("job", fields.bool) ?? false
         keepsData = try fields.optional("keep_data", fields.bool) ?? false
         runsOnRequest = try fields.optional("on_request", fields.bool) ?? false
@@ -174,6 +177,7 @@ package struct NodeStatus: Equatable, Sendable {
         members["traffic"] = JSONValue.optional(traffic, \.json)
         members["role"] = role.map(JSONValue.string)
         members["index"] = index.map(JSONValue.integer)
+        members["label"] = label.map(JSONValue.string)
         if keepsData { members["keep_data"] = true }
         if runsOnRequest { members["on_request"] = true }
         members["job"] = isJob ? .bool(true) : .none

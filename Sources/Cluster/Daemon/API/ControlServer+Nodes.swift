@@ -46,7 +46,7 @@ extension ControlServer {
 
     func remove(_ name: String, _ request: ControlRequest, _ reply: Reply) throws(APIError) {
         let (nodes, answer) = try select(name, reply)
-        if RoleName.isValid(name) { throw needOfNode(inPlaceOf: name, nodes) }
+        if parts.nodes[name] == nil, !name.contains(",") { throw needOfNode(inPlaceOf: name, nodes) }
         let isForced = try request.flag("force")
         let keeps = try request.keeps()
         if !isForced, !keeps { try cluster.marks.checkRemoval(of: nodes) }

@@ -1,3 +1,4 @@
+import ClusterFiles
 import ClusterConfig
 import ControlAPI
 import JSON
@@ -5,7 +6,10 @@ import JSON
 /// Finds the nodes that a request names. A role stands for its nodes.
 extension ControlServer {
     func findNodes(_ name: String) throws(APIError) -> [Node] {
-        let found = parts.nodes[name].map { [$0] } ?? parts.nodes.members(ofRole: name)
+        var found = parts.nodes[name].map { [$0] } ?? parts.nodes.members(ofRole: name)
+        if found.isEmpty, NodeLabels.canBeLabel(name) {
+            found = parts.nodes.aliases.nodes(named: name.lowercased()).compactMap { parts.nodes[number: $0] }
+        }
         guard found.isEmpty else { return found }
         throw parts.plan.roleNames.contains(name)
             ? APIError(.nodeNotFound, "the role \(name) has no nodes") : .noNode(name)

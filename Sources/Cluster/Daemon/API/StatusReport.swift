@@ -47,7 +47,7 @@ final class StatusReport {
     func of(_ node: Node, done: @escaping (NodeStatus) -> Void) {
         whenMeasured { [self] in
             platform.measureMemory(of: [node])
-            var status = status(of: node)
+            var status = status(of: node, NodeLabels(parts.nodes.aliases))
             status.traffic = traffic(of: node)
             done(status)
         }
@@ -91,8 +91,9 @@ final class StatusReport {
         }
     }
 
-    private func status(of node: Node) -> NodeStatus {
+    private func status(of node: Node, _ labels: NodeLabels) -> NodeStatus {
         var status = node.status()
+        if node.role != nil { status.label = labels.label(of: node.name) }
         let admission = parts.nodes.admission
         if let reason = admission.reasonToWait(of: node) {
             status.reason = reason
@@ -104,6 +105,7 @@ final class StatusReport {
     private func status(since sync: Int) -> ClusterStatus {
         platform.measureMemory(of: nodes)
         parts.mesh.refresh()
+        let labels = NodeLabels(parts.nodes.aliases)
         var status = ClusterStatus(
             name: parts.plan.name,
             directory: parts.layout.directory,
@@ -113,7 +115,7 @@ final class StatusReport {
                 uptimeSeconds: (parts.loop.now - startedAt).seconds
             ),
             mesh: parts.mesh.progress(during: hooks.running).mesh,
-            nodes: nodes.map(status)
+            nodes: nodes.map { self.status(of: $0, labels) }
         )
         status.roles = parts.plan.roles.compactMap { role in
             role.name.map { ClusterStatus.Role($0, after: role.after, isJob: role.isJob) }
@@ -125,7 +127,11 @@ final class StatusReport {
         // In a partial mesh, other links may have replaced the lost ones.
         let formation = parts.mesh.current.formation
         if !formation.isPartial || !formation.isFormed { status.notes += network.notesOnLostLinks }
-        status.notes += hooks.notes + [noteOnOldWorkers ?? noteOnUnguardedWorkers, noteOnHostNames].compactMap(\.self)
+        status.notes +=
+            hooks.notes
+            + [parts.mesh.current.noteOnSplit, noteOnOldWorkers ?? noteOnUnguardedWorkers, noteOnHostNames].compactMap(
+                \.self
+            )
         if parts.plan.hooks.build != nil, let failure = BuildResult.failure(in: parts.layout) {
             status.notes.append(
                 "the latest build has failed (\(failure)), so the nodes may run older code. "

@@ -199,7 +199,7 @@ final class Comparer {
     ///
     /// - Parameters:
     ///   - withNodes: false to compare only the settings.
-    ///   - withLists: whether to find the files that list earlier members.
+    ///   - withLists: whether to find the files and keys that list earlier members.
     @discardableResult
     func compareAll(
         in shell: [String: String]? = nil,
@@ -266,7 +266,7 @@ final class Comparer {
             changed: ledger[node.number].renewal.reasons,
             kept: drift.files.kept,
             oldLists: withLists && !node.isJob && !node.planned.traits.discoversPeers
-                ? lacking.files.rendered.incidental.map(\.path) : []
+                ? keysWithOldLists(of: node) + lacking.files.rendered.incidental.map(\.path) : []
         )
         compared.isJob = node.planned.isJob
         compared.keepsData = node.keepsData
@@ -281,6 +281,18 @@ final class Comparer {
             }
         }
         return compared
+    }
+
+    /// Returns `command` and the variables of a running node, as far as their lists have other members by now. A cluster
+    /// with hooks for joining tells its nodes through those.
+    private func keysWithOldLists(of node: Node) -> [String] {
+        guard keepsProcess(node), let start = node.started, let members = start.members,
+            [.adding, .added].allSatisfy({ node.planned.hooks.commands[$0] == nil }),
+            members != NodeRoster(nodes.planned),
+            let old = try? start.settings.filled(among: members.nodes(in: start.configuration.plan)),
+            let new = try? start.settings.filled(among: NodeRoster(nodes.planned).nodes(in: start.configuration.plan))
+        else { return [] }
+        return new.keys(needingRestartAfter: old)
     }
 
     private func keepsProcess(_ node: Node) -> Bool { nodes.activity(of: node) == .running }

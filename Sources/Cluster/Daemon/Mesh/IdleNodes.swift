@@ -9,7 +9,7 @@ struct IdleNodes {
     /// A program that has lost its link to a fault backs off before it dials again.
     private static let timeoutAfterFaults: Duration = .seconds(10)
 
-    /// When to call ``advance(_:to:isComplete:hasFaults:)`` although nothing has changed.
+    /// When to call ``advance(_:to:isComplete:hasFaults:required:)`` although nothing has changed.
     private(set) var deadline: Instant?
     /// The nodes that have stayed apart while all nodes were ready. A later restart does not wait for them again.
     private var lasting: Set<String> = []
@@ -36,12 +36,21 @@ struct IdleNodes {
 
     mutating func forget(_ name: String) { lasting.remove(name) }
 
-    /// - Parameter isComplete: whether all members are ready.
-    mutating func advance(_ formation: inout ClusterFormation, to now: Instant, isComplete: Bool, hasFaults: Bool) {
+    /// - Parameters:
+    ///   - isComplete: whether all members are ready.
+    ///   - required: the nodes that are never excused.
+    mutating func advance(
+        _ formation: inout ClusterFormation,
+        to now: Instant,
+        isComplete: Bool,
+        hasFaults: Bool,
+        required: Set<String> = []
+    ) {
         if exchange(&readyCount, with: formation.readyCount) != formation.readyCount {
             (deadline, mostLinks, hasHadFaults) = (nil, 0, false)
             if !hasFaults { excused = lasting }
         }
+        excused.subtract(required)
         formation.excuse(excused)
         guard !hasFaults, formation.links < formation.linksExpected else {
             hasHadFaults = hasFaults
@@ -54,7 +63,7 @@ struct IdleNodes {
         }
         mostLinks = max(mostLinks, formation.links)
         guard let end = deadline, end <= now else { return }
-        excused.formUnion(formation.outsiders)
+        excused.formUnion(formation.outsiders.subtracting(required))
         if isComplete, !hasHadFaults { lasting.formUnion(excused) }
         formation.excuse(excused)
         (deadline, hasHadFaults, hasHadCrash) = (nil, false, false)

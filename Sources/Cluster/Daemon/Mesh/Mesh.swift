@@ -5,6 +5,7 @@ import Supervision
 
 // Mesh decides whether the nodes have all expected links and the same transactions. It only computes; MeshWatch passes in
 // the time and the links. The links come from the wire process if one runs, and otherwise from KernelLinks.
+// CrashSplit finds the nodes that a crash has left apart.
 // With several roles, IdleNodes lets the mesh count as formed although some nodes have no links. Introductions gives an
 // isolated built-in node the address of a running member.
 
@@ -12,10 +13,14 @@ import Supervision
 ///
 /// With `mesh: {links: auto}`, every node should at first be linked to every other. Some programs make fewer links, for
 /// example in a star. If the links connect all nodes and have not changed for a while, the mesh counts as complete. But once
-/// all possible links have existed, all are expected again, until there are more nodes.
+/// all possible links have existed, those that a fault or an exit has ended are expected back, until there are more nodes.
+/// A link that a program has closed by itself is not expected back, nor is one that has only carried single requests.
 struct Mesh {
     /// How long the links have to stay the same, and how long ready programs may take to make their first one.
     private static let timeout: Duration = .seconds(2)
+
+    /// A connection may close this long before the daemon learns that its process has exited.
+    static let exitDelay: Duration = .seconds(1)
 
     private var policy: MeshPolicy
     private var expected: MeshPolicy.Links
@@ -44,6 +49,14 @@ struct Mesh {
     private var linkedCompletely = 0
     private var settleAt: Instant?
     private var quietAt: Instant?
+    private var settings: [String: NodeSettings] = [:]
+    private var split = CrashSplit()
+    /// Whether a node or the wire has stopped, or a fault has cut a link, since the mesh was last full.
+    var isDisturbed = false
+    /// Whether some nodes connect only for single requests.
+    var hasShortLinks = false
+    /// When a program has closed the first link of a full mesh.
+    private var thinnedAt: Instant?
 
     init(_ plan: ClusterPlan) {
         policy = plan.mesh
@@ -78,6 +91,7 @@ struct Mesh {
             reaches[node.name] = nil
             return formation.nodeRemoved(node.name)
         }
+        if isObserved { settings[node.name] = node }
         let reach: NodeReach = !node.place.canBeDialled ? .dialsOnly : node.usesWebSocket ? .webSocket : .http
         if reaches.updateValue(reach, forKey: node.name) != reach { formation.nodeRemoved(node.name) }
         formation.nodeAdded(node.name, reach: reach, isNative: !isObserved)
@@ -86,6 +100,7 @@ struct Mesh {
     mutating func remove(_ name: String) {
         update(name, state: .stopped)
         reaches[name] = nil
+        settings[name] = nil
         idle?.forget(name)
         formation.nodeRemoved(name)
     }
@@ -93,16 +108,22 @@ struct Mesh {
     mutating func update(_ name: String, state: NodeState) {
         linksCut = nil
         if state.isMeantToRun { meantToRun.insert(name) } else { meantToRun.remove(name) }
+        if state != .ready, reaches[name] != nil { isDisturbed = true }
         formation.readinessChanged(name, isReady: state == .ready)
     }
 
-    mutating func processEnded(of name: String, hasCrashed: Bool) {
+    mutating func processEnded(of name: String, hasCrashed: Bool, at now: Instant) {
+        // Programs that connect for each request have nothing to dial again.
+        if hasCrashed, !hasShortLinks, let node = settings[name] {
+            split.crashed(node, neighbours: formation.peers(of: name), among: settings, at: now)
+        }
         formation.processEnded(name)
         if hasCrashed, reaches[name] != nil { idle?.crashed(name) }
     }
 
-    mutating func observed(from: String, to: String, isOpen: Bool) {
+    mutating func observed(from: String, to: String, isOpen: Bool, at now: Instant) {
         hasHadLinks = true
+        if !isOpen { split.linkClosed(NodePair(from, to), at: now) }
         if isOpen { formation.linkOpened(from: from, to: to) } else { formation.linkClosed(from: from, to: to) }
     }
 
@@ -111,6 +132,8 @@ struct Mesh {
         hasHadLinks = hasHadLinks || links.values.contains { !$0.isEmpty }
         for (node, peers) in links { formation.peersReported(by: node, peers) }
     }
+
+    var noteOnSplit: String? { faults.isEmpty && expected != .none ? split.note(on: formation) : nil }
 
     /// Begins the wait for the first link, if nodes are ready that could make one.
     mutating func awaitFirstLink(from now: Instant) {
@@ -124,9 +147,25 @@ struct Mesh {
             isQuiet = true
         }
         let isComplete = formation.readyCount == reaches.count
-        idle?.advance(&formation, to: now, isComplete: isComplete, hasFaults: !faults.isEmpty)
+        split.advance(formation, meantToRun: meantToRun)
+        idle?.advance(
+            &formation,
+            to: now,
+            isComplete: isComplete,
+            hasFaults: !faults.isEmpty,
+            required: split.requiredNodes
+        )
         guard expected == .auto, policy.topology == .full else { return }
         let before = exchange(&seen, with: (formation.links, formation.readyCount))
+        if countLinksCut() > 0 { isDisturbed = true }
+        if seen.links < before.links, !formation.isPartial, !isDisturbed, faults.isEmpty || hasShortLinks {
+            formation.isPartial = true
+            thinnedAt = now
+        }
+        // If a node turns out to have exited, its exit has closed the links, and they are expected back.
+        if isDisturbed, let time = thinnedAt.take(), now - time < Self.exitDelay { formation.isPartial = false }
+        if hasShortLinks { linkedCompletely = 0 }
+        if isFull, countLinksCut() == 0 { isDisturbed = false }
         if seen != before {
             // Programs that gossip in datagrams pick their partners at random, and find new ones for a long time.
             let keepsGrowing = hasDatagrams && seen.ready == before.ready && seen.links > before.links
@@ -138,11 +177,14 @@ struct Mesh {
         if faults.isEmpty, formation.isConnected { formation.isPartial = true }
     }
 
+    /// The shape counts only when all nodes are ready: the first two or three are often fully linked even in a sparse mesh.
+    private var isFull: Bool {
+        seen.ready > 2 && seen.ready == meantToRun.count && seen.links == formation.pairsExpected
+    }
+
     private mutating func reconsider(settlingAt end: Instant) {
         settleAt = nil
-        // Judge the shape only when all nodes are ready: the first two or three are often fully linked even in a sparse
-        // mesh.
-        if seen.ready > 2, seen.ready == meantToRun.count, seen.links == formation.pairsExpected {
+        if isFull {
             linkedCompletely = seen.ready
             formation.isPartial = false
         } else if seen.links > 0, seen.ready > linkedCompletely, !formation.isPartial {

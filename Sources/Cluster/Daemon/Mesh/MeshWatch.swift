@@ -36,6 +36,7 @@ final class MeshWatch {
     /// Called at the end of each turn in which anything has changed.
     func advance() {
         if isFrozen { return }
+        current.hasShortLinks = network.hasShortLinks
         current.advance(to: waiters.loop.now, hasDatagrams: network.hasDatagrams)
         timer.set(to: current.deadline)
         introductions.advance()

@@ -54,6 +54,8 @@ final class Node {
         /// Nil for a process that had ended before this daemon came.
         var time: Timestamp?
         var isOfEarlierDaemon = true
+        /// The nodes that the lists in its command and variables were made of; nil if cluster.yaml has no lists.
+        var members: NodeRoster?
     }
 
     private static let healthGrain: Duration = .milliseconds(100)
@@ -320,6 +322,12 @@ final class Node {
         )
         started = Start(settings: settings, configuration: configuration, inputs: record, time: .now())
         started?.isOfEarlierDaemon = false
+        noteMembers()
+    }
+
+    func noteMembers() {
+        let members = settings.lists.isEmpty ? nil : NodeRoster(services.allNodes().map(\.planned))
+        started?.members = members
     }
 
     private func refitInputs(to job: NodeSettings, from configuration: Configuration) {

@@ -44,6 +44,11 @@ final class NodeRegistry {
         all.filter { $0 === node || !admission.holdsBack($0) }.map(\.planned)
     }
 
+    /// The further names of the nodes that have a role.
+    var aliases: [Int: NodeAliases] {
+        Dictionary(uniqueKeysWithValues: all.filter { $0.role != nil }.map { ($0.number, $0.aliases) })
+    }
+
     @discardableResult
     func add(_ stored: StoredNode, from configuration: Configuration, past: LifecycleRecord = LifecycleRecord()) -> Node
     {

@@ -91,6 +91,7 @@ final class Adding {
         let decision = try decide(request, updates: updates)
         let changes = decision.changes
         let starting = nodes.all.filter { changes.starts($0.number) }
+        let earlier = nodes.all.first?.started?.configuration.plan
         let new = try create(changes, from: decision.configuration)
         try prepare(starting, besides: new, decision, updates: updates)
         let notes = announce(decision)
@@ -103,7 +104,15 @@ final class Adding {
             takenBack: changes.create.filter { if case .kept = $0.source { true } else { false } }.map(\.settings.name),
             restarted: changes.restart.sorted().map(NodeName.name)
         )
-        answer.notes = notes
+        let plan = decision.configuration.plan
+        answer.notes = notes + (earlier.map { GrowthNotes.onOrder(in: plan, after: $0) } ?? [])
+        answer.notes += GrowthNotes.onTwins(new.map(\.planned), among: nodes.planned, in: plan) { one, other in
+            // `.env` and the known peers differ between any two nodes.
+            let files = [one, other].map { InstalledFiles(in: layout.nodePath($0.name)).files }
+            return files[0].allSatisfy {
+                $0 == NodeTemplate.settingsFile || $0 == "known-peers.json" || files[1][$0]?.content == $1.content
+            }
+        }
         return answer
     }
 

@@ -93,8 +93,10 @@ struct Reconciler {
 
     private var clones: Set<Int> { numbers { if case .clone = $0 { true } else { false } } }
 
+    private var growingRole: RolePlan? { plan.growingRole(among: nodes.map(\.settings.role?.name)) }
+
     private func role(named name: String?) throws(APIError) -> RolePlan {
-        if let role = plan.role(named: name) ?? (name == nil && plan.roles.count == 1 ? plan.roles[0] : nil) {
+        if let role = plan.role(named: name) ?? (name == nil ? growingRole : nil) {
             return role
         }
         guard let name else { throw needOfRole("say which role to add") }
@@ -106,7 +108,13 @@ struct Reconciler {
 
     private func needOfRole(_ problem: String, orElse other: String = "") -> APIError {
         let roles = "the cluster has the roles \(ReadableText.list(plan.roleNames))"
-        let advice = Advice.add(plan.largestRole).offered("Add a node with, for example")
+        // The example must not be a role whose next published port belongs to another role.
+        let example = ([plan.largestRole] + plan.memberRoles.reversed()).first {
+            (try? additions(for: AddNodes(.more(1), role: $0.name))) != nil
+        }
+        let advice =
+            example.map { Advice.add($0).offered("Add a node with, for example") }
+            ?? "Each role needs free ports for a further node"
         return APIError(.badRequest, "\(roles); \(problem)\n\(advice)\(other)")
     }
 
@@ -117,11 +125,16 @@ struct Reconciler {
         }
         var seats: [Seat] = []
         if case .upTo(let wanted) = amount {
-            guard totals.count == 1 else {
+            guard let growing = growingRole else {
+                let sizes = [
+                    nodes.count, nodes.count { !$0.settings.isJob }, plan.nodes,
+                    plan.memberRoles.reduce(0) { $0 + $1.nodes },
+                ]
+                if sizes.contains(wanted) { return try missing(for: .configured) }
                 let other = "\nOr set `nodes` of each role in cluster.yaml, and type: supervisor up"
                 throw needOfRole("one count does not say how many nodes each gets", orElse: other)
             }
-            totals = [wanted]
+            totals = plan.allRoles.map { $0.name == growing.name ? plan.share(of: $0, in: wanted) : $0.nodes }
         } else {
             let own = clones.union(nodes.isEmpty ? [plan.original].compactMap(\.self) : [])
             for (role, total) in zip(plan.allRoles, totals) where total != nil && !(role.isJob && total == 0) {

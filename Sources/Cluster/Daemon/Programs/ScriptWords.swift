@@ -29,10 +29,7 @@ struct ScriptWords {
 
     init(_ script: String) {
         for line in script.split(whereSeparator: \.isNewline) where line.first(where: { !$0.isWhitespace }) != "#" {
-            for rest in line.split(separator: "$", omittingEmptySubsequences: false).dropFirst() {
-                let name = rest.drop { $0 == "{" }.prefix { $0 == "_" || $0.isLetter || $0.isNumber }
-                if !name.isEmpty { variables.insert(String(name)) }
-            }
+            variables.formUnion(ShellLexer.Dialect.anyShell.references(in: String(line)).map(\.name))
             let (outer, inner) = Self.separateSubstitutions(in: line)
             for part in (outer + ";" + inner).split(whereSeparator: { ";&|()`".contains($0) }) {
                 append(Self.withoutOutputs(part.split(whereSeparator: \.isWhitespace).map(String.init)))

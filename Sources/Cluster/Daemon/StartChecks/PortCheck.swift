@@ -149,7 +149,7 @@ struct PortCheck {
     private func taken(_ port: UInt16, _ node: NodeSettings, _ how: String, remedy: String? = nil) -> APIError {
         let place = loopback.hosts == nil ? "" : " on all addresses"
         let isOwn = node.usualPort != nil && node.port == port
-        let key = isOwn ? "overrides.\(node.name).port" : loopback.hosts == nil ? "base_port" : "port"
+        let key = isOwn ? node.portKey : loopback.hosts == nil ? "base_port" : "port"
         return APIError(
             .portInUse,
             "port \(port) \(how)\(place), and \(node.name) needs it; \(remedy ?? "end that process"), or set another "

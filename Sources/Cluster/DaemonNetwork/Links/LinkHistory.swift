@@ -59,6 +59,11 @@ struct LinkHistory {
 
     func lingers(_ ends: Ends) -> Bool { lingering[ends] != nil }
 
+    /// Returns the lingering links, except the newest ones, which the exit of a process may have closed.
+    func lingeringLinks(at now: Instant) -> some Sequence<Ends> {
+        lingering.lazy.filter { $1 - now < Self.linger - Self.moment }.map(\.key)
+    }
+
     mutating func dialled(_ ends: Ends, now: Instant) { losses[ends]?.dialledAt = now }
 
     mutating func opened(_ ends: Ends) { losses[ends] = nil }

@@ -30,7 +30,7 @@ final class RelayedLinks {
     private var uplinkDrops: [String: Int] = [:]
     private var downlinkDrops: [String: Int] = [:]
     private(set) var hasSeenWebSocket = false
-    /// Whether nodes have spoken anything but WebSocket and HTTP, the two protocols that carry transactions.
+    /// Whether nodes have spoken a protocol without transactions. HTTP carries them only with `websocket: false`.
     private(set) var hasSeenOtherProtocol = false
     private var nextID = 1
     private var history = LinkHistory()
@@ -75,7 +75,8 @@ final class RelayedLinks {
 
     func speaks(_ id: Int, _ form: StreamProtocol) {
         connections[id]?.form = form
-        if form == .webSocket { hasSeenWebSocket = true } else if form != .http { hasSeenOtherProtocol = true }
+        let mayGossip = form == .http && !hasSeenOtherProtocol && endpoints.all.contains { !$0.settings.usesWebSocket }
+        if form == .webSocket { hasSeenWebSocket = true } else if !mayGossip { hasSeenOtherProtocol = true }
     }
 
     func closed(_ id: Int, by cause: LinkHistory.Cause? = nil) {
@@ -92,6 +93,9 @@ final class RelayedLinks {
         for id in connections.keys { closed(id, by: .exitOfWire) }
         endDatagrams { _ in true }
     }
+
+    /// Whether two nodes count as linked only because of a recent request, whose connection has closed.
+    var hasShortLinks: Bool { history.lingeringLinks(at: loop.now).contains { !isOpen($0) && !isOpen($0.reversed) } }
 
     // MARK: Datagrams
 

@@ -208,9 +208,16 @@ extension ClusterFormation {
     var componentCount: Int { countComponents(withExcused: true) }
 
     /// The ready nodes outside the largest component, or of several such, outside that with the oldest node.
-    package var outsiders: Set<String> {
+    package var outsiders: Set<String> { outsiders(among: nil) }
+
+    package func contains(_ name: String) -> Bool { ordinals[name] != nil }
+
+    /// Returns the ``outsiders`` if only these nodes count. The other nodes may still connect them.
+    package func outsiders(among names: Set<String>?) -> Set<String> {
         var components: [Int: [Member]] = [:]
-        _ = countComponents(withExcused: true) { components[$1, default: []].append($0) }
+        _ = countComponents(withExcused: true) {
+            if names?.contains($0.name) != false { components[$1, default: []].append($0) }
+        }
         let ranked = components.values.sorted(on: { (-$0.count, $0.map(\.ordinal).min() ?? 0) }, by: <)
         return Set(ranked.dropFirst().joined().map(\.name))
     }

@@ -103,7 +103,12 @@ extension Failure {
     }
 
     package static func noCluster(in directory: String) -> Failure {
-        Failure(.noCluster, "no cluster is running in \(directory)", advice: "Start one with: supervisor up 3")
+        let count = (try? Layout(directory: directory).loadPlan())?.roles.isEmpty == false ? "" : " 3"
+        return Failure(
+            .noCluster,
+            "no cluster is running in \(directory)",
+            advice: "Start one with: supervisor up\(count)"
+        )
     }
 
     /// Tells from the files that a daemon has left why none answers: it was killed, it kept the nodes' data, or there was none.

@@ -2,7 +2,7 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 
-/// Lets the name of a role stand for its nodes. The state file has the roles, so this needs no daemon.
+/// Lets a role or a label stand for its nodes. The state file has both, so this needs no daemon.
 extension Invocation {
     private static let separators: Set<Character> = [",", " ", "|", "/"]
 
@@ -17,19 +17,24 @@ extension Invocation {
         }
     }
 
-    /// Returns the nodes of each role that these texts name. Without roles in the cluster, any word is left to the caller.
+    /// Returns the nodes of each role or label that these texts name. Without roles in the cluster, any word is left to the caller.
     ///
     /// - Throws: if a word is neither a node nor a role with nodes.
     package func roles(in texts: [String]) throws(Failure) -> [String: [String]] {
         let words = texts.flatMap { $0.split(whereSeparator: Self.separators.contains) }.map(String.init).filter(
-            RoleName.isValid
+            NodeLabels.canBeLabel
         )
         // The verb itself reports a cluster that cannot be found or read.
         guard !words.isEmpty, let layout = try? layout() else { return [:] }
-        let nodes = (try? StateFile.load(layout))?.nodes ?? []
+        let record = try? StateFile.load(layout)
+        let nodes = record?.nodes ?? []
+        let aliases = record?.aliases.filter { $1.role != nil } ?? [:]
         var roles: [String: [String]] = [:]
         for word in words {
             roles[word] = nodes.filter { $0.role?.name == word }.map(\.name)
+            if roles[word] == [], word != NodeName.client {
+                roles[word] = aliases.nodes(named: word.lowercased()).map(NodeName.name)
+            }
             guard roles[word] == [] else { continue }
             let plan = try? layout.loadPlan()
             let configured = plan?.roleNames ?? []
@@ -40,7 +45,9 @@ extension Invocation {
                 continue
             }
             guard let role = plan?.role(named: word) else {
-                throw .usage("\"\(word)\" is neither a node nor a role" + NearestName.advice(word, in: known), of: verb)
+                let labels = NodeLabels(aliases)
+                let names = (known + nodes.map { labels.label(of: $0.name) }).distinct
+                throw .usage("\"\(word)\" is neither a node nor a role" + NearestName.advice(word, in: names), of: verb)
             }
             if nodes.isEmpty { throw .noCluster(in: layout.directory) }
             if layout.runningDaemon == nil { throw .noDaemon(layout) }
@@ -59,7 +66,10 @@ extension Invocation {
     package func node(named text: String) throws(Failure) -> String {
         guard let nodes = try roles(in: [text])[text] else { return try NodeSelection.name(text, of: verb) }
         guard nodes.count == 1 else {
-            throw .usage("\(text) is the role of \(NodeName.text(of: nodes)); name one of them", of: verb)
+            throw .usage(
+                "\(text) is the role of \(console.labelled(NodeName.text(of: nodes))); name one of them",
+                of: verb
+            )
         }
         return nodes[0]
     }

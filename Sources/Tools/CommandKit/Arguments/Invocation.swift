@@ -4,10 +4,10 @@ import ClusterFiles
 import Posix
 
 /// A verb with its arguments.
-package struct Invocation: Sendable {
+package struct Invocation {
     package let verb: Verb
     package let arguments: ParsedArguments
-    package let console: Console
+    package var console: Console
     /// When the whole command times out; nil without `--timeout`.
     package var deadline: Instant?
     /// The directory of the temporary cluster, if a command of `run` has started this process.

@@ -11,6 +11,7 @@ import Supervision
 //                      failed
 //     Shortfall        explains a timeout: nodes that are not ready, missing links, differing pools
 //     CrashDiagnosis   explains failed nodes, and reports once a crash that most of them share
+//     CrashLoops       delays the verdict on nodes that have crashed after they were ready
 //     FormedCluster    the result, which prints the status
 
 /// Waits until the mesh has formed, and shows the progress.
@@ -43,10 +44,11 @@ package struct Formation {
         until deadline: Instant
     ) throws(Failure) -> FormedCluster {
         var progress = progress
+        progress.crashLoops.nodes = added.map(Set.init)
         var line = LiveLine(console)
         var isLate = false
         defer { line.clear() }
-        while !isLate {
+        while !isLate, !progress.crashLoops.isHopeless {
             if progress.mayBeCutApart || !progress.isSettled && progress.isLost {
                 isLate = try !take(
                     next: &progress,
@@ -55,6 +57,8 @@ package struct Formation {
                 )
             } else if !progress.isSettled {
                 isLate = try !take(next: &progress, &line, until: deadline)
+            } else if progress.failures.isEmpty, MonotonicClock.now() < min(deadline, progress.crashLoops.stableAt) {
+                _ = try take(next: &progress, &line, until: min(deadline, progress.crashLoops.stableAt))
             } else {
                 let stableAt = min(deadline, MonotonicClock.now() + Self.minStableUptime)
                 guard progress.mayFailFurther, try take(next: &progress, &line, until: stableAt) else { break }
@@ -62,6 +66,7 @@ package struct Formation {
             line.draw(progress.text)
         }
         line.clear()
+        let unstable = progress.crashLoops.unstable(at: MonotonicClock.now())
         let document = try client.statusDocument()
         let cluster = try FormedCluster(document: document, duration: MonotonicClock.now() - start)
         let isLost = progress.isLost
@@ -80,6 +85,7 @@ package struct Formation {
             throw (progress.mayBeCutApart ? shortfall.failedNodes : nil) ?? shortfall.timeout()
         }
         if !progress.failures.isEmpty { throw failure(progress.failures, added, cluster.status) }
+        if !unstable.isEmpty { throw failure(unstable: unstable, cluster.status) }
         if let failure = failure(halted: halted, added, cluster.status) { throw failure }
         if let node = cluster.status.nodes.first(where: { !$0.waitsFor.isEmpty && added?.contains($0.name) ?? true }) {
             let awaited = cluster.status.nodes.filter { node.waitsFor.contains($0.name) }
@@ -90,6 +96,19 @@ package struct Formation {
             throw Failure(.failed, node.stateText, advice: advice)
         }
         return cluster
+    }
+
+    /// Reports the nodes that keep crashing, although their restarts have not reached `restart.limit`.
+    private func failure(unstable reasons: [String: String], _ status: ClusterStatus) -> Failure {
+        let names = reasons.keys.sorted(by: NodePair.isBefore)
+        let lines = names.compactMap { reasons[$0] }.distinct.map { reason in
+            "\(NodeName.text(of: names.filter { reasons[$0] == reason })) \(reason)"
+        }
+        return Failure(
+            names.count < status.members.count ? .someOnly : .failed,
+            lines.joined(separator: "\n"),
+            advice: "Find out why with: supervisor logs \(names[0])"
+        )
     }
 
     /// Reports the nodes that were stopped, paused or removed during the wait; nil if there are none.
@@ -118,7 +137,10 @@ package struct Formation {
         }
         guard let more = try events.drain() else { throw .noDaemon(client.layout) }
         news += more
-        for event in news { progress.take(event) }
+        for event in news {
+            progress.take(event)
+            progress.crashLoops.take(event, at: MonotonicClock.now())
+        }
         if news.contains(where: \.isNews) { line.clear() }
         console.noteNews(in: news)
         return true
@@ -174,7 +196,12 @@ package struct FormedCluster {
             if let note = status.noteOnCatchingUp { console.note(note) }
             return try console.write(document + [UInt8(ascii: "\n")])
         }
-        try console.print(StatusTable(status, console).text)
+        var table = StatusTable(status, console)
+        // `tell` gives the verdict. The table repeats it only for scripts that look for "formed and converged".
+        table.showsSummary = console.isQuiet || status.hasPools && !console.isScreen
+        // The last exit of a node that is up again is history, which `status` still shows.
+        table.explainedElsewhere = Set(status.nodes.filter { $0.state == .ready || $0.isDone }.map(\.name))
+        try console.print(table.text)
         tell(invocation)
     }
 
@@ -229,6 +256,7 @@ package struct FormationProgress: Equatable, Sendable {
     private var isGoingDown = false
     /// The failed nodes that the command does not try again, such as a job that runs only on request.
     package var excused: Set<String> = []
+    var crashLoops = CrashLoops()
     /// The message about a failed hook.
     private(set) var hookFailure: String?
 

@@ -41,7 +41,7 @@ package struct Shortfall {
     package func lines(includingPools: Bool) -> [String] {
         var lines = status.nodes.filter { $0.state != .ready && !$0.isDone }.map(\.stateText)
         for node in crashedWithoutLinks {
-            lines.append("\(node.nameWithRole) has crashed: \(node.lastExit?.explanation?.summary ?? "see its log")")
+            lines.append("\(node.name) has crashed: \(node.lastExit?.explanation?.summary ?? "see its log")")
         }
         lines += status.mesh.degree == nil && !status.mesh.isSparse ? missingLinks : separateParts
         if let hook = status.mesh.hook { lines.append("the hook `\(hook)` is still running") }

@@ -1,9 +1,10 @@
+import ClusterFiles
 import Basics
 import JSON
 import Posix
 
 /// The output of a command: results go to standard output, everything else to standard error.
-package struct Console: Sendable {
+package struct Console {
     /// The colours of standard output.
     package let style: Style
     /// The colours of standard error.
@@ -15,6 +16,8 @@ package struct Console: Sendable {
     package let isInteractive: Bool
     /// Whether standard output is a terminal that can redraw its window.
     package let isScreen: Bool
+    /// The names for the nodes in notes and errors; nil unless the command is about one running or kept cluster.
+    package var labels: RecordedLabels?
 
     package init(environment: [String: String], arguments: ParsedArguments) {
         let isPlain = environment["TERM"] == "dumb"
@@ -53,7 +56,7 @@ package struct Console: Sendable {
 
     /// Writes a line for people to standard error, unless the command is quiet.
     package func note(_ text: String) {
-        if !isQuiet { say(ReadableText.harmless(text) + "\n") }
+        if !isQuiet { say(ReadableText.harmless(labelled(text)) + "\n") }
     }
 
     /// Warns people against quoting the times of an unoptimised executable. Prints nothing in a release build.
@@ -66,7 +69,14 @@ package struct Console: Sendable {
     package func report(_ failure: Failure) {
         if failure == .silent(failure.exitCode) { return }
         let text = [failure.message, failure.advice].compactMap(\.self).joined(separator: "\n")
-        say(noteStyle(.bad, "supervisor:") + " " + ReadableText.harmless(text) + "\n")
+        // In an error about the command line or cluster.yaml, node-N is an example or a key.
+        let shown = [.usage, .configuration].contains(failure.exitCode) ? text : labelled(text)
+        say(noteStyle(.bad, "supervisor:") + " " + ReadableText.harmless(shown) + "\n")
+    }
+
+    /// Returns a text with the user's names in place of node-N.
+    package func labelled(_ text: String) -> String {
+        text[...].has("node-") ? labels?.read().applied(to: text) ?? text : text
     }
 
     /// Writes to standard error as it is.

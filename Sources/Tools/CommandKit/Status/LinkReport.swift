@@ -1,3 +1,4 @@
+import ClusterFiles
 import ClusterConfig
 import ControlAPI
 
@@ -9,7 +10,12 @@ package struct LinkReport {
     /// - Parameters:
     ///   - pairs: the links to report, each in the direction in which to name its nodes.
     ///   - count: the number of nodes in the cluster.
-    package init(_ faults: Faults, _ pairs: some Sequence<(String, String)>, among count: Int) {
+    package init(
+        _ faults: Faults,
+        _ pairs: some Sequence<(String, String)>,
+        among count: Int,
+        _ labels: NodeLabels = NodeLabels()
+    ) {
         let links = Self.links(faults, pairs)
         let isEveryLink = links.reduce(0) { $0 + $1.others.count } == count * (count - 1) / 2
         if isEveryLink, links.count > 1, let remark = links.first?.remark, remark.direction == .both,
@@ -19,7 +25,7 @@ package struct LinkReport {
         {
             lines = ["all – all: \(remark.text)"]
         } else {
-            lines = links.map { $0.line(among: count) }
+            lines = links.map { labels.applied(toFault: $0.line(among: count)) }
         }
     }
 
@@ -64,10 +70,17 @@ extension ClusterStatus {
     /// The names that can be the ends of a link.
     package var linkEnds: [String] { nodes.map(\.name) + (hasClient ? [NodeName.client] : []) }
 
+    var partitionLine: String? { mesh.faults.partitionLine.map { NodeLabels(self).applied(toFault: $0) } }
+
     /// A line for the partition, and one for like faults of a node's links.
     package var faultLines: [String] {
         let faults = mesh.faults
-        let links = LinkReport(faults, faults.faultyLinks.map { ($0.first, $0.second) }, among: members.count)
-        return (faults.partitionLine.map { [$0] } ?? []) + links.lines
+        let links = LinkReport(
+            faults,
+            faults.faultyLinks.map { ($0.first, $0.second) },
+            among: members.count,
+            NodeLabels(self)
+        )
+        return (partitionLine.map { [$0] } ?? []) + links.lines
     }
 }

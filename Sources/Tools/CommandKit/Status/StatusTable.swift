@@ -1,3 +1,4 @@
+import ClusterFiles
 import Basics
 import ClusterConfig
 import ControlAPI
@@ -13,6 +14,8 @@ package struct StatusTable {
     package var lineLimit: Int?
     /// Whether each named port has a column, and every listener is shown.
     package var showsNamedPorts = false
+    /// Whether the line about the mesh follows the table.
+    var showsSummary = true
     /// The nodes whose last exit needs no explanation below the table.
     package var explainedElsewhere: Set<String> = []
     /// The nodes to list. The line about the mesh counts all.
@@ -23,8 +26,11 @@ package struct StatusTable {
     /// The table of nodes, a line about the mesh, and its faults.
     package var text: String {
         guard !nodes.isEmpty else { return summary }
-        let notes = (status.notes + [status.noteOnIdleNodes].compactMap(\.self)).flatMap(wrapped)
-        let end = [summary] + faults + notes.map { style(.caution, $0) } + explanations
+        let labels = NodeLabels(status)
+        let notes = (status.notes + [status.noteOnIdleNodes].compactMap(\.self)).flatMap {
+            wrapped(labels.applied(to: $0))
+        }
+        let end = (showsSummary ? [summary] : []) + faults + notes.map { style(.caution, $0) } + explanations
         // Two lines are for the headings and the blank line below the nodes.
         let shown = shownNodes(inLines: lineLimit.map { $0 - end.count - 2 })
         let numbers = Set(shown.map(\.number))
@@ -62,7 +68,8 @@ package struct StatusTable {
         let names = showsNamedPorts ? Self.portNames(of: nodes) : []
         var table = Table(
             [
-                ("NODE", .left), ("ROLE", .left), ("ID", .left), ("STATE", .left), ("PID", .right), ("HOST", .left),
+                ("NODE", .left), ("NAME", .left), ("ROLE", .left), ("ID", .left), ("STATE", .left), ("PID", .right),
+                ("HOST", .left),
                 ("PORT", .right),
             ]
                 + names.map { ($0.uppercased(), .right) } + Self.networkColumns + [
@@ -74,7 +81,11 @@ package struct StatusTable {
         // The table leaves out a column without any text.
         let showsSockets = showsNamedPorts || nodes.contains(where: \.hasUndeclaredSockets)
         let ids = ShortIDs(status.nodes.compactMap(\.printedID))
-        for node in nodes { table.append(row(of: node, ids, ports: names, showsSockets: showsSockets)) }
+        let labels = NodeLabels(status)
+        let showsRoles = nodes.contains { $0.label?.hasPrefix($0.role ?? "") != true }
+        for node in nodes {
+            table.append(row(of: node, ids, labels, ports: names, showsSockets: showsSockets, showsRoles: showsRoles))
+        }
         let dispensable =
             ["MEMORY", "UPTIME", "PID", "PORT", "DOWNLINK", "UPLINK", "TRANSACTIONS"]
             + (showsNamedPorts ? [] : ["LISTENS"])
@@ -86,10 +97,18 @@ package struct StatusTable {
         return nodes.flatMap { $0.ports.sorted(on: \.value).map(\.key) }.distinct
     }
 
-    private func row(of node: NodeStatus, _ ids: ShortIDs, ports: [String], showsSockets: Bool) -> [Table.Cell] {
+    private func row(
+        of node: NodeStatus,
+        _ ids: ShortIDs,
+        _ labels: NodeLabels,
+        ports: [String],
+        showsSockets: Bool,
+        showsRoles: Bool
+    ) -> [Table.Cell] {
         [
-            Table.Cell(node.name, .strong),
-            Table.Cell(node.role ?? ""),
+            Table.Cell(node.name, node.label == nil ? .strong : .faint),
+            Table.Cell(node.label ?? "", .strong),
+            Table.Cell(showsRoles ? node.role ?? "" : ""),
             Table.Cell(node.printedID.map(ids.short) ?? node.protocolID ?? ""),
             Table.Cell(node.stateWord, node.isDone ? .good : node.state.tone),
             Table.Cell(node.pid.map(String.init) ?? "-"),
@@ -103,7 +122,7 @@ package struct StatusTable {
             Table.Cell(String(node.restarts), node.restarts > 0 ? .caution : nil),
             Table.Cell(node.uptimeSeconds.map(ReadableText.duration) ?? "-"),
             Table.Cell(node.memoryBytes.map(ReadableText.byteCount) ?? "-"),
-            Table.Cell(ReadableText.harmless(Self.remarks(on: node).joined(separator: ", "))),
+            Table.Cell(ReadableText.harmless(labels.applied(to: Self.remarks(on: node).joined(separator: ", ")))),
         ]
     }
 
@@ -146,7 +165,7 @@ package struct StatusTable {
 
     /// A line for each fault, except a partition that is in the summary.
     private var faults: [String] {
-        let isInSummary = status.mesh.faults.partitionLine.map { summary.contains($0) } ?? false
+        let isInSummary = status.partitionLine.map { showsSummary && summary.contains($0) } ?? false
         let lines = status.faultLines.dropFirst(isInSummary ? 1 : 0)
         let shown = lines.prefix(lineLimit.map { min($0 / 4, Self.maxFaults) } ?? Self.maxFaults).map {
             "fault: " + style(.caution, $0)
@@ -164,13 +183,19 @@ package struct StatusTable {
         var seen: Set<String> = []
         let distinct = nodes.compactMap(\.lastExit?.explanation).filter { seen.insert($0.summary).inserted }
         return distinct.prefix(min((lineLimit ?? .max) / 8, Self.maxExplanations)).flatMap { explanation in
-            let names = nodes.filter { $0.lastExit?.explanation?.summary == explanation.summary }.map(\.name)
+            let names = nodes.filter { $0.lastExit?.explanation?.summary == explanation.summary }.map {
+                $0.label ?? $0.name
+            }
             return [style(.caution, "last exit of \(ReadableText.few(names)):")] + explanation.lines.map { "    \($0)" }
         }
     }
 
     private var mesh: String {
         let progress = status.progress
+        // The mesh consists of the ready nodes, so it can be formed while others keep crashing.
+        if status.mesh.isFormed, progress.ready < progress.nodes, !status.hasPools {
+            return style(.caution, "\(progress.ready) of \(progress.nodes) nodes ready") + ", \(progress.linksText)"
+        }
         if progress.ready == 1 { return style(.good, progress.readyText) }
         let isUnknown =
             status.mesh.isConverged == nil || progress.isLinkless && status.hasUnknownPools
@@ -183,7 +208,7 @@ package struct StatusTable {
 
     private var state: String {
         guard status.mesh.isFormed else {
-            return style(.caution, status.mesh.faults.partitionLine ?? "not formed")
+            return style(.caution, status.partitionLine ?? "not formed")
         }
         let formed = status.mesh.isSparse ? "connected" : "formed"
         return switch status.hasPools ? status.mesh.isConverged : nil {
@@ -221,7 +246,7 @@ extension ClusterStatus {
     package var noteOnIdleNodes: String? {
         guard mesh.idle > 0, mesh.links > 0, mesh.isFormed, mesh.faults.isEmpty else { return nil }
         let largest = linkedParts.max { $0.count < $1.count } ?? []
-        let idle = nodes.filter { $0.state == .ready && !largest.contains($0.name) }.map(\.nameWithRole)
+        let idle = nodes.filter { $0.state == .ready && !largest.contains($0.name) }.map(\.name)
         if idle.isEmpty { return nil }
         return
             "\(ReadableText.few(idle)) \(idle.count == 1 ? "has" : "have") no link with the other nodes at the moment"

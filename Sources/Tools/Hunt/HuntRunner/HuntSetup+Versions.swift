@@ -49,7 +49,8 @@ extension HuntSetup {
     }
 
     private func command(in typed: String, of role: RolePlan?) throws(Failure) -> [String] {
-        guard !typed.contains(where: \.isNewline), let words = OldVersion.words(in: typed), !words.isEmpty else {
+        guard !typed.contains(where: \.isNewline), let words = ShellLexer.Dialect.shell.words(in: typed), !words.isEmpty
+        else {
             let expected = "one line with matching quotes, such as --from 'python3 ../old.py'"
             throw .usage(
                 "the old command is \"\(ReadableText.onOneLine(typed))\"; expected \(expected)",

@@ -28,7 +28,7 @@ struct TopScreen {
     private let nodes: [NodeStatus]
     private let chosen: NodeStatus?
     private let hasCounts: Bool
-    private let labels: RoleLabels
+    private let labels: NodeLabels
 
     init(_ state: TopState, size: Terminal.Size, style: Style) {
         self.state = state
@@ -134,7 +134,7 @@ struct TopScreen {
 
     private func tableLines(_ style: Style) -> [String] {
         let first: [(String, Table.Alignment)] = [
-            ("NODE", .left), ("ROLE", .left), (heading("STATE", .state), .left), ("PUBLISHED", .left),
+            ("NODE", .left), ("NAME", .left), (heading("STATE", .state), .left), ("PUBLISHED", .left),
         ]
         let figures: [(String, Table.Alignment)] = [
             (heading("PEERS", .peers), .right),
@@ -178,7 +178,7 @@ struct TopScreen {
         let share = state.activity.processorShare(of: node.name)
         let first = [
             Table.Cell(node.name, .strong),
-            Table.Cell(node.role ?? ""),
+            Table.Cell(node.label ?? node.role ?? ""),
             // Wide enough for most states, so that a change moves no column.
             Table.Cell(node.stateWord.leftAligned(in: 8), node.isDone ? .good : node.state.tone),
             Table.Cell(node.publishedText),

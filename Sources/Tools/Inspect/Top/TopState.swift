@@ -77,13 +77,13 @@ struct TopState {
         links.measure(status)
     }
 
-    var labels: RoleLabels { RoleLabels(status) }
+    var labels: NodeLabels { NodeLabels(status) }
 
     /// The nodes that pass the filter, in the chosen order.
     var nodes: [NodeStatus] {
         let shown = status.nodes.filter { node in
             filter.isEmpty || node.name.contains(filter) || node.stateWord.contains(filter)
-                || node.role?.contains(filter) == true
+                || node.role?.contains(filter) == true || node.label?.contains(filter) == true
         }
         if order == .number { return shown }
         return shown.map { (figure: figure(of: $0), node: $0) }

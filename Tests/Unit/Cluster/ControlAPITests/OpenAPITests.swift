@@ -46,6 +46,7 @@ import Testing
         node.problems = ["refuses transactions"]
         node.isJob = true
         node.runsOnRequest = true
+        node.label = "web"
         node.keepsData = true
         node.published = [8004: 8000]
         (node.role, node.index, node.waitsFor) = ("peer", 1, ["node-2"])

@@ -8,8 +8,10 @@ import Testing
 @Suite struct MeshTests {
     private var mesh: Mesh
 
-    init() throws {
-        let plan = try ClusterPlan.parse("worker: {command: [program]}", file: "cluster.yaml", variables: [:])
+    init() throws { try self.init("worker: {command: [program]}") }
+
+    private init(_ text: String) throws {
+        let plan = try ClusterPlan.parse(text, file: "cluster.yaml", variables: [:])
         mesh = Mesh(plan)
         for node in (1...3).map({ plan.node($0) }) {
             mesh.add(node)
@@ -18,8 +20,8 @@ import Testing
     }
 
     private mutating func link(_ a: Int, _ b: Int, isOpen: Bool = true) {
-        mesh.observed(from: "node-\(a)", to: "node-\(b)", isOpen: isOpen)
-        mesh.observed(from: "node-\(b)", to: "node-\(a)", isOpen: isOpen)
+        mesh.observed(from: "node-\(a)", to: "node-\(b)", isOpen: isOpen, at: .origin)
+        mesh.observed(from: "node-\(b)", to: "node-\(a)", isOpen: isOpen, at: .origin)
     }
 
     private mutating func isFormed(atSecond second: Int64) -> Bool {
@@ -38,11 +40,47 @@ import Testing
         #expect([isFormed(atSecond: 0), isFormed(atSecond: 60)] == [false, false])
     }
 
-    @Test mutating func aMeshThatWasFullHasToBeFullAgain() {
+    private mutating func linkAll() {
         for (a, b) in [(1, 2), (1, 3), (2, 3)] { link(a, b) }
-        let wasFormed = isFormed(atSecond: 0)
+        _ = isFormed(atSecond: 0)
+    }
+
+    /// A process closes its connections before the daemon learns of its exit.
+    private mutating func crashAndRestart(_ node: Int, linkedWith peers: [Int]) {
+        for peer in peers { link(node, peer, isOpen: false) }
+        _ = isFormed(atSecond: 0)
+        mesh.processEnded(of: "node-\(node)", hasCrashed: true, at: .origin)
+        mesh.update("node-\(node)", state: .starting)
+        _ = isFormed(atSecond: 0)
+        mesh.update("node-\(node)", state: .ready)
+    }
+
+    @Test mutating func aLinkThatAProgramClosesIsNotMissingWhileTheMeshIsConnected() {
+        linkAll()
         link(2, 3, isOpen: false)
-        #expect([wasFormed, isFormed(atSecond: 1), isFormed(atSecond: 60)] == [true, false, false])
+        let wasFormed = isFormed(atSecond: 1)
+        link(1, 3, isOpen: false)
+        #expect([wasFormed, isFormed(atSecond: 2), isFormed(atSecond: 60)] == [true, false, false])
+    }
+
+    @Test(arguments: [false, true])
+    mutating func aFullMeshOfLastingConnectionsHasToBeFullAgainAfterACrash(hasShortLinks: Bool) {
+        mesh.hasShortLinks = hasShortLinks
+        linkAll()
+        crashAndRestart(3, linkedWith: [1, 2])
+        link(1, 3)
+        #expect([isFormed(atSecond: 1), isFormed(atSecond: 60)] == [false, hasShortLinks])
+    }
+
+    @Test(arguments: [("[]", false), ("[hub]", true)])
+    mutating func aSplitIsReportedAndOnlyClientsMayStayApart(after: String, isAccepted: Bool) throws {
+        let text = "{worker: {command: [program]}, roles: {hub: {}, peer: {nodes: 2, after: \(after)}}}"
+        self = try MeshTests(text)
+        link(2, 1)
+        link(3, 1)
+        crashAndRestart(1, linkedWith: [2, 3])
+        #expect([isFormed(atSecond: 1), isFormed(atSecond: 60)] == [false, isAccepted])
+        #expect(mesh.noteOnSplit?.contains("since node-1 has crashed: node-2 and node-3") == true)
     }
 
     @Test mutating func programsThatMakeNoLinksAreFormedAfterAWhile() {

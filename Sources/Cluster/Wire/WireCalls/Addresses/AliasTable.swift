@@ -18,14 +18,6 @@ package struct AliasTable {
         }
     }
 
-    /// Returns the nodes with a name, which is in lower case. A role called `db-1` hides the first node of a role `db`.
-    func nodes(named name: String) -> [Int] {
-        // A node that does not exist yet has its address already, so a program need not look it up again.
-        if let node = NodeName.number(ofName: name) { return [node] }
-        let exact = byNode.filter { $1.role?.name == name || $1.hostName?.lowercased() == name }
-        return (exact.isEmpty ? byNode.filter { $1.role?.hostNames.contains(name) == true } : exact).keys.sorted()
-    }
-
     /// Returns the names that should lead to a node.
     func names(of node: Int) -> [String] { [NodeName.name(of: node)] + (byNode[node]?.role?.hostNames ?? []) }
 }
@@ -45,7 +37,7 @@ package final class RecordedAliases {
         if let present = try? FileInfo(at: layout.statePath), present != file, let record = try? StateFile.load(layout)
         {
             file = present
-            table.byNode = Dictionary(record.nodes.map { ($0.number, $0.aliases) }) { first, _ in first }
+            table.byNode = record.aliases
         }
         return table
     }

@@ -1,3 +1,4 @@
+import ClusterFiles
 import Basics
 import ClusterConfig
 import Posix
@@ -158,8 +159,8 @@ package struct NameService {
         let ownDomain = hostName?.lowercased()[...].cut(at: ".")?.after
         let domains = Self.searchDomains.union(ownDomain.map { [String($0)] } ?? [])
         let bare = domains.filter { whole.hasSuffix(".\($0)") }.map { String(whole.dropLast($0.count + 1)) }
-        guard let name = ([whole] + bare).first(where: { !aliases.nodes(named: $0).isEmpty }) else { return nil }
-        if let hosts { return query.answer(addresses: aliases.nodes(named: name).map(hosts.address)) }
+        guard let name = ([whole] + bare).first(where: { !aliases.byNode.nodes(named: $0).isEmpty }) else { return nil }
+        if let hosts { return query.answer(addresses: aliases.byNode.nodes(named: name).map(hosts.address)) }
         if NodeName.number(ofName: name) == nil {
             // The remark has to outlast the node, which may crash of the failed look-up.
             let text = "\(asker.map(NodeName.name) ?? "a command") has looked up the host name `\(name)`, but "

@@ -1,3 +1,4 @@
+import ClusterConfig
 import ControlAPI
 import Testing
 
@@ -111,8 +112,10 @@ import Testing
 
     @Test func anOldCommandIsSplitAsByAShell() {
         #expect(
-            OldVersion.words(in: #" sh  -c 'a "b"' c\ d "" "e\"\n""#) == ["sh", "-c", #"a "b""#, "c d", "", #"e"\n"#]
+            ShellLexer.Dialect.shell.words(in: #" sh  -c 'a "b"' c\ d "" "e\"\n""#) == [
+                "sh", "-c", #"a "b""#, "c d", "", #"e"\n"#,
+            ]
         )
-        #expect(OldVersion.words(in: "sh 'a") == nil)
+        #expect(ShellLexer.Dialect.shell.words(in: "sh 'a") == nil)
     }
 }

@@ -1,0 +1,53 @@
+import Basics
+import ClusterConfig
+import ControlAPI
+import Supervision
+
+/// Finds the nodes that were linked before a crash, and that have stayed apart from the mesh since.
+struct CrashSplit {
+    /// The links that have just closed, perhaps because a process is exiting.
+    private var closed: [NodePair: Instant] = [:]
+    /// The latest crash, and the nodes that were linked then. Each value says whether that was with a peer.
+    private var crash: (node: String, linked: [String: Bool])?
+
+    /// The nodes without which the mesh is not formed. A client and its server are not among them, because many clients
+    /// reconnect only at their next request.
+    var requiredNodes: Set<String> { Set(crash?.linked.filter(\.value).map(\.key) ?? []) }
+
+    mutating func linkClosed(_ pair: NodePair, at now: Instant) { closed[pair] = now }
+
+    /// Records the crashed node and its neighbours. The mesh is whole again when all of these are connected.
+    mutating func crashed(
+        _ node: NodeSettings,
+        neighbours: [String],
+        among all: [String: NodeSettings],
+        at now: Instant
+    ) {
+        closed = closed.filter { now - $1 < Mesh.exitDelay }
+        var linked = crash?.linked ?? [:]
+        for (name, other) in all where neighbours.contains(name) || closed[NodePair(node.name, name)] != nil {
+            let arePeers = !node.comesAfter(other) && !other.comesAfter(node)
+            for end in [node.name, name] { linked[end] = arePeers || linked[end] == true }
+        }
+        if linked[node.name] != nil { crash = (node.name, linked) }
+    }
+
+    /// Forgets the crash if the mesh has recovered from it, or if the user has removed the crashed node.
+    mutating func advance(_ formation: ClusterFormation, meantToRun: Set<String>) {
+        guard let crash else { return }
+        let hasRecovered = formation.readyCount == meantToRun.count && separatedNodes(in: formation).isEmpty
+        if hasRecovered || !formation.contains(crash.node) { self.crash = nil }
+    }
+
+    /// Returns a sentence for the status; nil if no crash has split the mesh.
+    func note(on formation: ClusterFormation) -> String? {
+        let apart = separatedNodes(in: formation)
+        guard let crash, !apart.isEmpty else { return nil }
+        return "the mesh is split since \(crash.node) has crashed: \(NodeName.text(of: apart)) "
+            + "\(apart.count == 1 ? "has" : "have") not linked with the other nodes again"
+    }
+
+    private func separatedNodes(in formation: ClusterFormation) -> [String] {
+        crash.map { formation.outsiders(among: Set($0.linked.keys)).sorted() } ?? []
+    }
+}

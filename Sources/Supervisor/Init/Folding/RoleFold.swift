@@ -1,0 +1,198 @@
+import Basics
+import ClusterConfig
+import YAML
+
+/// Merges the roles of a family's services into one.
+struct RoleFold {
+    /// These keys of Compose end up in gaps, which the user has to fill alike for all nodes of a role.
+    private static let untranslatedKeys = ["build", "volumes", "secrets", "configs"]
+    /// The keys whose values may have lists.
+    private static let keysWithLists = ["command", "env"]
+
+    private let members: [ComposeRole]
+    private let draft: Draft
+    private let name: String
+    private var patterns: TextPattern
+
+    /// - Parameter seedCount: 1 if the first service stays a role of its own, otherwise 0.
+    init(_ family: ServiceFamily, seedCount: Int, in draft: Draft) {
+        self.draft = draft
+        members = Array(family.members.dropFirst(seedCount))
+        let taken = draft.roles.map(\.name)
+        name = Draft.roleNames(for: taken + [family.stem + (taken.contains(family.stem) ? "s" : "")])[taken.count]
+        let shared = family.members[0].identity.intersection(family.members[1].identity)
+        let identities = family.members.map { $0.identity.subtracting(shared) }
+        patterns = TextPattern(role: name, identities: identities, seedCount: seedCount, lists: draft.lists)
+    }
+
+    private var oldNames: [String] { members.map(\.service.role) }
+
+    /// Returns the draft with the new role in the place of the first service.
+    consuming func folded() throws(FoldObstacle) -> Draft {
+        try compareUntranslatedKeys()
+        let role = try mergedSection()
+        var result = draft
+        result.roles = []
+        for (other, section) in draft.roles {
+            if other == oldNames[0] { result.roles.append((name, role)) }
+            if !oldNames.contains(other) { result.roles.append((other, adapted(section))) }
+        }
+        result.lists = patterns.lists
+        try FoldCheck.compare(result, with: draft, role: name, services: members.map(\.service))
+        return result
+    }
+
+    private func compareUntranslatedKeys() throws(FoldObstacle) {
+        let images = members.map {
+            $0.service["build"] == nil ? $0.service["image"]?.value.quotation : $0.dockerfile.base
+        }
+        if Set(images).count > 1 { throw obstacle("the image", images) }
+        for key in Self.untranslatedKeys {
+            let texts = members.map { $0.service[key]?.value.quotation }
+            if NumberedText.pattern(of: texts.map { NumberedText($0 ?? "") }) == nil {
+                throw obstacle("`\(key)`", texts)
+            }
+        }
+        // The nodes of a role start together, which is as much as a plain `depends_on` promises.
+        for dependency in members.flatMap(\.service.dependencies) where dependency.value == "service_healthy" {
+            guard members.contains(where: { $0.service.name == dependency.name }) else { continue }
+            throw FoldObstacle("`depends_on` waits until \(dependency.name) is healthy")
+        }
+    }
+
+    private mutating func mergedSection() throws(FoldObstacle) -> Draft.Section {
+        let sections = members.map { member in
+            var section = draft[member.service.role]
+            if section["hostname"] == nil { section.set("hostname", text: member.service.name) }
+            return section
+        }
+        var role = Draft.Section()
+        role.set("nodes", "\(members.count)", comment: ReadableText.few(members.map(\.service.name)))
+        for key in sections.flatMap({ $0.settings.map(\.key) }).distinct where key != "after" {
+            let comment = sections[0].settings.first { $0.key == key }?.comment
+            var value = try merge(sections.map { $0[key] }, under: key, hasLists: Self.keysWithLists.contains(key))
+            if key == "publish" { value = .list(value.texts.map(Self.withPlainOuterPort)) }
+            role.settings.append(Draft.Setting(key: key, value: value, comment: comment))
+        }
+        let earlier = sections.flatMap { $0["after"]?.texts ?? [] }.distinct
+        role.set("after", list: earlier.filter { !oldNames.contains($0) })
+        if earlier.contains(where: oldNames.contains) {
+            role.addLeftOut(["the order among these nodes, which start together"])
+        }
+        addHookForFolders(to: &role)
+        if role["directory"]?.texts.first?.contains("{{index") == false {
+            role.addComment("All nodes have the same `directory`, and see the files that the others write there.")
+        }
+        mergeRemarks(of: sections, into: &role)
+        return role
+    }
+
+    private mutating func merge(_ values: [Draft.Value?], under key: String, hasLists: Bool) throws(FoldObstacle)
+        -> Draft.Value
+    {
+        if values.contains(where: { $0?.entries != nil }) {
+            var entries: [Draft.Setting] = []
+            for inner in values.flatMap({ $0?.entries?.map(\.key) ?? [] }).distinct {
+                let all = values.map { $0?.entries?.first { $0.key == inner }?.value }
+                entries.append(
+                    Draft.Setting(key: inner, value: try merge(all, under: "\(key).\(inner)", hasLists: hasLists))
+                )
+            }
+            return .mapping(entries)
+        }
+        let texts = values.map { $0?.texts.joined(separator: String(TextPattern.wordBreak)) ?? "" }
+        let pattern = hasLists ? patterns.pattern(of: texts) : NumberedText.pattern(of: texts.map(NumberedText.init))
+        if let pattern, let first = values[0], !values.contains(nil) {
+            if pattern == texts[0], values.allSatisfy({ $0 == first }) { return first }
+            if key != "env_file", !values.contains(.inherited) { return first.with(pattern) }
+        }
+        // Quote only the first word of a command that is in the way.
+        let words = (0..<(values.compactMap { $0?.texts.count }.max() ?? 0)).map { index in
+            values.map { $0?.texts.dropFirst(index).first }
+        }
+        let differing = words.first { patterns.pattern(of: $0.map { $0 ?? "" }) == nil }
+        throw obstacle("`\(key)`", differing ?? values.map { $0?.texts.joined(separator: " ") })
+    }
+
+    private func obstacle(_ subject: String, _ texts: [String?]) -> FoldObstacle {
+        // The examples end with the first service that does not continue the earlier ones.
+        let numbered = texts.map { NumberedText($0 ?? "") }
+        let last = texts.indices.dropFirst(2).first { NumberedText.pattern(of: Array(numbered[...$0])) == nil } ?? 1
+        let examples = texts[...last].distinct.suffix(3).compactMap { text in
+            texts.firstIndex(of: text).map {
+                "\(text.map { "`\($0.truncated(to: 80))`" } ?? "nothing") in \(members[$0].service.name)"
+            }
+        }
+        return FoldObstacle("\(subject) has \(ReadableText.list(examples))")
+    }
+
+    /// Writes `8001:80` for `{{index + 8000}}:80`, because `publish` counts up by itself.
+    private static func withPlainOuterPort(_ entry: String) -> String {
+        let outer = entry.prefix { $0 != ":" }
+        return Progression(outer).flatMap { $0.step == 1 ? "\($0.first)\(entry[outer.endIndex...])" : nil } ?? entry
+    }
+
+    /// Makes each added node create its own bind-mounted folders, as Docker would.
+    private func addHookForFolders(to role: inout Draft.Section) {
+        let paths = members.map { member in
+            member.mountedFolders.map { NumberedText(Draft.literal(member.pathForProgram($0))) }
+        }
+        let own = (0..<(paths.map(\.count).min() ?? 0)).compactMap { index in
+            NumberedText.Series(paths.map { $0[index] }, from: 1)
+        }
+        .filter(\.varies).map(\.pattern)
+        if own.isEmpty { return }
+        let command = ["sh", "-c", #"mkdir -p "$@" && echo {{name}}"#, "sh"] + own
+        role.set(
+            "hooks",
+            entries: [Draft.Setting(key: "init", value: .list(command), comment: "creates a new node's folders")]
+        )
+    }
+
+    /// Keeps one of the comments, and one of the gaps, that differ only in their numbers.
+    private func mergeRemarks(of sections: [Draft.Section], into role: inout Draft.Section) {
+        func merged(_ texts: (Draft.Section) -> [String]) -> [String] {
+            sections.reduce([]) { kept, section in
+                let known = Set(kept.map { NumberedText($0).literals })
+                return kept + texts(section).filter { !known.contains(NumberedText($0).literals) }
+            }
+        }
+        // A comment that compares a service with the first one says nothing about the role.
+        for comment in merged(\.comments) where !comment.contains("service \(members[0].service.name) has the same") {
+            role.addComment(comment)
+        }
+        let advice = { (gap: String) in gap[...].cut(at: "`: ")?.after ?? "" }
+        let others = sections[1].gaps.map(advice)
+        for gap in merged(\.gaps) {
+            let differs =
+                !others.contains(advice(gap))
+                && others.contains { NumberedText(String($0)).literals == NumberedText(String(advice(gap))).literals }
+            role.addGap(gap + (differs ? "; the number differs from node to node, so write it with {{index}}" : ""))
+        }
+    }
+
+    /// Returns another role with the new role in its `after`, and with a list wherever it names all of the services.
+    private mutating func adapted(_ other: Draft.Section) -> Draft.Section {
+        var section = other
+        for (index, setting) in other.settings.enumerated() {
+            if setting.key == "after" {
+                section.settings[index].value = .list(
+                    setting.value.texts.map { oldNames.contains($0) ? name : $0 }.distinct
+                )
+            } else if Self.keysWithLists.contains(setting.key) {
+                // A single text always has a pattern.
+                section.settings[index].value =
+                    (try? merge([setting.value], under: setting.key, hasLists: true)) ?? setting.value
+            }
+        }
+        return section
+    }
+}
+
+extension Draft.Value {
+    /// Returns a value of the same kind with the words of a pattern.
+    fileprivate func with(_ pattern: String) -> Self {
+        guard case .list = self else { return .text(pattern) }
+        return .list(pattern.split(separator: TextPattern.wordBreak, omittingEmptySubsequences: false).map(String.init))
+    }
+}

@@ -1,0 +1,134 @@
+"""`up N`, `add` and the names of nodes, for the user's own programs."""
+
+import json
+import os
+import re
+import signal
+
+import pytest
+from eventually import eventually
+
+# Dials each address once, and never again.
+DIALS_ONCE = """\
+import os, socket, sys
+server = socket.create_server(("", int(os.environ["PORT"])))
+links = [socket.create_connection((host, 7100)) for host in sys.argv[1:]]
+while True:
+    links.append(server.accept()[0])
+"""
+
+
+@pytest.fixture
+def folded(shop):
+    """Three numbered services behind a gateway, translated from a compose file."""
+    names = ["peer0", "peer1", "peer2"]
+    addresses = [f"{name}:{7100 + number}" for number, name in enumerate(names)]
+    services = {"gateway": {"build": ".", "command": addresses, "expose": [7000], "depends_on": names}}
+    for number, name in enumerate(names):
+        services[name] = {
+            "build": ".",
+            "container_name": f"raft-{number}",
+            "command": addresses[:number] + addresses[number + 1 :],
+            "environment": {"ID": number, "STATE": "/data/state"},
+            "ports": [f"{shop.cluster.port(10) + number}:{7100 + number}"],
+            "volumes": [f"${{PWD}}/data/{name}:/data"],
+        }
+    shop.path("cluster.yaml").unlink()
+    shop.write("Dockerfile", 'FROM python\nENTRYPOINT ["python3", "service.py"]\n')
+    shop.write("compose.yaml", json.dumps({"services": services}))
+    assert "2 roles and 1 gap" in shop.say("init", "--from", "compose.yaml")
+    draft = re.sub(r" *todo:\n( +- .*\n)+", "", shop.path("cluster.yaml").read_text())
+    shop.write("cluster.yaml", draft + f"base_port: {shop.cluster.base_port}\n")
+    return shop
+
+
+def labels(project):
+    return [node["label"] for node in project.cluster.status()["nodes"]]
+
+
+def test_a_folded_role_grows_and_one_command_tells_the_others(folded):
+    assert folded.path("data/peer2").is_dir()
+    folded.say("up", 4)
+    assert labels(folded) == ["gateway", "raft-0", "raft-1", "raft-2", "raft-3"]
+    assert "the role peer already has 4 nodes" in folded.say("up", 3, code=1)
+
+    [advice] = re.findall(r"supervisor (restart .*)", folded.say("add"))
+    assert advice == "restart gateway raft-0 raft-1 raft-2 raft-3 --update"
+    assert folded.cluster.do("exec", "peer4", "printenv", "ID", "PORT", "STATE").split() == ["4", "7104", "data/peer4/state"]
+    assert folded.path("data/peer4").is_dir()
+    folded.say(*advice.split())
+    eventually(lambda: "reached peer4" in folded.cluster.do("logs", "raft-0"), "the first node knows the newcomer")
+    assert "earlier members" not in folded.say("up", "--update")
+    assert advice in folded.say("remove", "peer4")
+
+
+def test_removing_a_node_that_nobody_knows_needs_no_restart(folded):
+    folded.say("up")
+    folded.say("add")
+    assert folded.say("remove", "raft-3") == "removed raft-3\n"
+
+
+def test_verbs_take_and_print_the_name_of_a_node(folded):
+    folded.say("up")
+    assert "partitioned raft-1 | gateway,raft-0,raft-2" in folded.say("partition", "peer1")
+    assert "raft-0 – gateway: down" in folded.say("link", "raft-0", "gateway", "--down")
+    assert "stopped raft-2" in folded.say("stop", "raft-2")
+    assert re.search(r"node-4 +raft-2 +peer +stopped", folded.cluster.do("status"))
+    assert "node-" not in folded.cluster.do("events")
+    assert json.loads(folded.cluster.do("start", "raft-2", "--json"))["nodes"] == ["node-4"]
+    assert "neither a node nor a role" in folded.say("remove", "peer-3", code=2)
+
+
+def test_single_roles_accept_their_size_and_warn_of_a_twin(shop):
+    roles = {name: {"port": 7100, "env": {"ID": name}, "publish": [f"{shop.cluster.port(10) + n}:7100"]} for n, name in enumerate("ab")}
+    shop.configure(roles=roles, mesh={"links": "none"})
+    shop.say("up", 2)
+    shop.say("up", 2)
+    assert "supervisor add b" in shop.say("add", code=2)
+    assert "b-2 starts with the same command and variables as b-1" in shop.say("add", "b")
+
+
+def test_workers_are_no_twins(shop):
+    shop.configure(roles={"db": {"port": 7100}, "worker": {"port": 7100, "nodes": 2}}, mesh={"links": "none"})
+    shop.say("up")
+    assert "same command" not in shop.say("add")
+    assert labels(shop) == ["db", "worker-1", "worker-2", "worker-3"]
+
+
+def test_a_new_order_that_changes_ports_is_reported(shop):
+    fixed = {"port": shop.cluster.port(10)}
+    shop.configure(hosts="shared", roles={"web": {}, "db": fixed}, mesh={"links": "none"})
+    shop.say("up")
+    shop.configure(roles={"db": fixed, "web": {}})
+    said = shop.say("up", "--update")
+    assert f"the role web has moved in cluster.yaml, so after `down` it gets the port {shop.cluster.port(2)}" in said
+    assert "role db" not in said
+
+
+def test_a_mesh_that_a_crash_has_split_is_not_formed(shop):
+    shop.write("once.py", DIALS_ONCE)
+    shop.configure(roles={"hub": {"command": "python3 once.py", "port": 7100}, "peer": {"command": "python3 once.py hub", "nodes": 2}})
+    shop.say("up")
+    os.kill(shop.cluster.status()["nodes"][0]["pid"], signal.SIGKILL)
+    eventually(lambda: "split since hub has crashed" in shop.cluster.do("status"), "the split is reported")
+    assert not shop.cluster.status()["mesh"]["formed"]
+    shop.say("restart", "peer")
+    shop.say("wait")
+    assert "split" not in shop.cluster.do("status")
+
+
+def test_up_fails_while_ready_nodes_keep_crashing_and_forgets_a_mended_error(shop):
+    shop.write("late.sh", "sleep 1.5; echo 'Error: no state'; exit 1")
+    shop.configure(roles={"a": {}, "b": {}}, worker={"command": "sh ../late.sh"}, health={"check": "none"})
+    assert "after getting ready: Error: no state" in shop.say("up", code=1)
+    shop.write("late.sh", "exec sleep 600")
+    shop.configure(mesh={"links": "none"})
+    printed = shop.cluster.do("up", "--update")
+    assert "no state" not in printed and "nodes ready" not in printed
+
+
+def test_an_env_file_uses_its_port_and_serves_only_its_role(shop):
+    shop.write("web.env", "PORT=7100\nURL=http://web:$PORT/${PORT:-1}\n")
+    shop.configure(roles={"web": {"port": 7100, "env_file": "web.env"}, "db": {"env": {"A": "${URL:-none}"}}}, mesh={"links": "none"})
+    assert "URL is not set here, because only the role web has it" in shop.cluster.do("up")
+    assert shop.cluster.do("exec", "web", "printenv", "URL") == "http://web:7100/7100\n"

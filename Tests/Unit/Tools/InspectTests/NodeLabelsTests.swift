@@ -1,0 +1,93 @@
+import ClusterConfig
+import ClusterFiles
+import Basics
+import ControlAPI
+import Posix
+import TestSupport
+import Testing
+
+@testable import CommandKit
+@testable import Inspect
+
+@Suite struct NodeLabelsTests {
+    private let shop = Self.labels("db", "web", "web")
+
+    private static func labels(_ roles: String..., hosts: [Int: String] = [:]) -> NodeLabels {
+        let nodes = zip(1..., roles).map { number, role in
+            let index = roles.prefix(number).count { $0 == role }
+            return (number, NodeAliases(role: NodeRole(role, index: index), hostName: hosts[number]))
+        }
+        return NodeLabels(Dictionary(uniqueKeysWithValues: nodes))
+    }
+
+    private func text(_ kind: ClusterEvent.Kind, _ message: String, of node: String? = nil) -> String {
+        shop.message(of: ClusterEvent(cursor: 1, time: "", kind: kind, node: node, message: message))
+    }
+
+    @Test func aLabelMeansOnlyItsOwnNode() {
+        let labels = Self.labels(
+            "db",
+            "web",
+            "web",
+            "node",
+            "node",
+            "cache",
+            hosts: [1: "pg", 2: "www", 3: "www", 6: "db"]
+        )
+        #expect(
+            (1...6).map { labels.label(of: "node-\($0)") } == ["pg", "web-1", "web-2", "node-4", "node-5", "cache"]
+        )
+    }
+
+    @Test func sentencesChangeButPathsKeysAndQuotedLogsDoNot() {
+        #expect(shop.applied(to: "node-1 to node-3 wait for node-1 (db).") == "db, web-1 and web-2 wait for db.")
+        #expect(shop.applied(to: "from node-1 to node-3") == "from db to web-2")
+        let literal = "/a/node-1 overrides.node-1 node-1:80 node-1.json node-1: {port: 1} node-12\n    I am node-1"
+        #expect(shop.applied(to: literal) == literal)
+    }
+
+    @Test func aRemovedNodeDoesNotGetTheRoleOfItsSuccessor() {
+        var labels = shop
+        labels.removals["node-2"] = "2026-11-21T10:00:01.000Z"
+        #expect(labels.label(of: "node-2", at: "2026-11-21T10:00:01.000Z") == "node-2")
+        #expect(labels.label(of: "node-2", at: "2026-11-21T10:00:01.001000Z") == "web-1")
+    }
+
+    @Test func commandsAndPathsInAnEventStayUsable() {
+        #expect(text(.warning, "node-1: try start node-1", of: "node-1") == "db: try start db")
+        #expect(text(.warning, "node-1/.env is missing", of: "node-1") == "node-1/.env is missing")
+    }
+
+    @Test func faultsNameTheirNodes() {
+        #expect(text(.faults, "set: partitioned 1 | 2,3") == "set: partitioned db | web-1,web-2")
+        #expect(text(.faults, "set: 1 → 2: delayed by 3 ms") == "set: db → web-1: delayed by 3 ms")
+        #expect(text(.faults, "set: faults of 2 more links") == "set: faults of 2 more links")
+    }
+
+    @Test func aTerminalCutsLongRolesAndKeepsTheColumns() {
+        var lines = MessageLines(Style(hasColours: false))
+        lines.labels = Self.labels("db", "notification-service-for-mail")
+        let shown = lines.text(of: [topMessage(1, 2)], width: 80)[0]
+        #expect(shown.hasPrefix("db                   → notification-servic…"))
+        #expect(shown.count <= 80)
+    }
+
+    @Test func topShowsJobsPortsAndIdleNodes() {
+        var status = clusterStatus(of: 3)
+        for (index, role) in ["web", "db", "migrate"].enumerated() {
+            status.nodes[index].role = role
+            status.nodes[index].label = role
+        }
+        status.nodes[0].published = [8004: 4001]
+        status.nodes[2].isJob = true
+        status.nodes[2].state = .starting
+        status.mesh.idle = 1
+        let size = Terminal.Size(columns: 160, rows: 24)
+        let lines = TopScreen(TopState(status, at: .origin), size: size, style: Style(hasColours: false)).lines
+        #expect(lines[0].hasPrefix("mesh  2 nodes ready"))
+        #expect(lines[0].contains("1 idle  1 job running"))
+        #expect(lines[2].contains("localhost:8004"))
+        #expect(lines[4].contains("migrate  running"))
+        #expect(lines[5].contains("web: "))
+    }
+}

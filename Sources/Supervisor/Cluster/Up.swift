@@ -20,7 +20,7 @@ extension Verb {
             Starts the daemon if none is running, creates the folders up to node-N, starts the nodes, and returns when all are
             linked. Without N, cluster.yaml says how many nodes there are. --timeout limits the start; it does not end
             --foreground. A daemon of another version is replaced, while the nodes keep running.
-            With roles, N is for the only role that has several nodes.
+            With roles, N is for the only role that has several nodes, together with a seed such as node1.
             """,
         examples: [
             ("up 3", "three nodes, linked with each other"),

@@ -31,6 +31,8 @@ extension ComposeRole {
         for item in service.items("volumes") { addMount(item) }
         if !file.volumeNames(of: service).isEmpty {
             section.set("keep_data", "true", comment: "like a named volume, the node's folder outlasts `down`")
+        } else if mounts.contains(where: { $0.unreported != nil && $0.source.map(isInNodeFolder) == true }) {
+            section.set("keep_data", "true", comment: "the mounted folder is a node's own, which `down` would delete")
         }
         let mounted = containerDirectory.flatMap { claimPlace(of: $0) }
         // A stock server writes its data into the working directory, so it stays in the node's own folder.
@@ -56,6 +58,7 @@ extension ComposeRole {
         // A list of paths, a script or a path with a variable needs more than a new beginning.
         let isOnePath = !value.contains { $0.isWhitespace || ",;:$".contains($0) }
         if value.hasPrefix("/"), value != "/", let place = claimPlace(of: value, mayBeNew: isOnePath) {
+            if !source.exists(place) { section.addComment("The draft takes \(value) for a path in a mounted folder.") }
             return String(text.dropLast(value.count)) + pathForProgram(place).replacing("$", with: "$$")
                 + (value.hasSuffix("/") ? "/" : "")
         }
@@ -162,9 +165,24 @@ extension ComposeRole {
     /// is a file that the user has to supply, and `node-N` beside cluster.yaml belongs to the supervisor.
     private func isUsableFolder(_ path: String) -> Bool {
         guard [source.folder, source.clusterDirectory].contains(where: path.isWithin), source.read(path) == nil,
-            NodeName.number(ofName: String(source.rebased(path).prefix { $0 != "/" })) == nil
+            !isInNodeFolder(path)
         else { return false }
         return source.exists("\(path)/.") || !source.exists(path) && !File.split(path).name.dropFirst().contains(".")
+    }
+
+    private func isInNodeFolder(_ path: String) -> Bool {
+        NodeName.number(ofName: String(source.rebased(path).prefix { $0 != "/" })) != nil
+    }
+
+    /// Reports the variables of a file that lead into a mounted folder, because the draft cannot rewrite that file.
+    mutating func reportMountedPaths(inFile path: String) {
+        for (name, value) in source.variables(in: path).sorted(by: <) {
+            guard let mount = mounts.last(where: { $0.isFolder && value.isWithin($0.target) }), let place = mount.source
+            else { continue }
+            section.addGap(
+                "\(name) in \(source.rebased(path)) leads into \(mount.target): replace that part with \(pathForProgram(place))"
+            )
+        }
     }
 
     private mutating func addMount(_ item: YAMLEntry) {

@@ -123,7 +123,9 @@ extension ComposeRole {
         }
         if words.contains(where: ["&&", "||", "|", ";", ">", "&"].contains) {
             addGap(entry, "no shell reads these words, so write `command` as one text if it needs one")
-        } else if ComposeVariables.words(of: file.variables.resolved(text))?.count != words.count {
+        } else if ComposeVariables.words(of: file.variables.resolved(text))?.map(\.isEmpty)
+            != words.map({ file.variables.resolved($0).isEmpty })
+        {
             addGap(entry, "a variable is empty or has several words, but is one argument here, so check `command`")
         }
         return words.map { translate($0, of: entry) }

@@ -46,6 +46,7 @@ extension ComposeRole {
     /// Reports the entries of an `env_file` that interpolate other variables. Their values may differ under Compose,
     /// which looks those variables up in the shell and in `.env` first.
     mutating func reportVariables(inFile path: String) {
+        reportMountedPaths(inFile: path)
         let values = source.variables(in: path)
         for name in Set(values.values.flatMap(ComposeVariables.references).map(\.name)).sorted() {
             guard name != "PWD", values[name] != nil || file.variables.values[name] != nil else { continue }

@@ -84,8 +84,13 @@ def test_single_roles_accept_their_size_and_warn_of_a_twin(shop):
     shop.configure(roles=roles, mesh={"links": "none"})
     shop.say("up", 2)
     shop.say("up", 2)
-    assert "supervisor add b" in shop.say("add", code=2)
+    assert "supervisor add b" in shop.cluster.run("add").stderr
     assert "b-2 starts with the same command and variables as b-1" in shop.say("add", "b")
+
+
+def test_a_host_name_that_is_another_nodes_number_is_pointed_out(shop):
+    shop.configure(roles={"web": {}, "peer": {"hostname": "node-{{index}}"}}, mesh={"links": "none"})
+    assert "type `node-2` for the host `node-1`" in shop.say("up")
 
 
 def test_workers_are_no_twins(shop):

@@ -100,7 +100,15 @@ struct DraftTests {
 
     @Test func onlyFoldersOfTheProjectAreCreated() throws {
         let compose = "services: {a: {volumes: ['./data:/a', './a.conf:/b', '/srv/data:/c', './node-1/data:/d']}}"
-        #expect(try translate(compose).missingFolders == ["/shop/data"])
+        let draft = try translate(compose)
+        #expect(draft.missingFolders == ["/shop/data"])
+        #expect(draft["a"]["keep_data"] == .yaml("true"))
+    }
+
+    @Test func valuesThatTheDraftCannotRewriteAreGaps() throws {
+        let compose = "services: {a: {command: serve $TWO $NONE, volumes: ['./store:/data']}}"
+        let text = try translate(compose, beside: [".env": "TWO=a b\nNONE=\nLOG=/data/log"]).text
+        #expect(text.contains("LOG in .env leads into /data") && text.contains("empty or has several words"))
     }
 
     @Test func unreadFilesAreGaps() throws {

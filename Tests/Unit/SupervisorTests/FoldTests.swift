@@ -110,6 +110,13 @@ struct FoldTests {
         #expect(draft.text.contains(reason))
     }
 
+    @Test func aChainOfServicesStartsInTurn() throws {
+        #expect(
+            try translate(["n1: {}", "n2: {links: [n1]}", "n3: {links: [n2]}"]).top["mesh"] == .yaml("{start: in turn}")
+        )
+        #expect(try translate(["n1: {links: [n2]}", "n2: {}"]).text.contains("these nodes start together"))
+    }
+
     @Test func anotherRoleGetsTheListOfTheFamilyThatItNames() throws {
         let services = (1...3).flatMap {
             ["kafka\($0): {command: 'a zoo1:1,zoo2:1,zoo3:1', depends_on: [zoo\($0)]}", "zoo\($0): {command: b}"]

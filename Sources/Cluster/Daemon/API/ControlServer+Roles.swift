@@ -7,8 +7,9 @@ import JSON
 extension ControlServer {
     func findNodes(_ name: String) throws(APIError) -> [Node] {
         var found = parts.nodes[name].map { [$0] } ?? parts.nodes.members(ofRole: name)
-        if found.isEmpty, NodeLabels.canBeLabel(name) {
-            found = parts.nodes.aliases.nodes(named: name.lowercased()).compactMap { parts.nodes[number: $0] }
+        if found.isEmpty {
+            let labels = NodeLabels(parts.nodes.aliases)
+            found = parts.nodes.all.filter { labels.label(of: $0.name) == name }
         }
         guard found.isEmpty else { return found }
         throw parts.plan.roleNames.contains(name)

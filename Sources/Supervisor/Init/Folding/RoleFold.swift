@@ -27,6 +27,15 @@ struct RoleFold {
 
     private var oldNames: [String] { members.map(\.service.role) }
 
+    /// Whether `start: in turn` keeps the order among the services. A readiness check may need the later nodes, and
+    /// would then wait for ever.
+    private var startsInTurn: Bool {
+        let awaited = oldNames.map { (draft[$0]["after"]?.texts ?? []).compactMap(oldNames.firstIndex) }
+        return !awaited.joined().isEmpty
+            && awaited.enumerated().allSatisfy { own, others in others.allSatisfy { $0 < own } }
+            && draft.roles.allSatisfy { $0.section["health"]?.entries == nil }
+    }
+
     /// Returns the draft with the new role in the place of the first service.
     consuming func folded() throws(FoldObstacle) -> Draft {
         try compareUntranslatedKeys()
@@ -38,6 +47,9 @@ struct RoleFold {
             if !oldNames.contains(other) { result.roles.append((other, adapted(section))) }
         }
         result.lists = patterns.lists
+        if startsInTurn, result.top["mesh"] == nil {
+            result.top.set("mesh", "{start: in turn}", comment: "the nodes of \(name) depend on earlier ones")
+        }
         try FoldCheck.compare(result, with: draft, role: name, services: members.map(\.service))
         return result
     }
@@ -53,7 +65,6 @@ struct RoleFold {
                 throw obstacle("`\(key)`", texts)
             }
         }
-        // The nodes of a role start together, which is as much as a plain `depends_on` promises.
         for dependency in members.flatMap(\.service.dependencies) where dependency.value == "service_healthy" {
             guard members.contains(where: { $0.service.name == dependency.name }) else { continue }
             throw FoldObstacle("`depends_on` waits until \(dependency.name) is healthy")
@@ -76,8 +87,10 @@ struct RoleFold {
         }
         let earlier = sections.flatMap { $0["after"]?.texts ?? [] }.distinct
         role.set("after", list: earlier.filter { !oldNames.contains($0) })
-        if earlier.contains(where: oldNames.contains) {
-            role.addLeftOut(["the order among these nodes, which start together"])
+        if earlier.contains(where: oldNames.contains), !startsInTurn {
+            role.addGap(
+                "the services depend on each other, but these nodes start together: check that the program tries again"
+            )
         }
         addHookForFolders(to: &role)
         if role["directory"]?.texts.first?.contains("{{index") == false {
@@ -118,10 +131,8 @@ struct RoleFold {
         // The examples end with the first service that does not continue the earlier ones.
         let numbered = texts.map { NumberedText($0 ?? "") }
         let last = texts.indices.dropFirst(2).first { NumberedText.pattern(of: Array(numbered[...$0])) == nil } ?? 1
-        let examples = texts[...last].distinct.suffix(3).compactMap { text in
-            texts.firstIndex(of: text).map {
-                "\(text.map { "`\($0.truncated(to: 80))`" } ?? "nothing") in \(members[$0].service.name)"
-            }
+        let examples = (0...last).suffix(3).map { index in
+            "\(texts[index].map { "`\($0.truncated(to: 80))`" } ?? "nothing") in \(members[index].service.name)"
         }
         return FoldObstacle("\(subject) has \(ReadableText.list(examples))")
     }

@@ -50,7 +50,7 @@ struct ServiceFamily {
         var result = draft
         do throws(FoldObstacle) {
             // In commands, `node-1` always means the cluster's first node, so a role must not begin with `node-0`.
-            if first.name == "node-0" { throw FoldObstacle("the numbers of nodes begin at 1") }
+            if first.name == "node-0" { throw FoldObstacle("commands take node-1 for the first node of the cluster") }
             return try RoleFold(self, seedCount: 0, in: draft).folded()
         } catch let obstacle {
             do throws(FoldObstacle) {

@@ -121,6 +121,9 @@ struct TextPattern {
             match.after.append(String(after))
         }
         guard Set(match.after.map { $0.prefix { !$0.isNumber } }).count == 1 else { return nil }
+        // If the first node has the same items as the last, they are a fixed text, and not the earlier nodes.
+        let ofLast = indices(of: candidate, for: texts.count).map { item[$0] }.joined(separator: separator)
+        if candidate.members != .all, texts[0].text.hasPrefix(match.before[0] + ofLast) { return nil }
         // A list without `join` becomes one argument for each node, but only if it is a whole argument.
         let isOfWords = separator == String(Self.wordBreak)
         if isOfWords, lead.last != Self.wordBreak || match.after[0].first ?? Self.wordBreak != Self.wordBreak {

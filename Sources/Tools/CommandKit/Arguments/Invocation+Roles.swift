@@ -28,7 +28,16 @@ extension Invocation {
         guard !words.isEmpty, let layout = try? layout() else { return [:] }
         let record = try? StateFile.load(layout)
         let nodes = record?.nodes ?? []
-        let aliases = record?.aliases.filter { $1.role != nil } ?? [:]
+        var aliases = record?.aliases.filter { $1.role != nil } ?? [:]
+        let labels = NodeLabels(aliases)
+        // An operand counts as the labels do. Otherwise `kv-2` could mean the role's second node, which is shown as `kv3`.
+        for (number, node) in aliases {
+            let label = labels.label(of: NodeName.name(of: number))
+            guard let role = node.role, label == node.hostName,
+                let shown = label.split(whereSeparator: { !$0.isNumber }).last.flatMap({ Int($0) })
+            else { continue }
+            aliases[number]?.role = NodeRole(role.name, index: shown)
+        }
         var roles: [String: [String]] = [:]
         for word in words {
             roles[word] = nodes.filter { $0.role?.name == word }.map(\.name)
@@ -45,7 +54,6 @@ extension Invocation {
                 continue
             }
             guard let role = plan?.role(named: word) else {
-                let labels = NodeLabels(aliases)
                 let names = (known + nodes.map { labels.label(of: $0.name) }).distinct
                 throw .usage("\"\(word)\" is neither a node nor a role" + NearestName.advice(word, in: names), of: verb)
             }

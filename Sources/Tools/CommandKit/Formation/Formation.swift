@@ -177,6 +177,8 @@ package struct Formation {
 
 /// A cluster whose mesh has formed.
 package struct FormedCluster {
+    private static let mendedAfterSeconds: Double = 30
+
     /// The status as the daemon sent it.
     let document: [UInt8]
     package let status: ClusterStatus
@@ -199,8 +201,14 @@ package struct FormedCluster {
         var table = StatusTable(status, console)
         // `tell` gives the verdict. The table repeats it only for scripts that look for "formed and converged".
         table.showsSummary = console.isQuiet || status.hasPools && !console.isScreen
-        // The last exit of a node that is up again is history, which `status` still shows.
-        table.explainedElsewhere = Set(status.nodes.filter { $0.state == .ready || $0.isDone }.map(\.name))
+        // An error counts as mended if this command has started the node, or if the node has been up for a while.
+        // `status` still shows it.
+        let mended = status.nodes.filter { node in
+            let uptime = node.uptimeSeconds ?? 0
+            return node.isDone
+                || node.state == .ready && (uptime <= duration.seconds || uptime > Self.mendedAfterSeconds)
+        }
+        table.explainedElsewhere = Set(mended.map(\.name))
         try console.print(table.text)
         tell(invocation)
     }

@@ -81,9 +81,10 @@ import Testing
         #expect(try seats(AddNodes(.configured), kept: kept) == ["1 peer 2", "2 hub 1", "3 peer 1"])
     }
 
-    @Test(arguments: [AddNodes(.more(1)), AddNodes(.upTo(5)), AddNodes(.more(1), role: "peers")])
-    func severalRolesNeedANameThatExists(request: AddNodes) {
-        #expect(throws: APIError.self) { try seats(request) }
+    @Test func aRequestWithoutARoleMeansTheOneWithSeveralNodes() throws {
+        #expect(try seats(AddNodes(.more(1)), known: [1, 2, 3]) == ["4 peer 3"])
+        #expect(try seats(AddNodes(.upTo(3))) == ["1 hub 1", "2 peer 1", "3 peer 2", "4 peer 3"])
+        #expect(throws: APIError.self) { try seats(AddNodes(.more(1), role: "peers")) }
     }
 
     @Test func upToFillsGapsAndStartsWhatIsNotRunning() throws {

@@ -8,7 +8,7 @@ import Testing
         let loop = try EventLoop()
         var reached: Set<String> = []
         var breaches: [String] = []
-        for run in 0..<amount(quick: 100, full: 500) {
+        for run in 0..<amount(quick: 200, full: 500) {
             let seed = UInt64(500 * block + run)
             let simulation = try ClusterSimulation(seed: seed, hasRoles: hasRoles, loop)
             if let breach = try simulation.run(steps: 60) { breaches.append("\(breach)\nseed \(seed)") }

@@ -94,8 +94,12 @@ final class RelayedLinks {
         endDatagrams { _ in true }
     }
 
-    /// Whether two nodes count as linked only because of a recent request, whose connection has closed.
-    var hasShortLinks: Bool { history.lingeringLinks(at: loop.now).contains { !isOpen($0) && !isOpen($0.reversed) } }
+    /// Whether some nodes connect on demand: they speak HTTP, or count as linked only because of a recent request. An
+    /// HTTP client keeps idle connections, but does not dial again until it has a request.
+    var hasShortLinks: Bool {
+        connections.values.contains { $0.form == .http }
+            || history.lingeringLinks(at: loop.now).contains { !isOpen($0) && !isOpen($0.reversed) }
+    }
 
     // MARK: Datagrams
 

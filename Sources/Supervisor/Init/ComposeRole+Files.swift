@@ -153,7 +153,8 @@ extension ComposeRole {
         mounts = dockerfile.copies.map { copy in
             let place = DraftSource.path(of: "./\(copy.source)", in: context)
             // `COPY app.py .` puts a file into a folder.
-            let entersFolder = source.read(place) != nil && ["/", dockerfile.workingDirectory].contains(copy.target)
+            let entersFolder =
+                source.read(place) != nil && (copy.target.hasSuffix("/") || copy.target == dockerfile.workingDirectory)
             let name = entersFolder ? String(place.split(separator: "/").last ?? "") : "."
             return Mount(source: place, target: DraftSource.path(of: name, in: copy.target))
         }.filter { $0.source.map(source.exists) == true }

@@ -26,7 +26,7 @@ struct Dockerfile {
     private(set) var environment: [String: String] = [:]
     /// The names whose values use a variable that only the base image or the build knows.
     private(set) var unresolved: Set<String> = []
-    /// The first source and the destination of each COPY from the build context.
+    /// The first source and the destination of each COPY from the build context. A final slash is kept.
     private(set) var copies: [(source: String, target: String)] = []
     /// The instructions that a program usually runs without.
     private(set) var leftOut: [String] = []
@@ -162,7 +162,7 @@ struct Dockerfile {
             if numbers.count < words.count { leftOut.append(instruction.text) }
         case "COPY", "ADD":
             guard !argument.contains("--from"), let source = words.first(where: { !$0.hasPrefix("--") }) else { return }
-            copies.append((source, destination))
+            copies.append((source, destination + (words.last?.hasSuffix("/") == true ? "/" : "")))
         case "ARG":
             for (name, value) in words.map(ComposeVariables.assignment) {
                 let chosen = given[name] ?? value ?? global[name] ?? arguments[name]

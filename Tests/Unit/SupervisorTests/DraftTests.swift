@@ -111,6 +111,12 @@ struct DraftTests {
         #expect(text.contains("LOG in .env leads into /data") && text.contains("empty or has several words"))
     }
 
+    @Test func aFileThatIsCopiedIntoAFolderDoesNotStandForThatFolder() throws {
+        let files = ["Dockerfile": "FROM a\nADD main.js /app/", "main.js": ""]
+        let draft = try translate("services: {a: {build: ., command: node /app/main.js /app}}", beside: files)
+        #expect(draft["a"]["command"] == .list(["node", "./main.js", "/app"]))
+    }
+
     @Test func unreadFilesAreGaps() throws {
         let draft = try translate(
             "{include: [b.yaml], services: {a: {image: a}}}",

@@ -14,7 +14,8 @@ enum GrowthNotes {
         haveSameFiles: (NodeSettings, NodeSettings) -> Bool
     ) -> [String] {
         new.keepingLast(ofEach: \.role?.name).compactMap { node in
-            guard !node.isBuiltIn, !node.isJob, node.hooks.commands[.initialise] == nil, node.maelstrom == nil,
+            guard !node.traits.comesWithSupervisor, !node.isJob, node.hooks.commands[.initialise] == nil,
+                node.maelstrom == nil,
                 let role = plan.role(named: node.role?.name), role.nodes < 2,
                 let twin = existing().first(where: {
                     $0.role?.name == role.name && $0.number != node.number && areAlike($0, node)

@@ -75,7 +75,8 @@ enum Program {
         }
         if !verb.worksOnProject, !verb.isHidden, verb.name != Verb.initialise.name {
             console.labels = (try? invocation.layout()).map { RecordedLabels($0) }
-            // These verbs delete the records of the nodes that they then report on.
+            // Read the labels in advance for `remove` and `down`, because they delete nodes from the state file
+            // before they print the names of those nodes.
             if [Verb.remove.name, Verb.down.name].contains(verb.name) { console.labels?.read() }
             invocation.console = console
         }

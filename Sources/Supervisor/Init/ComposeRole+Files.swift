@@ -12,7 +12,7 @@ extension ComposeRole {
         let target: String
         /// The item of `volumes`, until the draft has accounted for it.
         var unreported: YAMLEntry?
-        /// Whether it is a bind-mounted folder, in which the program may create files. It may not exist yet.
+        /// Whether the mount is a bind mount of a folder in the project. `init` creates that folder if it is missing.
         var isFolder = false
     }
 

@@ -109,7 +109,8 @@ struct Dockerfile {
         (Self.list(instruction.argument) ?? Self.rawWords(of: instruction.argument)).map { expanded($0) ?? $0 }
     }
 
-    /// Removes the quotes of a text, and replaces its variables. Returns nil if the value of one is unknown.
+    /// Unquotes an argument and expands its variables, as Docker does. Returns nil if a variable cannot be resolved,
+    /// for example because only the base image defines it.
     private func expanded(_ text: String) -> String? {
         var result = ""
         for token in ShellLexer.Dialect.dockerfile.tokens(in: text) {

@@ -114,8 +114,9 @@ struct Procfile {
         return (1024...65535).contains(port) ? port : nil
     }
 
-    /// Foreman replaces `$NAME` for PORT and the variables of `.env` even between single quotes, where a shell does not.
-    /// A command such as `sh -c '…'` needs no help, because its inner shell replaces them.
+    /// Moves `$PORT` and the variables of `.env` out of single quotes, so that the node's shell expands them. Foreman
+    /// expands them even inside single quotes. A command such as `sh -c '…'` stays unchanged, because its inner shell
+    /// expands them.
     private func expandingInSingleQuotes(_ command: String) -> String {
         let dialect = ShellLexer.Dialect.foreman
         guard ShellScript.index(in: dialect.words(in: command) ?? []) == nil else { return command }

@@ -21,7 +21,7 @@ struct MessageLines {
     private static let gap = "  "
     private static let timeWidth = "10:34:01.123456".count
     private static let sizeWidth = "999 kB".count
-    /// A label may take one in this many of a terminal's columns. Longer ones are cut.
+    /// The terminal's width divided by this number is the maximum length of a label. Longer labels are truncated.
     private static let columnsPerLabelCharacter = 4
 
     var labels = NodeLabels()

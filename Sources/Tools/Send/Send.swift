@@ -96,7 +96,8 @@ enum Send {
             guard [.failed, .usage].contains(error.exitCode), (try? HuntPlan.exists(in: invocation.layout())) == false,
                 (try? ControlClient(invocation).status())?.takesSubmissions == false
             else { throw error }
-            // The details of a refused WebSocket handshake mean nothing to the author of another protocol.
+            // Replace a WebSocket error such as "expected 101", which would confuse a user whose program speaks
+            // another protocol.
             guard error.message.contains("cannot submit to") else { throw error.advisingToDescribe }
             throw Failure(
                 error.exitCode,

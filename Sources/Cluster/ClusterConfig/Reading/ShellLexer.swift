@@ -97,7 +97,8 @@ package struct ShellLexer: Sequence, IteratorProtocol {
         package var text: String { kind == .quoting ? "" : kind == .escapedDollar ? "$" : String(source) }
     }
 
-    /// Bounds the recursion into nested defaults. A variable with more open braces counts as unclosed.
+    /// The maximum nesting of braces, as in `${A:-${B}}`, which prevents a stack overflow. The lexer reports a more
+    /// deeply nested variable as unclosed.
     private static let maxBraceDepth = 64
 
     private let dialect: Dialect

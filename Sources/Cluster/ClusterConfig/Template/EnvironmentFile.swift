@@ -46,7 +46,8 @@ package struct EnvironmentFile {
         }
     }
 
-    /// Returns the value that stands behind the `=`, with its variables. `\$` and `$$` are plain dollar signs.
+    /// Parses the right-hand side of an assignment and expands its variables. `\$` and `$$` each give a literal
+    /// dollar sign.
     private static func expand(_ raw: String, by variables: [String: String]) -> String? {
         // The parser would turn `\$` into a dollar sign that begins a variable.
         let escaped = raw.split(separator: #"\\"#, omittingEmptySubsequences: false)

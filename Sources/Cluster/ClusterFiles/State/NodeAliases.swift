@@ -58,8 +58,9 @@ extension [Int: NodeAliases] {
     /// Returns the nodes with a host name, which is in lower case. A role called `db-1` hides the first node of a role `db`.
     package func nodes(named name: String) -> [Int] {
         if let node = NodeName.number(ofName: name) {
-            // A node that does not exist yet has its address already, so a program need not look it up again. But
-            // `hostname` may have given this name to a node with another number.
+            // `node-N` resolves even before that node exists, because its address follows from its number, and a
+            // program may resolve its peers only once. If `hostname` gives this name to another node, that node takes
+            // precedence.
             return [filter { $0 != node && $1.hostName == name }.keys.min() ?? node]
         }
         var found = filter { $1.role?.name == name || $1.hostName?.lowercased() == name }

@@ -37,7 +37,8 @@ package struct NodeLabels {
         for node in status.nodes { entries[node.name] = node.role.map { (node.label ?? node.name, $0) } }
     }
 
-    /// Whether a word has no other meaning as an operand, as `all`, `3` and `node-2..4` have.
+    /// Returns whether a word can serve as a node's label. Words such as `all`, `3` and `node-2..4` cannot, because
+    /// they already select nodes on the command line.
     package static func canBeLabel(_ word: String) -> Bool {
         word == "node-0" || word != "all" && word.trimmingPrefix("node-").first?.isLetter == true
     }

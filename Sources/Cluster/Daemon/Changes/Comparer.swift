@@ -283,8 +283,9 @@ final class Comparer {
         return compared
     }
 
-    /// Returns `command` and the variables of a running node, as far as their lists have other members by now. A cluster
-    /// with hooks for joining tells its nodes through those.
+    /// Returns the keys, such as `command` or `env.PEERS`, whose peer lists are stale because nodes were added or
+    /// removed after this node started. Returns none if the node has an `adding` or `added` hook, which announces new
+    /// members.
     private func keysWithOldLists(of node: Node) -> [String] {
         guard keepsProcess(node), let start = node.started, let members = start.members,
             [.adding, .added].allSatisfy({ node.planned.hooks.commands[$0] == nil }),

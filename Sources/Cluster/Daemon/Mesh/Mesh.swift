@@ -11,10 +11,11 @@ import Supervision
 
 /// The links and pools of the nodes, and how many links to expect.
 ///
-/// With `mesh: {links: auto}`, every node should at first be linked to every other. Some programs make fewer links, for
-/// example in a star. If the links connect all nodes and have not changed for a while, the mesh counts as complete. But once
-/// all possible links have existed, those that a fault or an exit has ended are expected back, until there are more nodes.
-/// A link that a program has closed by itself is not expected back, nor is one that has only carried single requests.
+/// With `mesh: {links: auto}`, every node should at first be linked to every other. Some programs make fewer links,
+/// for example in a star. If the links connect all nodes and have not changed for a while, the mesh counts as
+/// complete. Once a mesh has been full, it must regain each link that a fault or an exit breaks, unless it has gained
+/// nodes since. That does not apply if a program has closed the link itself, or if the programs connect only on
+/// demand.
 struct Mesh {
     /// How long the links have to stay the same, and how long ready programs may take to make their first one.
     private static let timeout: Duration = .seconds(2)

@@ -3,8 +3,9 @@ import ClusterConfig
 
 /// The warnings of `up` and `add` about the identity of nodes.
 enum GrowthNotes {
-    /// Warns of each role whose new nodes cannot be told from an existing one. Two members with one id break a protocol
-    /// such as Raft. A role that is declared with several nodes, as workers are, gets no warning.
+    /// Returns a warning for each role in which a new node has the same command, variables and files as an existing
+    /// node. The two may share a member id, which breaks a protocol such as Raft. A role that is declared with
+    /// several identical nodes, such as a pool of workers, gets no warning.
     ///
     /// - Parameter haveSameFiles: whether the template has given two nodes the same files.
     static func onTwins(

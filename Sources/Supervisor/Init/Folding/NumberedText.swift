@@ -37,10 +37,12 @@ struct NumberedText {
         return part
     }
 
-    /// Returns a text with `{{index}}` that gives these texts in turn; nil if there is none.
+    /// Returns a template that expands to the first text for index 1, to the second for index 2, and so on. For
+    /// example, `n1` and `n2` give `n{{index}}`. Returns nil if no such template exists.
     static func pattern(of texts: [NumberedText]) -> String? { Series(texts, from: 1)?.pattern }
 
-    /// Texts that differ only in numbers, each of which grows by a fixed step.
+    /// A sequence of texts such as `n1:8010`, `n2:8020` and `n3:8030`, in which each number is constant or grows by a
+    /// fixed step.
     struct Series {
         private let literals: [String]
         /// For each number, the digits that all texts share, and then the part that grows.

@@ -10,7 +10,8 @@ struct TextPattern {
     /// Stands between the words of a command, so that a list may span several.
     static let wordBreak: Character = "\u{10FFFD}"
     private static let separators = ",; |+\n\(wordBreak)"
-    /// The most numbers in a list's text for one node, and in a whole text. They bound the search.
+    /// Limits for the search for peer lists: how many numbers one list item may contain, and how many of a text's
+    /// numbers are tried as the start of a list.
     private static let maxNumbers = (item: 16, text: 2000)
 
     let role: String
@@ -20,8 +21,9 @@ struct TextPattern {
     let seedCount: Int
     var lists: [(name: String, list: NodeList)]
 
-    /// Returns the pattern for a text of each node of the role; nil if the texts differ in more than numbers and lists.
-    /// With the single text of another role, this replaces only the lists of all nodes.
+    /// Returns one template that expands to each node's text, or nil if the texts differ in more than numbers and
+    /// peer lists. A role outside the family, such as a gateway, passes a single text; only lists of the whole family
+    /// become placeholders there.
     mutating func pattern(of texts: [String]) -> String? {
         let parts = texts.map(NumberedText.init)
         guard let found = firstList(in: parts) else { return NumberedText.pattern(of: parts) }
@@ -124,7 +126,8 @@ struct TextPattern {
         // If the first node has the same items as the last, they are a fixed text, and not the earlier nodes.
         let ofLast = indices(of: candidate, for: texts.count).map { item[$0] }.joined(separator: separator)
         if candidate.members != .all, texts[0].text.hasPrefix(match.before[0] + ofLast) { return nil }
-        // A list without `join` becomes one argument for each node, but only if it is a whole argument.
+        // If the peers are separate arguments of the command, the draft needs a list without `join`. Such a list
+        // expands to separate arguments only if its placeholder is a whole argument, so reject a match inside a word.
         let isOfWords = separator == String(Self.wordBreak)
         if isOfWords, lead.last != Self.wordBreak || match.after[0].first ?? Self.wordBreak != Self.wordBreak {
             return nil

@@ -17,7 +17,8 @@ extension Invocation {
         }
     }
 
-    /// Returns the nodes of each role or label that these texts name. Without roles in the cluster, any word is left to the caller.
+    /// Looks up each role name and node label in the operands, and returns the nodes for each. If the cluster has no
+    /// roles, the result is empty, and the caller reports unknown words.
     ///
     /// - Throws: if a word is neither a node nor a role with nodes.
     package func roles(in texts: [String]) throws(Failure) -> [String: [String]] {
@@ -30,7 +31,8 @@ extension Invocation {
         let nodes = record?.nodes ?? []
         var aliases = record?.aliases.filter { $1.role != nil } ?? [:]
         let labels = NodeLabels(aliases)
-        // An operand counts as the labels do. Otherwise `kv-2` could mean the role's second node, which is shown as `kv3`.
+        // Match the number in an operand against the node's label, not against its index in the role. Otherwise
+        // `kv-2` would select the role's second node even if the user knows that node as `kv3`.
         for (number, node) in aliases {
             let label = labels.label(of: NodeName.name(of: number))
             guard let role = node.role, label == node.hostName,

@@ -2,8 +2,9 @@ import Basics
 import ControlAPI
 import Supervision
 
-/// Tracks the nodes that crash after they were ready, as a server does that opens its port before it loads the
-/// application. Such a node counts as up only when it has outlived its last process.
+/// Detects crash loops in nodes that pass their readiness check first. For example, gunicorn opens its port and only
+/// then fails to load the application. A restarted node counts as stable once it has run twice as long as the process
+/// that crashed.
 struct CrashLoops: Equatable, Sendable {
     /// A command gives up on a node after this many such crashes.
     private static let maxCrashes = 3

@@ -199,7 +199,8 @@ package struct FormedCluster {
             return try console.write(document + [UInt8(ascii: "\n")])
         }
         var table = StatusTable(status, console)
-        // `tell` gives the verdict. The table repeats it only for scripts that look for "formed and converged".
+        // Omit the table's summary line, because `tell` prints the same result. Keep it under --quiet, and in piped
+        // output of a mesh with pools, where existing scripts search for "formed and converged".
         table.showsSummary = console.isQuiet || status.hasPools && !console.isScreen
         // An error counts as mended if this command has started the node, or if the node has been up for a while.
         // `status` still shows it.

@@ -79,6 +79,7 @@ enum Program {
             // before they print the names of those nodes.
             if [Verb.remove.name, Verb.down.name].contains(verb.name) { console.labels?.read() }
             invocation.console = console
+            try invocation.checkAmbiguousNames(deletes: verb.name == Verb.remove.name)
         }
         if verb.destroys { try invocation.refuseIgnoredParts() }
         if verb.usesDefaultNodes(arguments) { invocation.noteProjectAbove(typed: words) }

@@ -41,6 +41,9 @@ package struct Signal: RawRepresentable, Hashable, Sendable {
         return Self.names.indices.contains(index) ? Self.names[index] : "\(rawValue)"
     }
 
+    /// Whether a program gets this signal for a bug of its own, such as a failed assertion.
+    package var indicatesBug: Bool { ["ILL", "TRAP", "ABRT", "BUS", "FPE", "SEGV"].contains(name) }
+
     /// The names of signals 1 to 31, as signal(7) lists them for x86 and ARM.
     private static let names = [
         "HUP", "INT", "QUIT", "ILL", "TRAP", "ABRT", "BUS", "FPE", "KILL", "USR1", "SEGV", "USR2", "PIPE", "ALRM",

@@ -236,6 +236,7 @@ final class Cluster {
             nodes.hasRunNodes = true
             nodes.agenda.launched(node.number)
             parts.changes.launched(node.number)
+            parts.mesh.change { $0.launched(node.name, at: parts.loop.now) }
         case .vacated: update.deliverFiles(to: node)
         case .settingsChanged(let old):
             DaemonLog.noting { try store.movePort(of: node.stored, from: old.port, to: node.settings.port) }
@@ -257,10 +258,18 @@ final class Cluster {
             // If this daemon is killed now, the next one must not run the job again.
             if node.isDone { saver.saveChanges() }
         case .answered: parts.waiters.hasChanged = true
-        case .exited:
+        case .exited(let status):
+            let onDemandPeers = parts.network.onDemandPeers(of: node.name)
             parts.network.exited(node.number)
-            parts.mesh.change { $0.hasShortLinks = parts.network.hasShortLinks }
-            parts.mesh.change { $0.processEnded(of: node.name, hasCrashed: node.state == .ready, at: parts.loop.now) }
+            parts.mesh.change {
+                $0.processEnded(
+                    of: node.name,
+                    status,
+                    hasCrashed: node.state == .ready,
+                    onDemandPeers: onDemandPeers,
+                    at: parts.loop.now
+                )
+            }
         case .removed: disposal.finishRemoval(of: node)
         }
     }

@@ -8,12 +8,14 @@ extension Network {
     private static let searchedLogLines = 200
 
     package var hasDatagrams: Bool { links.hasDatagrams }
-    package var hasShortLinks: Bool { links.hasShortLinks }
+    package var connectsOnDemand: Bool { links.connectsOnDemand }
     package var hasSeenWebSocket: Bool { links.hasSeenWebSocket }
     /// Whether nodes have spoken anything but WebSocket and HTTP, the two protocols that carry transactions.
     package var hasSeenOtherProtocol: Bool { links.hasSeenOtherProtocol }
     /// What the traffic shows of programs that do not dial again.
     package var notesOnLostLinks: [String] { links.notes }
+
+    package func onDemandPeers(of node: String) -> Set<String> { links.onDemandPeers(of: node) }
 
     /// Fills in the wire, the nodes' sockets, and what faults do not reach.
     package func describe(in status: inout ClusterStatus) {

@@ -124,11 +124,13 @@ struct ChangeNews {
 
     /// Prints ``oldLists`` after a command has added or removed nodes.
     static func reportOldLists(_ client: ControlClient, _ console: Console) {
-        // The nodes have been added or removed, so a daemon that no longer answers must not fail the command.
-        guard (try? client.layout.loadPlan())?.lists.isEmpty != true,
-            let comparison = try? client.compare(isExact: false, withLists: true)
-        else { return }
-        ChangeNews(comparison: comparison).oldLists.forEach(console.note)
+        guard (try? client.layout.loadPlan())?.lists.isEmpty != true else { return }
+        do {
+            try client.compare(isExact: false, withLists: true).map(ChangeNews.init)?.oldLists.forEach(console.note)
+        } catch {
+            // The nodes have been added or removed, so a daemon that no longer answers must not fail the command.
+            console.note("cannot tell whether the running nodes still list the earlier members: \(error.message)")
+        }
     }
 
     /// What the files say and the cluster does not do, with the command that applies it.

@@ -101,7 +101,7 @@ enum Send {
             guard error.message.contains("cannot submit to") else { throw error.advisingToDescribe }
             throw Failure(
                 error.exitCode,
-                "cannot submit: the program does not answer in the protocol of the built-in node",
+                "cannot submit a transaction, because the program does not speak the protocol of the built-in node",
                 advice: "If it takes POST /broadcast instead of WebSocket, set `websocket: false` for its nodes"
             ).advisingToDescribe
         }

@@ -88,9 +88,14 @@ def test_single_roles_accept_their_size_and_warn_of_a_twin(shop):
     assert "b-2 starts with the same command and variables as b-1" in shop.say("add", "b")
 
 
-def test_a_host_name_that_is_another_nodes_number_is_pointed_out(shop):
-    shop.configure(roles={"web": {}, "peer": {"hostname": "node-{{index}}"}}, mesh={"links": "none"})
-    assert "type `node-2` for the host `node-1`" in shop.say("up")
+def test_a_host_name_that_is_another_nodes_number_never_removes_the_wrong_node(shop):
+    shop.configure(roles={"web": {}, "node": {"hostname": "node-{{index}}", "nodes": 2}}, mesh={"links": "none"})
+    shop.say("up")
+    assert labels(shop) == ["web", "node_1", "node_2"]
+    assert "the host of that name has the number 3" in shop.say("restart", "node-2")
+    assert "supervisor remove 3" in shop.say("remove", "node-2", code=2)
+    shop.say("remove", "node_2")
+    assert labels(shop) == ["web", "node"]
 
 
 def test_workers_are_no_twins(shop):
@@ -130,6 +135,37 @@ def test_up_fails_while_ready_nodes_keep_crashing_and_forgets_a_mended_error(sho
     shop.configure(mesh={"links": "none"})
     printed = shop.cluster.do("up", "--update")
     assert "no state" not in printed and "nodes ready" not in printed
+
+
+def test_wait_and_a_second_up_notice_a_crash_loop_that_began_earlier(shop):
+    shop.write("late.sh", "[ -e ../mended ] && exec sleep 600; sleep 1.5; echo 'Error: no state'; exit 1")
+    shop.configure(
+        roles={"a": {}}, worker={"command": "sh ../late.sh"}, health={"check": "none"}, mesh={"links": "none"}, restart={"limit": {"count": 100, "within": "30s"}}
+    )
+    shop.say("up")
+    eventually(lambda: "a crashed 2 times after getting ready" in shop.cluster.do("status"), "the loop is reported")
+    assert not shop.cluster.status()["mesh"]["formed"]
+    assert "1 node keeps crashing" in shop.say("wait", "--timeout", "1s", code=5)
+    assert "after getting ready: Error: no state" in shop.say("up", "--timeout", "1s", code=1)
+    shop.write("mended", "")
+    shop.say("wait")
+    assert "crash_loops" not in shop.cluster.status()["mesh"]
+
+
+def test_send_does_not_quote_the_built_in_protocol_to_another_program(shop):
+    shop.write("once.py", DIALS_ONCE.replace("links.append(server.accept()[0])", 'server.accept()[0].sendall(b"HTTP/1.1 200 OK\\r\\n\\r\\n")'))
+    shop.configure(roles={"hub": {"command": "python3 once.py", "port": 7100}})
+    shop.say("up")
+    said = shop.say("send", "{}", code=1)
+    assert "does not speak the protocol of the built-in node" in said and "101" not in said
+
+
+def test_a_folded_role_is_exported_with_the_values_of_each_node(folded):
+    text = re.sub(r" *hooks:\n( +init: .*\n)", "", folded.path("cluster.yaml").read_text())
+    folded.write("cluster.yaml", text)
+    exported = folded.cluster.do("export", "compose", "--image", "raft")
+    for number in range(3):
+        assert f"raft-{number}" in exported and f"{folded.cluster.port(10) + number}:{7100 + number}" in exported
 
 
 def test_an_env_file_uses_its_port_and_serves_only_its_role(shop):

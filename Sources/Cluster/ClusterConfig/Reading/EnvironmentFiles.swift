@@ -47,7 +47,7 @@ struct EnvironmentFiles {
                 guard shell[name] == nil, let owner = roles.first(where: { $0.values[name] != nil }) else { continue }
                 problems.warn(
                     "\(name) is not set here, because only the role \(owner.entry.key) has it in its `env_file`; "
-                        + "name that file under `worker` to use it everywhere",
+                        + "to use the variable in all roles, move that `env_file` to the section `worker`",
                     at: node.position
                 )
             }

@@ -9,6 +9,8 @@ import ControlAPI
 package struct NodeLabels {
     /// The label and the role of each node, by its name.
     private var entries: [String: (label: String, role: String)] = [:]
+    /// The numbers of the nodes whose host name, such as `node-1`, is not their own number; by that host name.
+    private var misnamedHosts: [String: Int] = [:]
     /// When each name was last removed, as RFC 3339. A new node may take that name, and have another role.
     package var removals: [String: String] = [:]
 
@@ -16,11 +18,16 @@ package struct NodeLabels {
         let sizes = Dictionary(grouping: nodes.values.compactMap(\.role?.name), by: \.self).mapValues(\.count)
         let hosts = Dictionary(grouping: nodes.values.compactMap { $0.hostName?.lowercased() }, by: \.self)
         for (number, node) in nodes {
-            guard let role = node.role else { continue }
             let name = NodeName.name(of: number)
+            let numberOfHost = node.hostName.flatMap(NodeName.number(ofName:)).flatMap { $0 == number ? nil : $0 }
+            if let numberOfHost { misnamedHosts[NodeName.name(of: numberOfHost)] = number }
+            guard let role = node.role else { continue }
             let indexed = "\(role.name)-\(role.index)"
             let isAlone = sizes[role.name] == 1 && role.index == 1
-            let candidates = [node.hostName == indexed ? nil : node.hostName, isAlone ? role.name : nil, indexed]
+            let candidates = [
+                node.hostName == indexed ? nil : node.hostName, isAlone ? role.name : nil, indexed,
+                numberOfHost.map { "node_\($0)" },
+            ]
             // Every verb takes a label, so it must not mean any other node or role.
             let label = candidates.compactMap(\.self).first { candidate in
                 if candidate == role.name { return sizes[candidate] == 1 }
@@ -47,7 +54,15 @@ package struct NodeLabels {
     package var nodes: [String] { Array(entries.keys) }
 
     /// Takes over newer labels. Removed nodes keep theirs, because their last lines may still be on the way.
-    package mutating func update(from newer: NodeLabels) { entries.merge(newer.entries) { $1 } }
+    package mutating func update(from newer: NodeLabels) {
+        entries.merge(newer.entries) { $1 }
+        misnamedHosts = newer.misnamedHosts
+    }
+
+    package func node(labelled word: String) -> String? { entries.first { $1.label == word }?.key }
+
+    /// Returns the number of the node that has a word such as `node-1` as its host name, although it has another number.
+    package func number(ofHostNamed word: String) -> Int? { misnamedHosts[word] }
 
     /// - Parameter time: when the node had this name, as RFC 3339; nil for now.
     package func label(of node: String, at time: String? = nil) -> String {

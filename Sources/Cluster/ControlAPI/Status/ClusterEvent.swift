@@ -168,6 +168,7 @@ package struct MeshProgress: Equatable, Sendable {
         if mesh.idle > 0 { document["idle"] = .integer(mesh.idle) }
         if mesh.blocked > 0 { document["blocked"] = .integer(mesh.blocked) }
         document["hook"] = mesh.hook.map(JSONValue.string)
+        document["crash_loops"] = mesh.crashLoops.json
         return .object(document)
     }
 }

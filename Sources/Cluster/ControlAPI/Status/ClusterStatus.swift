@@ -146,7 +146,7 @@ extension ClusterStatus.Role {
 /// The state of the mesh.
 package struct MeshStatus: Equatable, Sendable {
     /// Whether all ready nodes that can be linked are, or in a partial mesh, whether they are connected through each
-    /// other. True for a single ready node.
+    /// other. True for a single ready node, and false while there are ``crashLoops``.
     package var isFormed: Bool
     /// Whether the mesh is formed and all pools are equal; nil if a ready node does not report its pool.
     package var isConverged: Bool?
@@ -166,6 +166,8 @@ package struct MeshStatus: Equatable, Sendable {
     package var blocked = 0
     /// The number of ready nodes that are not linked with the largest part of the mesh, and need not be.
     package var idle = 0
+    /// The nodes that crash again after each start, although they get ready.
+    package var crashLoops: [String: CrashLoop] = [:]
 
     package init(
         isFormed: Bool,
@@ -204,6 +206,7 @@ package struct MeshStatus: Equatable, Sendable {
         hook = try fields.optional("hook", fields.string)
         idle = try fields.optionalInteger("idle") ?? 0
         blocked = try fields.optionalInteger("blocked") ?? 0
+        crashLoops = try fields.optional("crash_loops", fields.object).map([String: CrashLoop].init) ?? [:]
     }
 
     package var json: JSONValue {
@@ -216,6 +219,7 @@ package struct MeshStatus: Equatable, Sendable {
         if idle > 0 { document["idle"] = .integer(idle) }
         if blocked > 0 { document["blocked"] = .integer(blocked) }
         document["hook"] = hook.map(JSONValue.string)
+        document["crash_loops"] = crashLoops.json
         return .object(document)
     }
 }

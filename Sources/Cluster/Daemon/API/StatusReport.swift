@@ -127,11 +127,8 @@ final class StatusReport {
         // In a partial mesh, other links may have replaced the lost ones.
         let formation = parts.mesh.current.formation
         if !formation.isPartial || !formation.isFormed { status.notes += network.notesOnLostLinks }
-        status.notes +=
-            hooks.notes
-            + [parts.mesh.current.noteOnSplit, noteOnOldWorkers ?? noteOnUnguardedWorkers, noteOnHostNames].compactMap(
-                \.self
-            )
+        status.notes += hooks.notes + parts.mesh.current.notesOnCrashes
+        status.notes += [noteOnOldWorkers ?? noteOnUnguardedWorkers, noteOnHostNames].compactMap(\.self)
         if parts.plan.hooks.build != nil, let failure = BuildResult.failure(in: parts.layout) {
             status.notes.append(
                 "the latest build has failed (\(failure)), so the nodes may run older code. "

@@ -5,7 +5,7 @@ import Supervision
 
 // Mesh decides whether the nodes have all expected links and the same transactions. It only computes; MeshWatch passes in
 // the time and the links. The links come from the wire process if one runs, and otherwise from KernelLinks.
-// CrashSplit finds the nodes that a crash has left apart.
+// CrashSplit finds the nodes that a crash has left apart, and CrashLoops those that crash again after each start.
 // With several roles, IdleNodes lets the mesh count as formed although some nodes have no links. Introductions gives an
 // isolated built-in node the address of a running member.
 
@@ -17,6 +17,13 @@ import Supervision
 /// nodes since. That does not apply if a program has closed the link itself, or if the programs connect only on
 /// demand.
 struct Mesh {
+    /// How the programs talk to each other, as far as the wire has seen.
+    struct Traffic {
+        var hasDatagrams = false
+        /// Whether some nodes speak HTTP or connect for single requests, and so dial only when they have a request.
+        var isOnDemand = false
+    }
+
     /// How long the links have to stay the same, and how long ready programs may take to make their first one.
     private static let timeout: Duration = .seconds(2)
 
@@ -52,10 +59,9 @@ struct Mesh {
     private var quietAt: Instant?
     private var settings: [String: NodeSettings] = [:]
     private var split = CrashSplit()
+    private var loops = CrashLoops()
     /// Whether a node or the wire has stopped, or a fault has cut a link, since the mesh was last full.
     var isDisturbed = false
-    /// Whether some nodes connect only for single requests.
-    var hasShortLinks = false
     /// When a program has closed the first link of a full mesh.
     private var thinnedAt: Instant?
 
@@ -80,9 +86,14 @@ struct Mesh {
         settleAt = nil
     }
 
-    /// When to call ``advance(to:hasDatagrams:)`` although nothing has changed.
+    /// When to call ``advance(to:_:)`` although nothing has changed.
     var deadline: Instant {
-        min(settleAt ?? .distantFuture, quietAt ?? .distantFuture, idle?.deadline ?? .distantFuture)
+        min(
+            settleAt ?? .distantFuture,
+            quietAt ?? .distantFuture,
+            idle?.deadline ?? .distantFuture,
+            loops.deadline ?? .distantFuture
+        )
     }
 
     /// Adds a node, or replaces its settings.
@@ -109,15 +120,30 @@ struct Mesh {
     mutating func update(_ name: String, state: NodeState) {
         linksCut = nil
         if state.isMeantToRun { meantToRun.insert(name) } else { meantToRun.remove(name) }
+        if [.stopping, .stopped, .failed].contains(state) { loops.forget(name) }
         if state != .ready, reaches[name] != nil { isDisturbed = true }
         formation.readinessChanged(name, isReady: state == .ready)
     }
 
-    mutating func processEnded(of name: String, hasCrashed: Bool, at now: Instant) {
-        // Programs that connect for each request have nothing to dial again.
-        if hasCrashed, !hasShortLinks, let node = settings[name] {
-            split.crashed(node, neighbours: formation.peers(of: name), among: settings, at: now)
+    mutating func launched(_ name: String, at now: Instant) {
+        if reaches[name] != nil { loops.launched(name, at: now) }
+    }
+
+    /// - Parameters:
+    ///   - hasCrashed: whether the node was ready, and nobody had asked it to stop.
+    ///   - onDemandPeers: the nodes with which it connected for single requests. These have nothing to dial again.
+    mutating func processEnded(
+        of name: String,
+        _ status: ExitStatus,
+        hasCrashed: Bool,
+        onDemandPeers: Set<String>,
+        at now: Instant
+    ) {
+        if hasCrashed, let node = settings[name] {
+            let others = settings.filter { !onDemandPeers.contains($0.key) }
+            split.crashed(node, neighbours: formation.peers(of: name), among: others, at: now)
         }
+        loops.exited(name, status, wasReady: hasCrashed, at: now)
         formation.processEnded(name)
         if hasCrashed, reaches[name] != nil { idle?.crashed(name) }
     }
@@ -134,20 +160,28 @@ struct Mesh {
         for (node, peers) in links { formation.peersReported(by: node, peers) }
     }
 
-    var noteOnSplit: String? { faults.isEmpty && expected != .none ? split.note(on: formation) : nil }
+    /// What the status says about crashes that keep the mesh from being formed.
+    var notesOnCrashes: [String] {
+        let current = loops.current
+        let looping = Dictionary(grouping: current.keys.sorted(by: NodePair.isBefore)) { current[$0]?.text ?? "" }
+        let separated = faults.isEmpty && expected != .none ? split.note(on: formation) : nil
+        return looping.map { "\(NodeName.text(of: $1)) \($0), and may crash again" }.sorted()
+            + [separated].compactMap(\.self)
+    }
 
     /// Begins the wait for the first link, if nodes are ready that could make one.
     mutating func awaitFirstLink(from now: Instant) {
         if !hasHadLinks, quietAt == nil, formation.readyCount > 1 { quietAt = now + Self.timeout }
     }
 
-    /// Decides which links to expect. Call this after changes, and at the ``deadline``.
-    mutating func advance(to now: Instant, hasDatagrams: Bool) {
+    /// Decides which nodes and links to expect. Call this after changes, and at the ``deadline``.
+    mutating func advance(to now: Instant, _ traffic: Traffic) {
         if let end = quietAt, end <= now {
             quietAt = nil
             isQuiet = true
         }
         let isComplete = formation.readyCount == reaches.count
+        loops.advance(to: now)
         split.advance(formation, meantToRun: meantToRun)
         idle?.advance(
             &formation,
@@ -156,20 +190,27 @@ struct Mesh {
             hasFaults: !faults.isEmpty,
             required: split.requiredNodes
         )
-        guard expected == .auto, policy.topology == .full else { return }
+        if expected == .auto, policy.topology == .full { chooseShape(at: now, traffic) }
+        if formation.readyCount == meantToRun.count, loops.hasNewcomers, progress(during: nil).mesh.isFormed {
+            loops.meshFormed()
+        }
+    }
+
+    /// Decides whether the programs mean to make a full mesh, or only a connected one.
+    private mutating func chooseShape(at now: Instant, _ traffic: Traffic) {
         let before = exchange(&seen, with: (formation.links, formation.readyCount))
         if countLinksCut() > 0 { isDisturbed = true }
-        if seen.links < before.links, !formation.isPartial, !isDisturbed, faults.isEmpty || hasShortLinks {
+        if seen.links < before.links, !formation.isPartial, !isDisturbed, faults.isEmpty || traffic.isOnDemand {
             formation.isPartial = true
             thinnedAt = now
         }
         // If a node turns out to have exited, its exit has closed the links, and they are expected back.
         if isDisturbed, let time = thinnedAt.take(), now - time < Self.exitDelay { formation.isPartial = false }
-        if hasShortLinks { linkedCompletely = 0 }
+        if traffic.isOnDemand { linkedCompletely = 0 }
         if isFull, countLinksCut() == 0 { isDisturbed = false }
         if seen != before {
             // Programs that gossip in datagrams pick their partners at random, and find new ones for a long time.
-            let keepsGrowing = hasDatagrams && seen.ready == before.ready && seen.links > before.links
+            let keepsGrowing = traffic.hasDatagrams && seen.ready == before.ready && seen.links > before.links
             reconsider(settlingAt: keepsGrowing ? settleAt ?? now + Self.timeout : now + Self.timeout)
         }
         guard let end = settleAt, end <= now else { return }
@@ -203,9 +244,11 @@ struct Mesh {
         // Programs without links have nothing left to wait for, unless their pools are known to differ.
         let isAtRest =
             formation.readyCount == 1 || isLinkless && formation.readyCount > 0 || hasHadJob && reaches.isEmpty
-        let mesh = MeshStatus(
-            isFormed: isAtRest || formation.isFormed,
-            isConverged: isAtRest ? !formation.hasDifferentPools : formation.isConverged,
+        let crashLoops = loops.current
+        let isConverged = isAtRest ? !formation.hasDifferentPools : formation.isConverged
+        var mesh = MeshStatus(
+            isFormed: (isAtRest || formation.isFormed) && crashLoops.isEmpty,
+            isConverged: isConverged.map { $0 && crashLoops.isEmpty },
             links: isLinkless ? 0 : formation.links,
             linksExpected: isLinkless ? 0 : formation.linksExpected,
             degree: policy.topology == .partial ? policy.degree : nil,
@@ -214,6 +257,7 @@ struct Mesh {
             isSparse: formation.isPartial && policy.topology == .full,
             hook: hook
         )
+        mesh.crashLoops = crashLoops
         var progress = MeshProgress(ready: formation.readyCount, nodes: meantToRun.count, mesh: mesh)
         if idle != nil, mesh.isFormed, !isAtRest { progress.mesh.idle = formation.outsiders.count }
         if mesh.isSparse { progress.linksPossible = formation.pairsExpected }

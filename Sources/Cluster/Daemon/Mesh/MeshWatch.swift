@@ -36,8 +36,8 @@ final class MeshWatch {
     /// Called at the end of each turn in which anything has changed.
     func advance() {
         if isFrozen { return }
-        current.hasShortLinks = network.hasShortLinks
-        current.advance(to: waiters.loop.now, hasDatagrams: network.hasDatagrams)
+        let traffic = Mesh.Traffic(hasDatagrams: network.hasDatagrams, isOnDemand: network.connectsOnDemand)
+        current.advance(to: waiters.loop.now, traffic)
         timer.set(to: current.deadline)
         introductions.advance()
     }

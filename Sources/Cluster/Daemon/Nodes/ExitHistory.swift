@@ -64,10 +64,7 @@ struct ExitHistory {
     }
 
     private func reasonIfStopping(_ status: ExitStatus) -> String? {
-        // A program gets these signals for a bug of its own, such as a failed assertion.
-        guard wasAskedToStop, case .signal(let signal) = status,
-            ["ILL", "TRAP", "ABRT", "BUS", "FPE", "SEGV"].contains(signal.name)
-        else { return nil }
+        guard wasAskedToStop, case .signal(let signal) = status, signal.indicatesBug else { return nil }
         return "\(signal) while stopping"
     }
 }

@@ -20,7 +20,7 @@ final class Node {
         case changed
         /// The driver has news for somebody who waits.
         case answered
-        case exited
+        case exited(ExitStatus)
         /// Its last process has exited, so nothing uses its folder.
         case vacated
         /// The node is removed, and its last process has exited.
@@ -410,7 +410,7 @@ final class Node {
             if isDeparting, state != .stopping { stop(for: .request) }
             if let reason = history.crashWhileStopping(status) { reportCrashWhileStopping(reason) }
             driver.exited(status)
-            report(.exited)
+            report(.exited(status))
         }
         // A job that exits with 0 at the stop signal has not finished its work.
         isDone = settings.isJob && status.isSuccess && state != .stopping

@@ -106,7 +106,6 @@ final class Adding {
         )
         let plan = decision.configuration.plan
         answer.notes = notes + (earlier.map { GrowthNotes.onOrder(in: plan, after: $0) } ?? [])
-        answer.notes += GrowthNotes.onHostNames(new.map(\.planned))
         answer.notes += GrowthNotes.onTwins(new.map(\.planned), among: nodes.planned, in: plan) { one, other in
             // `.env` and the known peers differ between any two nodes.
             let files = [one, other].map { InstalledFiles(in: layout.nodePath($0.name)).files }

@@ -35,25 +35,11 @@ enum GrowthNotes {
             && (try? one.filled(among: []).worker) == (try? other.filled(among: []).worker)
     }
 
-    /// Warns of new nodes with a host name such as `node-4` that is not their own number.
-    static func onHostNames(_ new: [NodeSettings]) -> [String] {
-        let pairs = new.compactMap { node -> String? in
-            guard let host = node.configuredHostName, host != node.name, NodeName.number(ofName: host) != nil else {
-                return nil
-            }
-            return "`\(node.name)` for the host `\(host)`"
-        }
-        if pairs.isEmpty { return [] }
-        return [
-            "commands take node-N for the node with that number, not for a host name; so type \(ReadableText.few(pairs))"
-        ]
-    }
-
     /// Warns of the roles whose place in cluster.yaml has changed, so that a new cluster would give them other ports or
     /// host names. The existing nodes keep their numbers, and so hide the change.
     static func onOrder(in plan: ClusterPlan, after earlier: ClusterPlan) -> [String] {
         plan.roles.compactMap { role in
-            let predecessors = [plan, earlier].map { $0.roleNames.prefix { $0 != role.name }.count }
+            let predecessors = [plan, earlier].map { $0.roleNames.prefix { $0 != role.name }.sorted() }
             guard !role.isJob, role.nodes > 0, predecessors[0] != predecessors[1],
                 let old = earlier.role(named: role.name)
             else { return nil }

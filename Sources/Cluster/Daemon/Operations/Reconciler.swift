@@ -108,13 +108,18 @@ struct Reconciler {
 
     private func needOfRole(_ problem: String, orElse other: String = "") -> APIError {
         let roles = "the cluster has the roles \(ReadableText.list(plan.roleNames))"
-        // The example must not be a role whose next published port belongs to another role.
-        let example = ([plan.largestRole] + plan.memberRoles.reversed()).first {
-            (try? additions(for: AddNodes(.more(1), role: $0.name))) != nil
+        // The example must be a role that can grow. Its next published port may belong to another role, for instance.
+        var refusals: [String] = []
+        for role in [plan.largestRole] + plan.memberRoles.reversed() {
+            do {
+                _ = try additions(for: AddNodes(.more(1), role: role.name))
+                let advice = Advice.add(role).offered("Add a node with, for example")
+                return APIError(.badRequest, "\(roles); \(problem)\n\(advice)\(other)")
+            } catch {
+                refusals.append(error.message)
+            }
         }
-        let advice =
-            example.map { Advice.add($0).offered("Add a node with, for example") }
-            ?? "Each role needs free ports for a further node"
+        let advice = "No role can get a further node at present: \(refusals[0])"
         return APIError(.badRequest, "\(roles); \(problem)\n\(advice)\(other)")
     }
 

@@ -46,7 +46,7 @@ struct LinkHistory {
     /// Events within this time belong together: a connection's start and end, or an exit and the connections it closes.
     private static let moment = Duration.seconds(1)
 
-    private var lingering: [Ends: Instant] = [:]
+    private var lingering: [Ends: (until: Instant, isHTTP: Bool)] = [:]
     private var losses: [Ends: Loss] = [:]
     private var closedAt: [Ends: Instant] = [:]
     private var exitedAt: [String: Instant] = [:]
@@ -55,13 +55,14 @@ struct LinkHistory {
     /// The links that were lost, and not dialled again with success.
     var lost: some Collection<Ends> { losses.keys }
 
-    var nextExpiry: Instant? { lingering.values.min() }
+    var nextExpiry: Instant? { lingering.values.map(\.until).min() }
 
     func lingers(_ ends: Ends) -> Bool { lingering[ends] != nil }
 
-    /// Returns the lingering links, except the newest ones, which the exit of a process may have closed.
+    /// Returns the lingering links. A connection that has just closed counts only if it spoke HTTP, because the exit of a
+    /// process may have ended a lasting one.
     func lingeringLinks(at now: Instant) -> some Sequence<Ends> {
-        lingering.lazy.filter { $1 - now < Self.linger - Self.moment }.map(\.key)
+        lingering.lazy.filter { $1.isHTTP || $1.until - now < Self.linger - Self.moment }.map(\.key)
     }
 
     mutating func dialled(_ ends: Ends, now: Instant) { losses[ends]?.dialledAt = now }
@@ -83,7 +84,7 @@ struct LinkHistory {
             let wasMutual = isReverseOpen || closedAt[ends.reversed].map { now - $0 < Self.moment } == true
             losses[ends] = Loss(at: now, cause: cause, wasMutual: wasMutual)
         } else if cause == nil, form == .http || now - connection.openedAt < Self.moment {
-            lingering[ends] = now + Self.linger
+            lingering[ends] = (now + Self.linger, form == .http)
         }
     }
 
@@ -98,7 +99,7 @@ struct LinkHistory {
 
     /// Removes and returns the lingering links whose time is over, or that are broken.
     mutating func expire(now: Instant, orWhere isBroken: (Ends) -> Bool) -> [Ends] {
-        let over = lingering.filter { $0.value <= now || isBroken($0.key) }.map(\.key)
+        let over = lingering.filter { $0.value.until <= now || isBroken($0.key) }.map(\.key)
         for ends in over { lingering[ends] = nil }
         return over
     }

@@ -22,6 +22,8 @@ final class RelayedLinks {
     private var connections: [Int: LinkHistory.Connection] = [:]
     /// How many of these connections have the same ends.
     private var counts: [Ends: Int] = [:]
+    /// The ends of the connections that speak HTTP, by id.
+    private var httpConnections: [Int: Ends] = [:]
     /// The links of datagrams, and whether any datagram on them has had a type.
     private var datagrams: [Ends: Bool] = [:]
     /// How many datagrams were dropped since the faults have last changed, because too many waited.
@@ -75,12 +77,14 @@ final class RelayedLinks {
 
     func speaks(_ id: Int, _ form: StreamProtocol) {
         connections[id]?.form = form
+        httpConnections[id] = form == .http ? connections[id]?.ends : nil
         let mayGossip = form == .http && !hasSeenOtherProtocol && endpoints.all.contains { !$0.settings.usesWebSocket }
         if form == .webSocket { hasSeenWebSocket = true } else if !mayGossip { hasSeenOtherProtocol = true }
     }
 
     func closed(_ id: Int, by cause: LinkHistory.Cause? = nil) {
         guard let connection = connections.removeValue(forKey: id) else { return }
+        httpConnections[id] = nil
         let ends = connection.ends
         let rest = (counts[ends] ?? 1) - 1
         counts[ends] = rest > 0 ? rest : nil
@@ -94,11 +98,18 @@ final class RelayedLinks {
         endDatagrams { _ in true }
     }
 
-    /// Whether some nodes connect on demand: they speak HTTP, or count as linked only because of a recent request. An
-    /// HTTP client keeps idle connections, but does not dial again until it has a request.
-    var hasShortLinks: Bool {
-        connections.values.contains { $0.form == .http }
-            || history.lingeringLinks(at: loop.now).contains { !isOpen($0) && !isOpen($0.reversed) }
+    /// Whether some nodes speak HTTP, or count as linked only because of a recent request. An HTTP client keeps idle
+    /// connections, but does not dial again until it has a request.
+    var connectsOnDemand: Bool { !httpConnections.isEmpty || !briefLinks.isEmpty }
+
+    /// Returns the nodes with which this one connects on demand.
+    func onDemandPeers(of node: String) -> Set<String> {
+        let links = (httpConnections.values + briefLinks).filter { $0.from == node || $0.to == node }
+        return Set(links.map { $0.from == node ? $0.to : $0.from })
+    }
+
+    private var briefLinks: [Ends] {
+        history.lingeringLinks(at: loop.now).filter { !isOpen($0) && !isOpen($0.reversed) }
     }
 
     // MARK: Datagrams

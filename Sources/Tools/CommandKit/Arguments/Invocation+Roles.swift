@@ -44,7 +44,9 @@ extension Invocation {
         for word in words {
             roles[word] = nodes.filter { $0.role?.name == word }.map(\.name)
             if roles[word] == [], word != NodeName.client {
-                roles[word] = aliases.nodes(named: word.lowercased()).map(NodeName.name)
+                roles[word] =
+                    labels.node(labelled: word).map { [$0] }
+                    ?? aliases.nodes(named: word.lowercased()).map(NodeName.name)
             }
             guard roles[word] == [] else { continue }
             let plan = try? layout.loadPlan()
@@ -70,6 +72,27 @@ extension Invocation {
             throw Failure(.failed, "the role \(word) has no nodes", advice: advice)
         }
         return roles
+    }
+
+    /// Checks the operands such as `node-1` that are the number of one node, and the host name of another. The number
+    /// counts, as in earlier releases, so the user may have meant the other node.
+    ///
+    /// - Parameter deletes: whether the verb deletes the nodes' data. It then refuses, and other verbs only warn.
+    package func checkAmbiguousNames(deletes: Bool) throws(Failure) {
+        for word in arguments.operands.flatMap({ $0.split(whereSeparator: Self.separators.contains) }).map(String.init)
+        {
+            guard let number = NodeName.number(ofName: word),
+                let host = console.labels?.read().number(ofHostNamed: word)
+            else { continue }
+            let problem =
+                "`\(word)` means the node with the number \(number), but the host of that name has the number \(host)"
+            guard deletes else { return console.note(problem) }
+            throw Failure(
+                .usage,
+                "\(problem); nothing was removed",
+                advice: "Type only the number of the node whose data is to be deleted, as in: supervisor remove \(host)"
+            )
+        }
     }
 
     /// Returns the full name of a node, typed as `node-3`, as `3`, or as a role that has no other.

@@ -11,7 +11,6 @@ import Supervision
 //                      failed
 //     Shortfall        explains a timeout: nodes that are not ready, missing links, differing pools
 //     CrashDiagnosis   explains failed nodes, and reports once a crash that most of them share
-//     CrashLoops       delays the verdict on nodes that have crashed after they were ready
 //     FormedCluster    the result, which prints the status
 
 /// Waits until the mesh has formed, and shows the progress.
@@ -44,21 +43,19 @@ package struct Formation {
         until deadline: Instant
     ) throws(Failure) -> FormedCluster {
         var progress = progress
-        progress.crashLoops.nodes = added.map(Set.init)
+        progress.added = added.map(Set.init)
         var line = LiveLine(console)
         var isLate = false
         defer { line.clear() }
-        while !isLate, !progress.crashLoops.isHopeless {
+        while !isLate, !progress.isHopeless {
             if progress.mayBeCutApart || !progress.isSettled && progress.isLost {
                 isLate = try !take(
                     next: &progress,
                     &line,
                     until: min(deadline, MonotonicClock.now() + Self.maxSilence)
                 )
-            } else if !progress.isSettled {
+            } else if !progress.isSettled || progress.failures.isEmpty && !progress.crashLoops.isEmpty {
                 isLate = try !take(next: &progress, &line, until: deadline)
-            } else if progress.failures.isEmpty, MonotonicClock.now() < min(deadline, progress.crashLoops.stableAt) {
-                _ = try take(next: &progress, &line, until: min(deadline, progress.crashLoops.stableAt))
             } else {
                 let stableAt = min(deadline, MonotonicClock.now() + Self.minStableUptime)
                 guard progress.mayFailFurther, try take(next: &progress, &line, until: stableAt) else { break }
@@ -66,7 +63,7 @@ package struct Formation {
             line.draw(progress.text)
         }
         line.clear()
-        let unstable = progress.crashLoops.unstable(at: MonotonicClock.now())
+        let looping = progress.provenLoops
         let document = try client.statusDocument()
         let cluster = try FormedCluster(document: document, duration: MonotonicClock.now() - start)
         let isLost = progress.isLost
@@ -85,7 +82,7 @@ package struct Formation {
             throw (progress.mayBeCutApart ? shortfall.failedNodes : nil) ?? shortfall.timeout()
         }
         if !progress.failures.isEmpty { throw failure(progress.failures, added, cluster.status) }
-        if !unstable.isEmpty { throw failure(unstable: unstable, cluster.status) }
+        if !looping.isEmpty { throw failure(looping: looping, cluster.status) }
         if let failure = failure(halted: halted, added, cluster.status) { throw failure }
         if let node = cluster.status.nodes.first(where: { !$0.waitsFor.isEmpty && added?.contains($0.name) ?? true }) {
             let awaited = cluster.status.nodes.filter { node.waitsFor.contains($0.name) }
@@ -99,10 +96,15 @@ package struct Formation {
     }
 
     /// Reports the nodes that keep crashing, although their restarts have not reached `restart.limit`.
-    private func failure(unstable reasons: [String: String], _ status: ClusterStatus) -> Failure {
-        let names = reasons.keys.sorted(by: NodePair.isBefore)
-        let lines = names.compactMap { reasons[$0] }.distinct.map { reason in
-            "\(NodeName.text(of: names.filter { reasons[$0] == reason })) \(reason)"
+    private func failure(looping loops: [String: CrashLoop], _ status: ClusterStatus) -> Failure {
+        let names = loops.keys.sorted(by: NodePair.isBefore)
+        let reasons = names.map { name in
+            let exit = status.nodes.first { $0.name == name }?.lastExit
+            return [loops[name]?.text, exit?.explanation?.summary ?? exit?.cause.text].compactMap(\.self)
+                .joined(separator: ": ")
+        }
+        let lines = reasons.distinct.map { reason in
+            "\(NodeName.text(of: zip(names, reasons).filter { $1 == reason }.map(\.0))) \(reason)"
         }
         return Failure(
             names.count < status.members.count ? .someOnly : .failed,
@@ -137,10 +139,7 @@ package struct Formation {
         }
         guard let more = try events.drain() else { throw .noDaemon(client.layout) }
         news += more
-        for event in news {
-            progress.take(event)
-            progress.crashLoops.take(event, at: MonotonicClock.now())
-        }
+        for event in news { progress.take(event) }
         if news.contains(where: \.isNews) { line.clear() }
         console.noteNews(in: news)
         return true
@@ -244,6 +243,11 @@ package struct FormedCluster {
 
 /// The state of a mesh that is forming, learnt from events.
 package struct FormationProgress: Equatable, Sendable {
+    /// The command gives up on a node in a crash loop after it has seen this many crashes.
+    private static let maxCrashes = 3
+    /// Faster crashes are left to `restart.limit`, because a program may exit until a server outside the cluster is up.
+    private static let minHopelessUptime: Duration = .milliseconds(1_250)
+
     /// The least number of nodes in the mesh.
     private let wanted: Int
     private var progress: MeshProgress?
@@ -265,7 +269,10 @@ package struct FormationProgress: Equatable, Sendable {
     private var isGoingDown = false
     /// The failed nodes that the command does not try again, such as a job that runs only on request.
     package var excused: Set<String> = []
-    var crashLoops = CrashLoops()
+    /// The nodes that the command has added; nil if it is about the whole cluster.
+    var added: Set<String>?
+    /// How often each node has crashed during the command.
+    private var crashCounts: [String: Int] = [:]
     /// The message about a failed hook.
     private(set) var hookFailure: String?
 
@@ -284,6 +291,7 @@ package struct FormationProgress: Equatable, Sendable {
         if event.announcesShutdown { isGoingDown = true }
         if event.kind == .nodeRemoved, let node = event.node { halt(node) }
         guard let node = event.node, let state = event.state else { return }
+        if event.crash != nil { crashCounts[node, default: 0] += 1 }
         switch state {
         case .stopped where event.isDone: done.insert(node)
         case .stopped, .paused: halt(node)
@@ -326,6 +334,21 @@ package struct FormationProgress: Equatable, Sendable {
 
     /// Whether every node is ready or has failed, and the ready ones are linked.
     var isSettled: Bool { areNodesSettled && progress?.mesh.isAsFormedAsCanBe != false }
+
+    /// The crash loops among the nodes that the command is about.
+    var crashLoops: [String: CrashLoop] { progress?.mesh.crashLoops.filter { added?.contains($0.key) != false } ?? [:] }
+
+    /// The loops that make the command fail. One late crash of a single node is not enough, even if the command has no
+    /// time left to outwait it.
+    var provenLoops: [String: CrashLoop] { areAllLooping ? crashLoops : crashLoops.filter { $1.crashes > 1 } }
+
+    /// Whether every node keeps crashing. If only some do, they may be waiting for the others.
+    var isHopeless: Bool {
+        areAllLooping
+            && crashLoops.allSatisfy { crashCounts[$0] ?? 0 >= Self.maxCrashes && $1.uptime > Self.minHopelessUptime }
+    }
+
+    private var areAllLooping: Bool { !crashLoops.isEmpty && crashLoops.count >= added?.count ?? progress?.nodes ?? 0 }
 
     /// Whether only links are missing, which may have led through a failed node, such as the centre of a star.
     var mayBeCutApart: Bool {

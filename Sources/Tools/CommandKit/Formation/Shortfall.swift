@@ -24,8 +24,8 @@ package struct Shortfall {
     /// Whether the mesh has formed and all nodes hold the same transactions.
     package var isConverged: Bool { isFormed && status.mesh.isConverged == true }
 
-    /// Whether every node that should run is ready, but makes no links.
-    package var isLinkless: Bool { status.progress.isLinkless && !isStarting }
+    /// Whether every node that should run is ready and stays so, but makes no links.
+    package var isLinkless: Bool { status.progress.isLinkless && !isStarting && status.mesh.crashLoops.isEmpty }
 
     /// Whether a node is about to get ready. Nodes that were stopped or have failed do not count.
     private var isStarting: Bool { !status.progress.isSettled(failed: status.nodes.count { $0.state == .failed }) }
@@ -67,6 +67,8 @@ package struct Shortfall {
     /// What the mesh lacks first. Links are expected only between ready nodes, so their count can be complete too early.
     private var summary: String {
         let progress = status.progress
+        let loops = status.mesh.crashLoops.count
+        if loops > 0 { return "\(ReadableText.count(loops, "node")) \(loops == 1 ? "keeps" : "keep") crashing" }
         let links = "\(status.mesh.links) of \(ReadableText.count(status.mesh.linksExpected, "link"))"
         if status.mesh.links < status.mesh.linksExpected { return links }
         if progress.ready < progress.nodes || progress.ready == 0 {
@@ -84,7 +86,8 @@ package struct Shortfall {
         let restarting = status.nodes.filter {
             $0.role != nil && $0.state != .ready && $0.state.isMeantToRun && $0.lastExit?.explanation != nil
         }
-        if let crashed = (restarting + crashedWithoutLinks).first {
+        let looping = status.nodes.filter { status.mesh.crashLoops[$0.name] != nil }
+        if let crashed = (looping + restarting + crashedWithoutLinks).first {
             return "Find out why \(crashed.name) has crashed with: supervisor logs \(crashed.name)"
         }
         let explained = status.nodes.filter { $0.reason != nil && !$0.isSlowToStart && $0.waitsFor.isEmpty }

@@ -16,7 +16,7 @@ package struct Console {
     package let isInteractive: Bool
     /// Whether standard output is a terminal that can redraw its window.
     package let isScreen: Bool
-    /// The names for the nodes in notes and errors; nil unless the command is about one running or kept cluster.
+    /// The names for the nodes in notes and errors; nil unless the command is about one cluster.
     package var labels: RecordedLabels?
 
     package init(environment: [String: String], arguments: ParsedArguments) {

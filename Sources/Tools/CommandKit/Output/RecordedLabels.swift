@@ -11,8 +11,9 @@ package final class RecordedLabels {
     private var labels = NodeLabels()
     /// The state file at the last reading.
     private var file: FileInfo?
-    /// False once nodes without roles were found, so that a large mesh's file is not parsed at each change.
-    private var mayHaveRoles = true
+    /// Whether a change of the state file can change the labels. This is false once nodes without roles were found, so
+    /// that a large mesh's file is not parsed at each change.
+    private var followsState = true
 
     /// - Parameter includingPast: whether the labels are for recorded events, whose nodes may have been replaced since.
     package init(_ layout: Layout, includingPast: Bool = false) {
@@ -25,13 +26,23 @@ package final class RecordedLabels {
         }
     }
 
+    /// Gives fixed labels to the nodes of a plan, for a command that runs copies of the cluster.
+    package init(of plan: ClusterPlan, _ layout: Layout) {
+        self.layout = layout
+        let nodes = (1...plan.nodes).map(plan.node).map {
+            ($0.number, NodeAliases(role: $0.role, hostName: $0.configuredHostName))
+        }
+        labels = NodeLabels(Dictionary(uniqueKeysWithValues: nodes))
+        followsState = false
+    }
+
     /// Returns the labels, after reading the state file again if it has changed.
     @discardableResult
     package func read() -> NodeLabels {
-        guard mayHaveRoles, let current = try? FileInfo(at: layout.statePath), current != file else { return labels }
+        guard followsState, let current = try? FileInfo(at: layout.statePath), current != file else { return labels }
         file = current
         let nodes = (try? StateFile.load(layout))?.aliases ?? [:]
-        mayHaveRoles = nodes.isEmpty || nodes.values.contains { $0.role != nil }
+        followsState = nodes.isEmpty || nodes.values.contains { $0.role != nil }
         labels.update(from: NodeLabels(nodes))
         return labels
     }

@@ -192,6 +192,7 @@ package struct StatusTable {
 
     private var mesh: String {
         let progress = status.progress
+        if !status.mesh.crashLoops.isEmpty { return "\(state), \(progress.linksText)" }
         // The mesh consists of the ready nodes, so it can be formed while others keep crashing.
         if status.mesh.isFormed, progress.ready < progress.nodes, !status.hasPools {
             return style(.caution, "\(progress.ready) of \(progress.nodes) nodes ready") + ", \(progress.linksText)"

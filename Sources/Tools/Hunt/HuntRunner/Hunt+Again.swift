@@ -131,7 +131,7 @@ extension Hunt {
             return try print("\(mark)\(path): no promise broken in \(ReadableText.lives(trial.lives))")
         }
         try print(style(.bad, "✗ ") + "\(path) breaks the promise \(trial.breaches) of \(trial.lives) times")
-        try print(HuntReport.steps(evidence.sentences, style))
+        try print(HuntReport.steps(evidence.sentences, invocation.console))
         try entry.file.save(evidence)
     }
 }

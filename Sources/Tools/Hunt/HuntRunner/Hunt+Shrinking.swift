@@ -22,7 +22,7 @@ extension Hunt {
         report.isUnconfirmed = hunter.hasSuspect
         let isLong = evidence.sentences.count > Self.maxFirstSteps
         if isLong { try print("  in outline, without the other requests and faults:") }
-        try print(HuntReport.steps(isLong ? evidence.outline : evidence.sentences, style))
+        try print(HuntReport.steps(isLong ? evidence.outline : evidence.sentences, invocation.console))
         try print("  the whole story is in \(file.path); looking for the shortest way there …")
         let hasRecurred = try shrink(life, evidence, in: file, hunter)
         guard try isConfirmed(hunter) else {
@@ -84,7 +84,7 @@ extension Hunt {
         func tell(_ place: Int) throws(Failure) {
             let change = HuntReport.change(from: first.story, to: shrinker.candidates[place].story)
             try print("  " + (told == nil ? "" : "a better story: ") + change)
-            try print(HuntReport.steps((evidence[place] ?? original).sentences, style))
+            try print(HuntReport.steps((evidence[place] ?? original).sentences, invocation.console))
             told = place
         }
         try keep(0)

@@ -168,7 +168,7 @@ final class Hunt {
 
     func print(_ text: String) throws(Failure) {
         line.clear()
-        if !invocation.wantsJSON { try invocation.console.print(text) }
+        if !invocation.wantsJSON { try invocation.console.print(invocation.console.labelled(text)) }
     }
 
     /// Notes what the copies have noticed.

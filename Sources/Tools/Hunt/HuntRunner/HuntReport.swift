@@ -184,8 +184,9 @@ struct HuntReport {
         }
     }
 
-    static func steps(_ sentences: [String], _ style: Style) -> String {
-        let lines = sentences.enumerated().map { index, text in
+    static func steps(_ sentences: [String], _ console: Console) -> String {
+        let style = console.style
+        let lines = sentences.map(console.labelled).enumerated().map { index, text in
             (index < 9 ? "  " : " ") + style(.faint, "\(index + 1)") + "  "
                 + style(index == sentences.count - 1 ? .bad : nil, text)
         }

@@ -14,7 +14,7 @@ struct HuntSetup {
     /// Clusters mostly wait, so there are more of them than processors; but each takes the memory of all its nodes.
     private static let usualClusterCount = min(2 * max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN))), 8)
 
-    let invocation: Invocation
+    private(set) var invocation: Invocation
     let layout: Layout
     var cluster: ClusterPlan
     var plan: HuntPlan
@@ -76,6 +76,7 @@ struct HuntSetup {
             let known = Strategy.allCases.map(\.rawValue).joined(separator: ",")
             throw Failure(.usage, "SUPERVISOR_HUNT_WITHOUT takes some of \(known), not \"\(word)\"")
         }
+        self.invocation.console.labels = RecordedLabels(of: cluster, layout)
         // `--faults` without an upgrade switches the `from` of hunt.yaml off.
         let named = kinds.first(where: \.changesVersion)
         guard arguments.operands.isEmpty, named != nil || arguments.has(Hunt.from) || !arguments.has(Hunt.faults) else {

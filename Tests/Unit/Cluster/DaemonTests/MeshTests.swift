@@ -1,12 +1,14 @@
 import Basics
 import ClusterConfig
 import ControlAPI
+import Supervision
 import Testing
 
 @testable import Daemon
 
 @Suite struct MeshTests {
     private var mesh: Mesh
+    private var traffic = Mesh.Traffic()
 
     init() throws { try self.init("worker: {command: [program]}") }
 
@@ -15,6 +17,7 @@ import Testing
         mesh = Mesh(plan)
         for node in (1...3).map({ plan.node($0) }) {
             mesh.add(node)
+            mesh.launched(node.name, at: .origin)
             mesh.update(node.name, state: .ready)
         }
     }
@@ -25,7 +28,7 @@ import Testing
     }
 
     private mutating func isFormed(atSecond second: Int64) -> Bool {
-        mesh.advance(to: Instant(nanoseconds: second * 1_000_000_000), hasDatagrams: false)
+        mesh.advance(to: Instant(nanoseconds: second * 1_000_000_000), traffic)
         return mesh.progress(during: nil).mesh.isFormed
     }
 
@@ -46,10 +49,10 @@ import Testing
     }
 
     /// A process closes its connections before the daemon learns of its exit.
-    private mutating func crashAndRestart(_ node: Int, linkedWith peers: [Int]) {
+    private mutating func crashAndRestart(_ node: Int, linkedWith peers: [Int], onDemand: Set<String> = []) {
         for peer in peers { link(node, peer, isOpen: false) }
         _ = isFormed(atSecond: 0)
-        mesh.processEnded(of: "node-\(node)", hasCrashed: true, at: .origin)
+        mesh.processEnded(of: "node-\(node)", .signal(.kill), hasCrashed: true, onDemandPeers: onDemand, at: .origin)
         mesh.update("node-\(node)", state: .starting)
         _ = isFormed(atSecond: 0)
         mesh.update("node-\(node)", state: .ready)
@@ -64,12 +67,12 @@ import Testing
     }
 
     @Test(arguments: [false, true])
-    mutating func aFullMeshOfLastingConnectionsHasToBeFullAgainAfterACrash(hasShortLinks: Bool) {
-        mesh.hasShortLinks = hasShortLinks
+    mutating func aFullMeshOfLastingConnectionsHasToBeFullAgainAfterACrash(isOnDemand: Bool) {
+        traffic.isOnDemand = isOnDemand
         linkAll()
         crashAndRestart(3, linkedWith: [1, 2])
         link(1, 3)
-        #expect([isFormed(atSecond: 1), isFormed(atSecond: 60)] == [false, hasShortLinks])
+        #expect([isFormed(atSecond: 1), isFormed(atSecond: 60)] == [false, isOnDemand])
     }
 
     @Test(arguments: [("[]", false), ("[hub]", true)])
@@ -80,7 +83,60 @@ import Testing
         link(3, 1)
         crashAndRestart(1, linkedWith: [2, 3])
         #expect([isFormed(atSecond: 1), isFormed(atSecond: 60)] == [false, isAccepted])
-        #expect(mesh.noteOnSplit?.contains("since node-1 has crashed: node-2 and node-3") == true)
+        #expect(mesh.notesOnCrashes.first?.contains("since node-1 has crashed: node-2 and node-3") == true)
+    }
+
+    @Test mutating func aLinkOnDemandDoesNotExcuseTheOtherLinksOfACrashedNode() throws {
+        self = try MeshTests("{worker: {command: [program]}, roles: {hub: {}, peer: {nodes: 2}}}")
+        traffic.isOnDemand = true
+        link(2, 1)
+        link(3, 1)
+        crashAndRestart(1, linkedWith: [2, 3], onDemand: ["node-3"])
+        #expect([isFormed(atSecond: 1), isFormed(atSecond: 60)] == [false, false])
+        link(2, 1)
+        #expect([isFormed(atSecond: 61)] == [true])
+    }
+
+    /// Lets node-1 exit, and start again at once.
+    private mutating func exit(_ status: Basics.ExitStatus, atSecond second: Int64) {
+        let now = Instant(nanoseconds: second * 1_000_000_000)
+        mesh.processEnded(of: "node-1", status, hasCrashed: true, onDemandPeers: [], at: now)
+        mesh.update("node-1", state: .starting)
+        mesh.launched("node-1", at: now)
+        mesh.update("node-1", state: .ready)
+    }
+
+    private static let linkless = "{worker: {command: [program]}, mesh: {links: none}}"
+
+    @Test mutating func aCrashBeforeTheMeshHasFormedHasToBeOutlasted() throws {
+        self = try MeshTests(Self.linkless)
+        exit(.code(1), atSecond: 3)
+        #expect([isFormed(atSecond: 3), isFormed(atSecond: 9), isFormed(atSecond: 10)] == [false, false, true])
+    }
+
+    @Test mutating func aFormedMeshNeedsTwoCrashesInARowForALoop() throws {
+        self = try MeshTests(Self.linkless)
+        _ = isFormed(atSecond: 0)
+        exit(.code(1), atSecond: 8)
+        let wasFormed = isFormed(atSecond: 9)
+        exit(.code(1), atSecond: 16)
+        #expect([wasFormed, isFormed(atSecond: 17)] == [true, false])
+        #expect(mesh.notesOnCrashes == ["node-1 crashed 2 times after getting ready, and may crash again"])
+        #expect([isFormed(atSecond: 32), isFormed(atSecond: 33)] == [false, true])
+    }
+
+    @Test(arguments: [Basics.ExitStatus.signal(.kill), .signal(.terminate), .unknown])
+    mutating func signalsFromOutsideMakeNoLoop(status: Basics.ExitStatus) throws {
+        self = try MeshTests(Self.linkless)
+        for second: Int64 in 1...3 { exit(status, atSecond: second) }
+        #expect([isFormed(atSecond: 3)] == [true])
+    }
+
+    @Test mutating func aStopEndsALoop() throws {
+        self = try MeshTests(Self.linkless)
+        exit(.code(1), atSecond: 3)
+        mesh.update("node-1", state: .stopped)
+        #expect([isFormed(atSecond: 3)] == [true])
     }
 
     @Test mutating func programsThatMakeNoLinksAreFormedAfterAWhile() {

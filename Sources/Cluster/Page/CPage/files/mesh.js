@@ -106,8 +106,8 @@ class Mesh {
 
   get hasLabels() { return [...this.sites.values()].some(({ label }) => label); }
 
-  // Returns the user's name for a node, such as "web". If another node has taken the number since `time`, the label of the
-  // earlier one is unknown.
+  // Returns the user's name for a node, such as "web". The page keeps only the present labels, so it returns
+  // node-N if `time` belongs to an earlier node with that number.
   labelOf(name, time = Infinity) {
     const label = this.sites.get(name)?.label;
     const isReplaced = label && this.nodes.get(name)?.states.slice(0, -1).some((one) => one.state === 'removed' && one.time >= time);
@@ -117,7 +117,8 @@ class Mesh {
   // Returns the label, or in a cluster without roles the number.
   shortLabelOf(name) { return this.sites.get(name)?.label ?? String(shortName(name)); }
 
-  // Puts labels into a sentence of the daemon. Its faults name nodes by number: "set: partitioned 2 | 1,3", "healed: 1 – 2: down".
+  // Replaces the node names in a sentence of the daemon with labels. A sentence about a fault has bare numbers instead
+  // of names, as in "set: partitioned 2 | 1,3" or "healed: 1 – 2: down".
   labelled(text, time) {
     if (!this.hasLabels) return text;
     const numbers = /(?<=^(?:set|healed): (?:silently )?(?:partitioned )?)(?:client|[\d,|–→ ])+/;

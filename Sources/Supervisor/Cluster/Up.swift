@@ -64,6 +64,8 @@ enum Up {
             try current()?.run(in: layout, invocation.console, until: invocation.deadline, interruption)
         }
         let beginning = Timestamp.now()
+        // A new daemon writes a record of its own, at a moment of its choosing.
+        let hadNodes = layout.hasRecord || OriginalNode(layout) != nil
         let start = DaemonStart(layout, invocation.console, DaemonWaiter(invocation, layout, interruption))
         let daemon = try start.findOrStart { () throws(Failure) in
             try build { (watch == nil ? plan : try? layout.loadPlan()).flatMap(Build.init) }
@@ -95,7 +97,7 @@ enum Up {
         var foreground: Foreground?
         do {
             if stays { foreground = try Foreground(ControlClient(layout, waiter), invocation, watch) }
-            try grow(daemon, to: count, before: before, beganAt: beginning, watch, invocation)
+            try grow(daemon, to: count, hadNodes: hadNodes, before: before, beganAt: beginning, watch, invocation)
             UI.mention(daemon.client, invocation)
             try foreground?.stay(until: interruption)
         } catch {
@@ -167,6 +169,7 @@ enum Up {
     private static func grow(
         _ daemon: DaemonStart.RunningDaemon,
         to count: Int?,
+        hadNodes: Bool,
         before: Comparison?,
         beganAt beginning: Timestamp,
         _ watch: Watch?,
@@ -174,7 +177,6 @@ enum Up {
     ) throws(Failure) {
         let (client, console) = (daemon.client, invocation.console)
         let formation = try Formation(client, console)
-        let hadNodes = client.layout.hasRecord || OriginalNode(client.layout) != nil
         let amount = count.map(AddNodes.Amount.upTo) ?? .configured
         // A new daemon has this command's variables already.
         let request = AddNodes(amount, environment: before.map { _ in CurrentProcess.environment() })
@@ -222,7 +224,15 @@ enum Up {
             let latest = try client.compare(isExact: true), !latest.outOfDate.isSubset(of: reported)
         {
             if updatesOnce, latest.nodes.allSatisfy({ !$0.isJob || $0.outOfDate.isEmpty }) {
-                return try grow(daemon, to: count, before: latest, beganAt: beginning, watch, invocation)
+                return try grow(
+                    daemon,
+                    to: count,
+                    hadNodes: true,
+                    before: latest,
+                    beganAt: beginning,
+                    watch,
+                    invocation
+                )
             }
             ChangeNews(comparison: latest).unapplied(paused: cluster.status.pausedNodes).forEach(console.note)
         }

@@ -130,7 +130,7 @@ struct FileName {
 
     /// The name for messages and comparisons; bytes that are not UTF-8 are replaced.
     var text: String {
-        String(decoding: characters.dropLast().lazy.map(UInt8.init(bitPattern:)), as: UTF8.self)
+        characters.withUnsafeBytes { String(decoding: UnsafeRawBufferPointer(rebasing: $0.dropLast()), as: UTF8.self) }
     }
 }
 

@@ -34,7 +34,8 @@ struct EnvironmentFiles {
 
     /// Warns of each `${NAME}` that stays unset, although the `env_file` of another role has it.
     func warnOfVariablesOfOtherRoles() {
-        let roles = (root["roles"]?.entries ?? []).map { (entry: $0, values: variables(of: $0.value)) }
+        guard let entries = root["roles"]?.entries else { return }
+        let roles = entries.map { (entry: $0, values: variables(of: $0.value)) }
         if roles.allSatisfy(\.values.isEmpty) { return }
         func check(_ node: YAMLNode, isSet: (String) -> Bool) {
             // The node's own shell replaces the variables of a script.

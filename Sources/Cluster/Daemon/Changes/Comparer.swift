@@ -162,7 +162,7 @@ final class Comparer {
         let (wanted, mapped) = (drift.wanted, ledger[drift.node.number].mapped)
         var now = platform.inputs(of: wanted, environment: latest.environment)
         var before = wanted.isJob ? drift.node.inputsOfLastRun(asOf: wanted, now, latest.renames) : start.inputs
-        for (name, input) in now.all where input.mayBeData {
+        for (name, input) in now.all where name != .dotEnv && input.mayBeData {
             // One node may have created the file before this node started, so the records of all nodes count.
             let isOutput =
                 before?[name] == nil && input.kind == .unknown

@@ -146,6 +146,8 @@ package struct DaemonStart {
     /// Returns the running daemon, if there is one. It must answer a request: a daemon that is being killed still accepts
     /// connections for a moment.
     package func answeringDaemon() throws(Failure) -> RunningDaemon? {
+        // The failure to connect would read cluster.yaml for its advice, which would slow down each first `up`.
+        guard try reporting(FileInfo.ifExists(at: layout.stateFolder)) != nil else { return nil }
         do {
             let client = try ControlClient(layout, waiter)
             return (client, try client.status())

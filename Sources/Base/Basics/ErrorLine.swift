@@ -1,5 +1,7 @@
 /// Finds the line that says what is wrong, in a log or in an answer.
 package enum ErrorLine {
+    /// How many lines at the end of a log may belong to an error and its trace.
+    package static let searchedLines = 50
     private static let words = ["error", "exception", "panic", "fatal", "-err "]
 
     /// Returns the last line that speaks of an error and is no frame of a stack trace.
@@ -10,6 +12,9 @@ package enum ErrorLine {
         guard let place = place(in: lines), lines[place...].suffix(5).contains(where: isIndented) else { return nil }
         return lines[place]
     }
+
+    /// Returns the line that best says why a program has ended or hangs: the last one, unless that is a frame of a trace.
+    package static func telling(in lines: [String]) -> String? { aboveTrace(in: lines) ?? lines.last }
 
     private static func place(in lines: [String]) -> Int? {
         lines.indices.last { index in

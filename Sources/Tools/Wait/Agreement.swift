@@ -88,7 +88,8 @@ extension LiveCluster {
         let error = answers.joined().map(\.answer).first {
             !$0.blamesConnection && !$0.isAcknowledged && !$0.isMissingKey
         }
-        if plan.traits.isAdjustable, let line = error?.matchingLine("missing") {
+        let successes = answers.joined().filter { $0.found != nil }.map(\.answer)
+        if plan.traits.isAdjustable, let line = error?.matchingLine("missing", unlike: successes) {
             agreement.advice =
                 "Each node has to answer `read` itself. If its error means no value, add `\(line)` to read in hunt.yaml"
         }

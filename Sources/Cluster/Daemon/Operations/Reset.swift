@@ -230,7 +230,9 @@ struct Reset: Operation {
         let log = LogFile(of: node.name, at: node.logPath, timeout: .zero)
         let said =
             node.history.explanation?.summary
-            ?? log.tail(lines: 1).first.map { String($0.text.prefix(Self.maxQuoteLength)) }
+            ?? ErrorLine.telling(in: log.tail(lines: ErrorLine.searchedLines).map(\.text)).map {
+                String($0.prefix(Self.maxQuoteLength))
+            }
         let known = node.status().reason ?? node.lifecycle.lastExit.map { "\($0.status)" }
         return [known, said].compactMap(\.self).map { ": \(ReadableText.harmless($0))" }.joined()
     }

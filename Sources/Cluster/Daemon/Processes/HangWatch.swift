@@ -47,8 +47,9 @@ final class HangWatch {
     var activityAndLastLine: String? {
         guard let activity else { return nil }
         log.output.flush()
-        let said = LogFile(of: node.name, at: node.logPath).tail(lines: 1).first
-        return activity + (said.map { "; its last log line: \($0.text.prefix(Self.maxQuoteLength))" } ?? "")
+        let lines = LogFile(of: node.name, at: node.logPath).tail(lines: ErrorLine.searchedLines).map(\.text)
+        guard let said = ErrorLine.telling(in: lines) else { return activity }
+        return "\(activity); its last \(said == lines.last ? "log line" : "error"): \(said.prefix(Self.maxQuoteLength))"
     }
 
     /// Returns how long the samples have shown the program to hang; nil if missing the deadline is enough for a kill.

@@ -224,7 +224,8 @@ extension NodeStatus {
             // Do not quote the log after SIGKILL, about which it says nothing.
             let said =
                 exit.explanation?.lines.first
-                ?? (exit.cause == .signal(Signal.kill.name) ? nil : CrashDiagnosis.relevantLines(log).last)
+                ?? (exit.cause == .signal(Signal.kill.name)
+                    ? nil : ErrorLine.telling(in: CrashDiagnosis.relevantLines(log)))
             return said.map { "\(exit.cause.text): \($0)" }
         }
         return "\(name) is \(stateWord)" + ((reason ?? crash).map { ": \($0)" } ?? "")

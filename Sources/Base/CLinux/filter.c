@@ -133,6 +133,7 @@ static const struct rule {
     {__NR_rt_sigaction, LINUX_CALL_ALL_SIGNALS, IF_ANY_HANDLER},
     {__NR_setitimer, LINUX_CALL_ALL_SIGNALS, NEVER},
     {__NR_timer_create, LINUX_CALL_ALL_SIGNALS, NEVER},
+    {__NR_ptrace, LINUX_CALL_TRACING, IF_ATTACHING},
 };
 
 enum { RULE_COUNT = sizeof rules / sizeof *rules };

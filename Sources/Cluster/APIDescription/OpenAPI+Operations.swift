@@ -84,7 +84,15 @@ extension Route.Operation {
                 OpenAPI.parameter("for", in: "query", "For how many seconds the nodes have no process.", seconds),
                 OpenAPI.parameter("torn", in: "query", "The share of unsynchronised appends that stays.", share),
                 OpenAPI.parameter("sectors", in: "query", "Whether files are torn only at sector boundaries.", flag),
+                OpenAPI.parameter(
+                    "pattern",
+                    in: "query",
+                    "Which of the sectors that were changed in place stay (1) or are lost (0), in turn.",
+                    ["type": "string", "pattern": "^[01]{1,64}$"]
+                ),
             ]
+        case .releaseGuard:
+            return [OpenAPI.parameter("thread", in: "query", "The id of a process or thread.", ["type": "integer"])]
         case .writeBack:
             return [OpenAPI.parameter("file", in: "query", "The only file to write back.", ["type": "string"])]
         case .clock:
@@ -199,7 +207,7 @@ extension Route.Operation {
     var requestSchema: (name: String, isRequired: Bool)? {
         switch self {
         case .reset, .clock, .disk, .cutPower, .writeBack, .nodes, .faults, .environment, .join, .leave, .wipe,
-            .fileCalls:
+            .fileCalls, .releaseGuard:
             nil
         case .setCommand: ("OtherCommand", true)
         case .addNodes: ("AddNodes", false)
@@ -227,7 +235,8 @@ extension Route.Operation {
         case .disk: .perNode("NodeWithDisk", "The node, and how many calls were affected since the last such request.")
         case .fileCalls: .json("FileCalls", "The calls since the last such request, or since the reset.")
         case .cutPower: .json("PowerCut", "The processes have exited, and the files are as on the disk.")
-        case .writeBack: .json("NodeNames", "The nodes whose files are written back.")
+        case .writeBack: .json("WriteBack", "The nodes whose files are written back.")
+        case .releaseGuard: .json("NodeNames", "The node of the thread; none if the thread had no guard.")
         case .reset: .json("ResetResult", "The new nodes are ready.")
         case .addNodes: .json("NodeNames", "The nodes that are being started.")
         case .compare: .json("Comparison", "The differences.")
@@ -284,6 +293,7 @@ extension Route.Operation {
         case .logs: [.badRequest, .nodeNotFound, .internalError]
         case .submit: [.badRequest, .rejected, .nodeNotFound, .conflict, .notStored]
         case .writeBack: [.conflict]
+        case .releaseGuard: [.badRequest]
         case .setFaults, .cutPower: [.badRequest, .nodeNotFound, .conflict, .internalError]
         case .heal: [.badRequest, .internalError]
         }

@@ -175,6 +175,7 @@ extension OpenAPI {
             "restarts": count, "last_exit": ["anyOf": [reference("LastExit"), ["type": "null"]]],
             "reason": optional("string"), "updated": list(text), "outdated": list(text), "out_of_date": list(text),
             "next_restart_seconds": optional("number"), "stored_nothing": flag, "slow_start": flag,
+            "guarded_pid": optional("integer"),
             "catching_up_to": count, "problems": list(text),
             "uptime_seconds": optional("number"), "cpu_seconds": optional("number"),
             "memory_bytes": optional("integer"), "directory": text, "maelstrom_id": text, "id": optional("string"),

@@ -4,7 +4,7 @@ import Basics
 package struct Route: Equatable, Sendable {
     package enum Operation: String, CaseIterable, Sendable {
         case status, node, addNodes, removeNode, start, stop, restart, kill, pause, resume, events, submit, down
-        case rebind
+        case rebind, releaseGuard
         case submitBatch, setFaults, heal, logs, messages, metrics, openAPI, link, page
         case reset, clock, disk, cutPower, writeBack, fileCalls
         case setTrap, releaseTrap
@@ -20,7 +20,7 @@ package struct Route: Equatable, Sendable {
                 true
             case .status, .node, .nodes, .faults, .environment, .addNodes, .start, .resume, .events, .submit,
                 .submitBatch, .logs, .messages, .metrics, .openAPI, .link, .page, .setTrap, .writeBack, .join,
-                .reportWave, .compare, .fileCalls:
+                .reportWave, .compare, .fileCalls, .releaseGuard:
                 false
             }
         }
@@ -32,7 +32,8 @@ package struct Route: Equatable, Sendable {
             case .status, .node, .addNodes, .removeNode, .start, .stop, .restart, .kill, .pause, .resume, .events,
                 .submit, .setFaults, .heal, .logs, .messages, .openAPI, .nodes, .faults, .rebind:
                 true
-            case .setTrap, .releaseTrap, .submitBatch, .down, .metrics, .link, .page, .reportWave, .compare, .fileCalls:
+            case .setTrap, .releaseTrap, .submitBatch, .down, .metrics, .link, .page, .reportWave, .compare, .fileCalls,
+                .releaseGuard:
                 false
             }
         }
@@ -82,6 +83,12 @@ package struct Route: Equatable, Sendable {
             "POST",
             "/v1/nodes/{name}/disk",
             "Delay a node's calls of fsync and their like, or let them fail."
+        ),
+        Route(
+            .releaseGuard,
+            "POST",
+            "/v1/guard/release",
+            "End the signal guard of a thread, so that a debugger can attach."
         ),
         Route(.fileCalls, "POST", "/v1/files/calls", "Count the nodes' calls on files, and begin anew."),
         Route(.cutPower, "POST", "/v1/power/cut", "Kill nodes at once; their files lose what was not synchronised."),

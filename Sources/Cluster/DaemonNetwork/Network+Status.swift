@@ -44,7 +44,11 @@ extension Network {
         if endpoints.all.contains(where: \.settings.place.delaysMessages) { status.lateness = lateness.total }
         guard intercepts else { return }
         var open = OpenSockets(book)
-        for (index, node) in status.nodes.enumerated() { status.nodes[index].listens = open.described(of: node.number) }
+        for (index, node) in status.nodes.enumerated() {
+            status.nodes[index].listens = open.described(of: node.number)
+            guard let calls = node.pid.flatMap({ intercepted[pid: $0] }) else { continue }
+            status.nodes[index].guardedPID = calls.signalGuard.guardedProcess(under: calls.pid).map(Int.init)
+        }
     }
 
     func warnOfOutsideServers() {

@@ -179,7 +179,7 @@ package final class Network {
             on: number,
             book,
             loop,
-            syncs: pageCache != nil && intercepts ? observer : nil
+            CommandCalls.Observers(syncs: pageCache != nil && intercepts ? observer : nil)
         )
     }
 
@@ -194,6 +194,18 @@ package final class Network {
     /// Returns the guard for the processes under a node's first one; nil if their calls are not intercepted.
     package func signalGuard(under pid: Int32) -> SignalGuard? {
         intercepts ? intercepted[pid: Int(pid)]?.signalGuard : nil
+    }
+
+    /// Ends the guard of a node's thread, so that a debugger can attach. Returns that node; nil if the thread has no guard.
+    package func makeWay(forDebuggerOf thread: Int32) -> String? {
+        guard intercepts, GuardThread(of: thread) != nil, let process = GuardThread.process(of: thread) else {
+            return nil
+        }
+        // A process whose parent has exited is in no node's tree, but any node's guard can release it.
+        let all = intercepted.all
+        let owner = all.first { ProcessTree.members(under: $0.pid).contains(process) } ?? all.first
+        owner?.signalGuard.makeWay(forDebuggerOf: thread)
+        return owner?.node
     }
 
     package func wasRefusedRing(_ name: String) -> Bool { endpoints[name]?.wasRefusedRing == true }

@@ -13,7 +13,8 @@ extension Verb {
         details: """
             Everything after NODE belongs to the command, which gets your input and output and decides the exit code: 127 if
             it is not found, 126 if it cannot run. The node may be stopped. The command is no part of the node, so faults do
-            not reach it, and `down` does not end it. With `hosts: separate`, its localhost is the node.
+            not reach it, and `down` does not end it. With `hosts: separate`, its localhost is the node. A debugger that
+            it starts takes over from the signal guard.
             """,
         examples: [
             ("exec node-1 ls -l", "the files of node-1"),
@@ -46,8 +47,12 @@ enum Exec {
             workingDirectory: node.directory
         )
         request.runsPlainScripts = true
-        let syncs = syncObserver(invocation, in: node.directory)
-        let view = NodeView(of: name, in: try client.status(), try reporting(copy(at: client.layout)), syncs: syncs)
+        let status = try client.status()
+        let observers = CommandCalls.Observers(
+            syncs: syncObserver(invocation, in: node.directory),
+            attaches: try debuggerObserver(for: request, at: status.nodes.first { $0.name == name }, invocation)
+        )
+        let view = NodeView(of: name, in: status, try reporting(copy(at: client.layout)), observers)
         let error: SpawnError
         switch try reporting(view?.run(request)) {
         case .success(let code): CurrentProcess.exit(code)
@@ -71,6 +76,29 @@ enum Exec {
     private static func copy(at layout: Layout) throws(SystemCallError) -> Loopback.Copy? {
         guard let root = try TemporaryRoot(around: layout) else { return nil }
         return Loopback.Copy(in: try Enclosure(describedIn: root.path), directory: layout.directory)
+    }
+
+    /// Returns nil if the node has no signal guard.
+    ///
+    /// `sudo` cannot gain its rights while its calls are intercepted, so the guard ends in advance for such a command.
+    private static func debuggerObserver(for request: SpawnRequest, at node: NodeStatus?, _ invocation: Invocation)
+        throws(Failure) -> ((Int32) -> Void)?
+    {
+        guard let pid = node?.guardedPID else { return nil }
+        guard File.split(request.command).name == "sudo" else {
+            return { thread in
+                do throws(Failure) {
+                    try ControlClient(invocation).request(APICall(.releaseGuard, ["thread": Int(thread)]))
+                } catch {
+                    invocation.console.note("cannot end the signal guard for the debugger: \(error.message)")
+                }
+            }
+        }
+        let named = request.arguments.compactMap { Int32($0) }.filter(GuardThread.traces).map(Int.init)
+        for thread in named.isEmpty ? [pid] : named {
+            try ControlClient(invocation).request(APICall(.releaseGuard, ["thread": thread]))
+        }
+        return nil
     }
 
     /// Returns nil if the cluster has no power cuts. Reporting a sync of the folder tests that, and changes nothing.

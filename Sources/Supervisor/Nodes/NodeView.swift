@@ -11,23 +11,23 @@ import WireCalls
 /// others resolve. Without this, `exec 1 redis-cli` would talk to the machine's own Redis.
 ///
 /// In the copy of `run`, the view translates ports as for the nodes. In a cluster with power cuts, it also passes on
-/// the command's syncs.
+/// the command's syncs, and for a node with a signal guard its attempts to attach a debugger.
 struct NodeView {
     private let node: Int
     private let book: SocketBook
-    private let syncs: CommandCalls.SyncObserver?
+    private let observers: CommandCalls.Observers
 
     var hasOwnHost: Bool { !book.loopback.isPlain }
 
     /// Returns nil if none of the command's calls has to be intercepted.
-    init?(of name: String, in status: ClusterStatus, _ copy: Loopback.Copy?, syncs: CommandCalls.SyncObserver?) {
+    init?(of name: String, in status: ClusterStatus, _ copy: Loopback.Copy?, _ observers: CommandCalls.Observers) {
         guard let own = status.nodes.first(where: { $0.name == name }) else { return nil }
         node = own.number
-        self.syncs = syncs
+        self.observers = observers
         let aliases = RecordedAliases(of: Layout(directory: status.directory))
         guard let host = SocketAddress(literal: own.host, port: 0), !host.isLocalhost, case .ipv4(let address, _) = host
         else {
-            if syncs == nil, copy == nil { return nil }
+            if observers.kinds.isEmpty, copy == nil { return nil }
             book = SocketBook(Loopback(copy: copy), aliases: aliases)
             return
         }
@@ -63,7 +63,7 @@ struct NodeView {
         }
         let process: ProcessHandle
         do {
-            process = try CommandCalls.spawn(request, on: node, book, loop, syncs: syncs) {
+            process = try CommandCalls.spawn(request, on: node, book, loop, observers) {
                 hasCallers = false
             }
         } catch {
@@ -75,7 +75,7 @@ struct NodeView {
             loop.stop()
         }
         try loop.run()
-        if hasCallers, syncs != nil {
+        if hasCallers, observers.syncs != nil {
             // The command may have left processes in the background, whose syncs would fail if nobody answered.
             try CurrentProcess.continueInBackground(exitingWith: code)
             while hasCallers { try loop.turn() }

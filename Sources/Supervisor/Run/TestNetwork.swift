@@ -14,12 +14,17 @@ final class TestNetwork {
     /// Larger files are data, and no place for a hard-coded port.
     private static let maxSearchedBytes = 256 << 10
 
+    /// How long the copy's daemon and the process that answers the test's calls may take to answer.
+    private static let answerTimeout: Duration = .seconds(5)
+
     private let mesh: TemporaryMesh
     private let original: Layout
     private let plan: ClusterPlan
     private let arguments: ParsedArguments
     /// The copy counts as long as this connection is open.
     private var offer: LocalService?
+    /// The copy, if another process answers the test's calls.
+    private var offeredCopy: TestedCopy?
     /// What may explain any failed test from now on.
     private var doubts: [String] = []
 
@@ -97,7 +102,7 @@ final class TestNetwork {
     {
         guard let copy = testedCopy(status) else { return nil }
         let name = Self.newName()
-        let calls = try TestCalls(at: name)
+        let calls = try Self.newCalls(at: name)
         offer = try TestCalls.offer(copy, at: name)
         request.environment[OutsideStarter.variable] = name
         if plan.hosts == .separate { request.environment.merge(NameService.environment) { own, _ in own } }
@@ -117,12 +122,13 @@ final class TestNetwork {
         let connection = try TestCalls.offer(copy, at: name)
         guard try connection.receive() != nil else { throw .damaged("the answer of \(name)") }
         offer = consume connection
+        offeredCopy = copy
         return name
     }
 
     private static func startAnswering() throws(SystemCallError) -> String {
         let name = newName()
-        let calls = try TestCalls(at: name)
+        let calls = try Self.newCalls(at: name)
         try CurrentProcess.detach(keeping: calls.rawValue) {
             // This process has no output. After an error its socket closes, and the test's calls fail.
             try? CurrentProcess.rename("test-calls")
@@ -132,21 +138,41 @@ final class TestNetwork {
         return name
     }
 
+    private static func newCalls(at name: String) throws(SystemCallError) -> TestCalls {
+        try TestCalls(at: name) { thread, directory in
+            let layout = Layout(directory: directory)
+            let console = Console(environment: [:], arguments: ParsedArguments())
+            let waiter = DaemonWaiter(layout, console, until: MonotonicClock.now() + answerTimeout)
+            do throws(Failure) {
+                try ControlClient(layout, waiter).request(APICall(.releaseGuard, ["thread": Int(thread)]))
+                return nil
+            } catch {
+                return error.message
+            }
+        }
+    }
+
     private static func newName() -> String { "supervisor-test-" + String(UInt64.random(in: .min ... .max), radix: 36) }
 
     /// Returns what the user has to know about the test's calls since the last time.
     func takeRemarks(hasFailed: Bool) -> [String] {
         var remarks: [String] = []
-        while let number = offer?.socket.rawValue, (try? Readable.wait(for: [number], until: .origin)) == true,
+        // The other process may not have woken since the test's last write. If it has exited, it has no more remarks.
+        var awaitsAnswer = offeredCopy.flatMap { try? offer?.send($0.json.bytes()) } != nil
+        let deadline = MonotonicClock.now() + Self.answerTimeout
+        while let number = offer?.socket.rawValue,
+            (try? Readable.wait(for: [number], until: awaitsAnswer ? deadline : .origin)) == true,
             let packet = try? offer?.receive()?.packet
         {
-            if packet.first == TestCalls.doubtMark {
+            if packet == [0] {
+                awaitsAnswer = false
+            } else if packet.first == TestCalls.doubtMark {
                 doubts.append(String(decoding: packet.dropFirst(), as: UTF8.self))
-            } else if packet != [0] {
+            } else {
                 remarks.append(String(decoding: packet, as: UTF8.self))
             }
         }
-        return remarks + (hasFailed ? doubts : [])
+        return remarks.distinct + (hasFailed ? doubts : [])
     }
 
     // MARK: Without interception

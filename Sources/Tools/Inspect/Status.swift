@@ -146,6 +146,7 @@ enum Status {
         var table = StatusTable(status, invocation.console)
         table.selection = try selection(in: status, invocation)
         table.showsNamedPorts = invocation.arguments.has(ports)
+        table.showsGuards = true
         return table
     }
 

@@ -49,6 +49,7 @@ QUERIES = {
     "messages": {"follow": "false"},
     "cutPower": {"nodes": "1,2"},
     "setTrap": {"call": "rename"},
+    "releaseGuard": {"thread": "1"},
 }
 BODIES = {
     "addNodes": {"up_to": "configured"},

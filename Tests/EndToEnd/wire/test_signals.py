@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster import SUPPORT
+from cluster import SUPERVISOR, SUPPORT
 from eventually import eventually
 from processes import kill_and_wait
 
@@ -143,6 +143,45 @@ def test_only_a_program_that_signals_itself_is_kept_from_debuggers(server, setup
     cluster.do("up")
     eventually(lambda: cluster.do("logs").endswith("1\n"), "the program has its handlers")
     assert is_traced(cluster.node(1)["pid"]) == is_guarded
+
+
+#: Attaches to the process that its argument names, as a debugger does, or asks that executable for the first node's.
+DEBUGGER = """
+import ctypes, json, subprocess, sys
+PTRACE_SEIZE = 0x4206
+if sys.argv[1].isdigit(): pid = int(sys.argv[1])
+else: pid = json.loads(subprocess.check_output([sys.argv[1], "status", "--json"]))["nodes"][0]["guarded_pid"]
+sys.exit(ctypes.CDLL(None).ptrace(PTRACE_SEIZE, pid, None, None) != 0)
+"""
+REAPER = "signal.signal(signal.SIGCHLD, lambda *_: None)"
+
+
+def test_status_names_the_way_by_which_a_debugger_gets_a_guarded_node(server):
+    cluster = server(REAPER, "health: {ready: [grep, -q, handles, node.log]}\n")
+    (cluster.directory / "server.py").write_text(SERVER.replace("exec(sys.argv[1])", "exec(sys.argv[1]); print('handles', flush=True)"))
+    cluster.do("up")
+    pid = cluster.node(1)["pid"]
+    assert f"supervisor exec node-1 gdb -p {pid}" in cluster.do("status")
+    assert subprocess.run([sys.executable, "-c", DEBUGGER, str(pid)], check=False).returncode == 1
+    cluster.do("exec", 1, sys.executable, "-c", DEBUGGER, pid)
+    assert cluster.node(1)["pid"] == pid and "gdb" not in cluster.do("status")
+    cluster.do("down")
+    cluster.do("run", "--", sys.executable, "-c", DEBUGGER, SUPERVISOR)
+
+
+def test_a_failed_test_hears_of_eintr_only_if_there_was_one(server):
+    failed = server(config="signal_guard: off\n").run("run", "--", sys.executable, "-c", f"import signal; {HANDLER}; exit(3)")
+    assert failed.returncode == 3 and "EINTR" not in failed.stderr
+
+
+def test_a_passed_test_is_told_of_a_shortened_write(server):
+    program = (
+        "import os, signal; from subprocess import PIPE, Popen; signal.signal(signal.SIGIO, print); "
+        "child = Popen(['cat'], stdin=PIPE, stdout=PIPE); Popen(['head', '-c1'], stdin=child.stdout, stdout=PIPE); "
+        "os.write(child.stdin.fileno(), bytes(1 << 22))"
+    )
+    passed = server().run("run", "--", sys.executable, "-c", program)
+    assert passed.returncode == 0 and "blocking write return early" in passed.stderr
 
 
 def test_a_write_that_tracing_has_shortened_is_named(server):

@@ -35,14 +35,17 @@ package struct GuardThread {
 
     /// Lets go of all processes of this guard, and returns those to which a thread does not belong.
     package func end(for thread: Int32) -> [Int32] {
-        let own = statusNumber("Tgid:", of: thread)
+        let own = Self.process(of: thread)
         let all = ((try? Directory.list("/proc")) ?? []).compactMap { Int32($0) }
         defer { linux_end_guard(id) }
         return all.filter { $0 != own && Self.tracer(of: $0) == id }
     }
 
+    /// Returns the process to which a thread belongs; nil if it has exited.
+    package static func process(of thread: Int32) -> Int32? { statusNumber("Tgid:", of: thread) }
+
     /// Returns whether the guard of any supervisor traces a thread.
-    static func traces(_ thread: Int32) -> Bool {
+    package static func traces(_ thread: Int32) -> Bool {
         tracer(of: thread).flatMap { try? File.read("/proc/\($0)/comm", limitInBytes: 64) }?.dropLast()
             .elementsEqual(LINUX_GUARD_NAME.utf8) == true
     }

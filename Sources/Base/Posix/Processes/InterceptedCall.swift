@@ -36,6 +36,8 @@ package struct InterceptedCall {
         case signals
         /// Handles another signal after which a program goes on, such as SIGUSR1.
         case allSignals
+        /// Only the calls of ``signals`` that attach a debugger. They still arrive as that kind.
+        case tracing
         case other
     }
 

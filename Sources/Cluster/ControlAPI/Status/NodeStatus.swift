@@ -53,6 +53,8 @@ package struct NodeStatus: Equatable, Sendable {
     package var problems: [String] = []
     /// Whether the pool is unknown because its file still holds `[]` after the program has received a transaction.
     package var hasStoredNothing = false
+    /// The first of the node's processes that the signal guard traces.
+    package var guardedPID: Int?
     /// The number of restarts by policy.
     package var restarts: Int
     package var lastExit: LastExit?
@@ -137,6 +139,7 @@ package struct NodeStatus: Equatable, Sendable {
         problems = try fields.optional("problems", fields.strings) ?? []
         isSlowToStart = try fields.optional("slow_start", fields.bool) ?? false
         hasStoredNothing = try fields.optional("stored_nothing", fields.bool) ?? false
+        guardedPID = try fields.optionalInteger("guarded_pid")
         restarts = try fields.integer("restarts")
         lastExit = fields.has("last_exit") ? try LastExit(try fields.object("last_exit")) : nil
         reason = try fields.optional("reason", fields.string)
@@ -162,7 +165,7 @@ package struct NodeStatus: Equatable, Sendable {
             "address": .optional(address, JSONValue.string), "public": .bool(isPublic),
             "peers": .optional(peers) { .array($0.map(JSONValue.string)) },
             "transactions": .optional(transactions, JSONValue.integer), "restarts": .integer(restarts),
-            "stored_nothing": .bool(hasStoredNothing),
+            "stored_nothing": .bool(hasStoredNothing), "guarded_pid": .optional(guardedPID, JSONValue.integer),
             "last_exit": .optional(lastExit, \.json), "reason": .optional(reason, JSONValue.string),
             "updated": .strings(updated), "outdated": .strings(outdated), "out_of_date": .strings(outOfDate),
             "next_restart_seconds": .optional(nextRestartSeconds, JSONValue.seconds),

@@ -4,6 +4,14 @@ import JSON
 
 /// Reads the requests that change nodes, and passes them to their operations.
 extension ControlServer {
+    func releaseGuard(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
+        let text = request.head.query("thread") ?? ""
+        guard let thread = Int32(text), thread > 0 else {
+            throw APIError(.badRequest, "thread is \"\(text)\"; expected the id of a process or thread")
+        }
+        reply(.success(NodeNames([network.makeWay(forDebuggerOf: thread)].compactMap(\.self)).json))
+    }
+
     /// If this fails before any node has run under this daemon, the daemon exits: it was started for this request, and a
     /// failed start leaves nothing behind except the data of earlier nodes.
     func addNodes(_ request: ControlRequest, _ reply: Reply) throws(APIError) {

@@ -169,6 +169,7 @@ final class ControlServer: ConnectionDelegate {
         case .cutPower: try cutPower(request, reply)
         case .fileCalls: reply(.success(network.traps.files.takeCalls()))
         case .writeBack: try writeBack(request, reply)
+        case .releaseGuard: try releaseGuard(request, reply)
         case .join, .leave: try advanceHooks(of: try findNode(name), joining: operation == .join, reply)
         case .setCommand: try setCommand(try request.otherCommand(), reply)
         case .reset: try reset(request, reply)

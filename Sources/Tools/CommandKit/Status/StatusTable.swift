@@ -14,6 +14,8 @@ package struct StatusTable {
     package var lineLimit: Int?
     /// Whether each named port has a column, and every listener is shown.
     package var showsNamedPorts = false
+    /// Whether to say how a debugger gets at the nodes that the signal guard traces.
+    package var showsGuards = false
     /// Whether the line about the mesh follows the table.
     var showsSummary = true
     /// The nodes whose last exit needs no explanation below the table.
@@ -30,7 +32,9 @@ package struct StatusTable {
         let notes = (status.notes + [status.noteOnIdleNodes].compactMap(\.self)).flatMap {
             wrapped(labels.applied(to: $0))
         }
-        let end = (showsSummary ? [summary] : []) + faults + notes.map { style(.caution, $0) } + explanations
+        let hints = (showsGuards ? noteOnGuards : nil).map { wrapped(labels.applied(to: $0)) } ?? []
+        var end = (showsSummary ? [summary] : []) + faults + notes.map { style(.caution, $0) }
+        end += explanations + hints.map { style(.faint, $0) }
         // Two lines are for the headings and the blank line below the nodes.
         let shown = shownNodes(inLines: lineLimit.map { $0 - end.count - 2 })
         let numbers = Set(shown.map(\.number))
@@ -38,6 +42,14 @@ package struct StatusTable {
         if shown.isEmpty { return ([Self.count(left, "node")] + end).joined(separator: "\n") }
         let rest = left.isEmpty ? [] : [style(.faint, Self.count(left, "more node"))]
         return (lines(of: shown) + rest + [""] + end).joined(separator: "\n")
+    }
+
+    private var noteOnGuards: String? {
+        let guarded = nodes.filter { $0.guardedPID != nil }
+        guard let first = guarded.first, let pid = first.guardedPID else { return nil }
+        return
+            "the signal guard traces \(NodeName.text(of: guarded.map(\.name))), so start a debugger through exec, as in:\n"
+            + "supervisor exec \(first.name) gdb -p \(pid)"
     }
 
     /// Wraps a note to the width of the terminal. Shell commands stay on one line, so that the user can copy them.

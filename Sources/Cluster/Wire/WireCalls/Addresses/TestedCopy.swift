@@ -45,7 +45,7 @@ package struct TestedCopy {
         signalGuard = try fields.optional("signal_guard", fields.string).flatMap(SignalGuardPolicy.init) ?? .on
     }
 
-    var json: JSONValue {
+    package var json: JSONValue {
         [
             "loopback": BookChange.loopback(loopback).json, "original": .string(original),
             "directory": .string(directory), "published": .publishedPorts(movedPorts),

@@ -6,7 +6,27 @@ package final class CommandCalls: EventSource {
     /// Takes a command's sync of a file, or of all files if the path is nil. The command waits until `done` is called.
     package typealias SyncObserver = (_ path: String?, _ done: @escaping () -> Void) -> Void
 
-    private let syncs: SyncObserver?
+    /// Whoever has to know of the command's calls. The calls of a kind without an observer are not intercepted.
+    package struct Observers {
+        /// Nil unless a power cut may follow.
+        package let syncs: SyncObserver?
+        /// Takes each path that the command opens for writing.
+        let opens: ((String) -> Void)?
+        /// Takes the thread to which the command is about to attach as a debugger.
+        let attaches: ((Int32) -> Void)?
+
+        package init(syncs: SyncObserver? = nil, opens: ((String) -> Void)? = nil, attaches: ((Int32) -> Void)? = nil) {
+            self.syncs = syncs
+            self.opens = opens
+            self.attaches = attaches
+        }
+
+        package var kinds: [InterceptedCall.Kind] {
+            (syncs == nil ? [] : [.sync]) + (opens == nil ? [] : [.file]) + (attaches == nil ? [] : [.tracing])
+        }
+    }
+
+    private let observers: Observers
     private let ended: () -> Void
     private let sockets: SocketCalls
     private let loop: EventLoop
@@ -15,21 +35,20 @@ package final class CommandCalls: EventSource {
     ///
     /// - Parameters:
     ///   - host: the node whose `localhost` the command has; nil for none.
-    ///   - syncs: nil unless a power cut may follow.
     ///   - ended: called when no process is left whose calls are intercepted.
     package static func spawn(
         _ request: SpawnRequest,
         on host: Int?,
         _ book: SocketBook,
         _ loop: EventLoop,
-        syncs: SyncObserver? = nil,
+        _ observers: Observers = Observers(),
         ended: @escaping () -> Void = {}
     ) throws(SpawnError) -> ProcessHandle {
-        let kinds = (book.loopback.isPlain ? [] : book.loopback.interceptedCalls) + (syncs == nil ? [] : [.sync])
+        let kinds = (book.loopback.isPlain ? [] : book.loopback.interceptedCalls) + observers.kinds
         if kinds.isEmpty { return try request.spawn() }
         var source: CommandCalls?
         let process = try request.spawn(intercepting: kinds) { _, calls in
-            source = CommandCalls(SocketCalls(calls, on: host, book), loop, syncs, ended)
+            source = CommandCalls(SocketCalls(calls, on: host, book), loop, observers, ended)
         }
         guard let source else { return process }
         do {
@@ -42,8 +61,8 @@ package final class CommandCalls: EventSource {
         return process
     }
 
-    private init(_ sockets: SocketCalls, _ loop: EventLoop, _ syncs: SyncObserver?, _ ended: @escaping () -> Void) {
-        self.syncs = syncs
+    private init(_ sockets: SocketCalls, _ loop: EventLoop, _ observers: Observers, _ ended: @escaping () -> Void) {
+        self.observers = observers
         self.ended = ended
         self.sockets = sockets
         self.loop = loop
@@ -55,10 +74,13 @@ package final class CommandCalls: EventSource {
             return ended()
         }
         guard let call = try? sockets.calls.next() else { return }
-        if call.kind == .sync, let syncs {
+        if call.kind == .sync, let syncs = observers.syncs {
             let path: String? = if case .sync(let path) = try? call.fileEffect() { path } else { nil }
             return syncs(path) { [sockets] in sockets.calls.proceed(call.id) }
         }
+        // A call whose arguments cannot be read is going to fail.
+        if call.kind == .file, case .open(let path, _, _, _) = try? call.fileEffect() { observers.opens?(path) }
+        if call.kind == .signals, case .tracing(let thread) = try? call.signalEffect() { observers.attaches?(thread) }
         do {
             try sockets.answer(call)
         } catch {

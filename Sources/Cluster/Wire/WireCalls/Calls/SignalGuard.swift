@@ -10,8 +10,9 @@ import Posix
 /// `connect`, Python assumes that the handshake has started, and returns an unconnected socket. Only a tracer can make
 /// the kernel restart the call instead.
 ///
-/// A process can have only one tracer, so a guard keeps debuggers out. That is why ``SignalGuardPolicy/on`` guards only
-/// processes that cause signals themselves. Go and Java install their handlers with `SA_RESTART`, and need no guard.
+/// A process can have only one tracer, so a guard keeps out any debugger whose calls are not intercepted. That is why
+/// ``SignalGuardPolicy/on`` guards only processes that cause signals themselves. Go installs its handlers with
+/// `SA_RESTART`, and needs no guard.
 package final class SignalGuard {
     /// The calls that the filter has to suspend.
     package let kinds: [InterceptedCall.Kind]
@@ -24,6 +25,7 @@ package final class SignalGuard {
     private static let reasonWhenOff = "cluster.yaml has `signal_guard: off`"
 
     private let coversAllSignals: Bool
+    private var hasStartedGuard = false
     private var hasTimer = false
     private var hasHandlerForTimer = false
 
@@ -41,7 +43,7 @@ package final class SignalGuard {
         do {
             switch try call.signalEffect() {
             case nil: return
-            case .tracing(let thread): return release(thread, because: "a debugger traces it")
+            case .tracing(let thread): return makeWay(forDebuggerOf: thread)
             case .interruptingHandler(let isForTimer):
                 if isForTimer { hasHandlerForTimer = true }
                 if needsNoGuard(call) { return }
@@ -81,6 +83,14 @@ package final class SignalGuard {
         unguarded(nil, policy == .off ? Self.reasonWhenOff : "an earlier daemon has started it")
     }
 
+    /// Returns the first process under this one that a guard traces.
+    package func guardedProcess(under pid: Int32) -> Int32? {
+        hasStartedGuard ? ProcessTree.members(under: pid).first { GuardThread(of: $0) != nil } : nil
+    }
+
+    /// Ends the guard of a thread to which a debugger is about to attach.
+    package func makeWay(forDebuggerOf thread: Int32) { release(thread, because: "a debugger has attached to it") }
+
     /// Ends the guard of a thread, so that another tracer can attach.
     package func release(_ thread: Int32, because reason: String) {
         guard let tracer = GuardThread(of: thread) else { return }
@@ -117,6 +127,7 @@ package final class SignalGuard {
         }
         do {
             try GuardThread.start(for: process, kinds)
+            hasStartedGuard = true
         } catch {
             unguarded(ProcessThread.executable(of: process), "it cannot be traced (\(error))")
         }

@@ -14,6 +14,8 @@ import Posix
 /// |---|---|
 /// | with a descriptor | answer the calls that arrive there |
 /// | a ``TestedCopy`` | translate for this copy until the connection is closed; then only keep the test from its original |
+///
+/// Each copy is answered with a null byte, after the remarks that are due. So a client sends its copy again to get them all.
 package final class TestCalls {
     package static var kinds: [InterceptedCall.Kind] { newGuard().kinds }
     /// The first byte of a packet with a remark that matters only if the test fails.
@@ -23,6 +25,8 @@ package final class TestCalls {
         let service: LocalService
         var copy: TestedCopy?
         var sockets: SocketCalls?
+        /// The ``GuardThread/shortenedWrites`` that the client knows of, or that came before it.
+        var shortenedWrites = GuardThread.shortenedWrites
         var rawValue: Int32 { service.socket.rawValue }
 
         init(_ service: consuming LocalService) {
@@ -38,15 +42,20 @@ package final class TestCalls {
     /// the addresses which the nodes have announced.
     private var former: Client?
     private let signalGuard = newGuard()
-    /// The first reason to think that we have made a call of the test fail.
+    private let releaseGuard: (_ thread: Int32, _ directory: String) -> String?
+    /// Why the test's programs have no guard, by the paths of their executables.
+    private var unguarded: [String?: String] = [:]
+    private var latestCall: UInt64?
+    /// The first evidence that we have made a call of the test fail.
     private var doubt: String?
 
-    /// - Parameter name: that of the ``OutsideStarter`` for the same test.
-    package init(at name: String) throws(SystemCallError) {
+    /// - Parameters:
+    ///   - name: that of the ``OutsideStarter`` for the same test.
+    ///   - releaseGuard: asks the daemon in a directory to end its guard of a thread, and returns any error.
+    package init(at name: String, releaseGuard: @escaping (Int32, String) -> String?) throws(SystemCallError) {
         listener = try LocalService(listeningAt: Self.service(at: name))
-        signalGuard.unguarded = { [unowned self] program, reason in
-            note(doubt: SignalGuard.doubt(about: program ?? "a program of the test", because: reason))
-        }
+        self.releaseGuard = releaseGuard
+        signalGuard.unguarded = { [unowned self] in unguarded[$0] = $1 }
     }
 
     private static func newGuard() -> SignalGuard {
@@ -90,7 +99,7 @@ package final class TestCalls {
             let watched = [end, rawValue, intercepted].compactMap(\.self) + clients.map(\.rawValue)
             let ready = try Readable.which(of: watched, until: .distantFuture)
             if GuardThread.strayInterruptions > 0 { note(doubt: SignalGuard.doubtOnTracing("the test")) }
-            if GuardThread.shortenedWrites > 0 { note(doubt: SignalGuard.doubtOnWrites) }
+            reportShortenedWrites()
             // Packets come first, so that a call does not meet a copy that has gone.
             for client in clients where ready.contains(client.rawValue) { try read(from: client) }
             if let intercepted, ready.contains(intercepted) { try answerNextCall() }
@@ -114,12 +123,42 @@ package final class TestCalls {
             return
         }
         // A copy that is not understood ends its connection, which tells its command.
+        let isNew = client.copy == nil
         client.copy = try? TestedCopy(parsing: packet)
         guard let copy = client.copy, (try? client.service.send([0])) != nil else {
             return clients.removeAll { $0 === client }
         }
+        guard isNew else { return }
         signalGuard.policy = copy.signalGuard
         sendDoubt(to: client)
+    }
+
+    /// A test that has lost part of its output may pass all the same, so this is a remark and no doubt.
+    private func reportShortenedWrites() {
+        let count = GuardThread.shortenedWrites
+        for client in clients where client.copy != nil && client.shortenedWrites < count {
+            client.shortenedWrites = count
+            // The command of the copy may have exited.
+            try? client.service.send(Array(SignalGuard.doubtOnWrites.utf8))
+        }
+    }
+
+    /// Notes a call of an unguarded program that a signal has ended before we received it. The kernel numbers the calls,
+    /// so that shows as a gap.
+    private func noteGap(before call: InterceptedCall) {
+        guard let latest = exchange(&latestCall, with: call.id), call.id != latest &+ 1, !unguarded.isEmpty,
+            case let program = call.executable, let reason = unguarded[program]
+        else { return }
+        note(doubt: SignalGuard.doubt(about: program ?? "a program of the test", because: reason))
+    }
+
+    /// Has the copies' daemons end their guard of a node to which the test is about to attach a debugger.
+    private func makeWay(for call: InterceptedCall) {
+        guard case .tracing(let thread) = try? call.signalEffect() else { return }
+        for client in clients where GuardThread.traces(thread) {
+            guard let directory = client.copy?.directory, let error = releaseGuard(thread, directory) else { continue }
+            try? client.service.send(Array("cannot end the signal guard for the test's debugger: \(error)".utf8))
+        }
     }
 
     private func note(doubt new: @autoclosure () -> String) {
@@ -136,7 +175,11 @@ package final class TestCalls {
     private func answerNextCall() throws(SystemCallError) {
         if calls?.descriptor.isHungUp == true { return calls = nil }
         guard let call = try calls?.next() else { return }
-        if call.kind == .signals || call.kind == .allSignals { signalGuard.notice(call) }
+        noteGap(before: call)
+        if call.kind == .signals || call.kind == .allSignals {
+            signalGuard.notice(call)
+            makeWay(for: call)
+        }
         guard let client = client(for: call) ?? former, let copy = client.copy, let sockets = try sockets(of: client)
         else {
             calls?.proceed(call.id)

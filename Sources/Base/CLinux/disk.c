@@ -249,6 +249,25 @@ static int64_t covered_bytes(const struct linux_disk_request *request, int targe
     return mode & O_APPEND ? 0 : smaller(request->bytes, source_bytes(request, source));
 }
 
+// Returns the offset at which the request begins to write. O_APPEND overrides even the offset of pwrite(2).
+static int64_t first_offset(const struct linux_disk_request *request, int target, int mode, const struct stat *status) {
+    int is_write = request->operation == LINUX_DISK_WRITE;
+    int appends = is_write && (request->flags & RWF_APPEND || (mode & O_APPEND && !(request->flags & RWF_NOAPPEND)));
+    return appends ? status->st_size : request->offset == CURRENT_OFFSET ? lseek(target, 0, SEEK_CUR) : request->offset;
+}
+
+static int is_synchronous(const struct linux_disk_request *request, int mode) {
+    // O_SYNC includes the bit of O_DSYNC.
+    return mode & O_DSYNC || (request->operation == LINUX_DISK_WRITE && request->flags & (RWF_SYNC | RWF_DSYNC));
+}
+
+int64_t linux_offset_of_durable_write(const struct linux_disk_request *request, int target) {
+    struct stat status;
+    int mode = fcntl(target, F_GETFL);
+    if (mode < 0 || fstat(target, &status) != 0 || !(is_synchronous(request, mode) || mode & O_DIRECT)) return -1;
+    return first_offset(request, target, mode, &status);
+}
+
 enum linux_disk_need linux_need_of_disk_request(const struct linux_disk_request *request, int target, int source) {
     struct stat status;
     int mode = fcntl(target, F_GETFL);
@@ -261,14 +280,9 @@ enum linux_disk_need linux_need_of_disk_request(const struct linux_disk_request 
     if (bytes <= 0) return LINUX_NEEDS_NOTHING;
     if (request->operation == LINUX_DISK_CLONE) return may_share_blocks(target) ? LINUX_NEEDS_SPACE : LINUX_NEEDS_NOTHING;
 
-    int is_write = request->operation == LINUX_DISK_WRITE;
-    unsigned flags = is_write ? request->flags : 0;
-    // O_APPEND overrides even the offset of pwrite(2).
-    int appends = is_write && (flags & RWF_APPEND || (mode & O_APPEND && !(flags & RWF_NOAPPEND)));
-    int64_t start = appends ? status.st_size : request->offset == CURRENT_OFFSET ? lseek(target, 0, SEEK_CUR) : request->offset;
+    int64_t start = first_offset(request, target, mode, &status);
     int64_t end;
     if (__builtin_add_overflow(start, bytes, &end)) return LINUX_NEEDS_NOTHING;
     if (!has_room(target, &status, start, end)) return LINUX_NEEDS_SPACE;
-    // O_SYNC includes the bit of O_DSYNC.
-    return mode & O_DSYNC || flags & (RWF_SYNC | RWF_DSYNC) ? LINUX_NEEDS_SYNC : LINUX_NEEDS_NOTHING;
+    return is_synchronous(request, mode) ? LINUX_NEEDS_SYNC : LINUX_NEEDS_NOTHING;
 }

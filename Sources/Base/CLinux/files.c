@@ -7,7 +7,6 @@
 #include <signal.h>
 #include <string.h>
 #include <sys/syscall.h>
-#include <sys/uio.h>
 #include <unistd.h>
 
 // A read of another process's memory fails as a whole if it ends in a page that is not mapped.
@@ -18,9 +17,8 @@ enum linux_file_effect linux_effect_on_files(const struct linux_call *call) {
     case __NR_fsync:
     case __NR_fdatasync: return LINUX_FILE_SYNC_ONE;
     case __NR_sync:
-    case __NR_syncfs:
-    case __NR_msync: return LINUX_FILE_SYNC_ALL;
-    case __NR_pwritev2: return call->arguments[5] & (RWF_SYNC | RWF_DSYNC) ? LINUX_FILE_SYNCHRONOUS_WRITE : LINUX_FILE_WRITE;
+    case __NR_syncfs: return LINUX_FILE_SYNC_ALL;
+    case __NR_msync: return LINUX_FILE_SYNC_MAPPED;
 #ifdef __NR_open
     case __NR_open:
     case __NR_creat:

@@ -67,6 +67,9 @@ extension OpenAPI {
                 "seen": list(object(["node": text, "after_seconds": ["type": "number"]])),
             ]),
             "WatchedWave": object(["watched": flag]),
+            "WriteBack": object([
+                "nodes": list(text), "skipped": list(text), "changed": flag, "synchronous": flag, "notes": list(text),
+            ]),
             "PowerCut": object([
                 "nodes": list(text), "notes": list(text),
                 "lost": list(
@@ -74,8 +77,9 @@ extension OpenAPI {
                         [
                             "node": text, "file": text, "offset": count, "bytes": count, "torn": flag,
                             "text": optional("string"), "truncation": flag,
+                            "sectors": object(["changed": count, "kept": count]),
                         ],
-                        optional: ["truncation"]
+                        optional: ["truncation", "sectors"]
                     )
                 ),
             ]),

@@ -254,7 +254,7 @@ int linux_lowest_duplicate(const struct linux_call *call);
 enum linux_file_effect {
     LINUX_FILE_SYNC_ONE,
     LINUX_FILE_SYNC_ALL,
-    LINUX_FILE_SYNCHRONOUS_WRITE,
+    LINUX_FILE_SYNC_MAPPED,
     LINUX_FILE_OPEN,
     LINUX_FILE_WRITE,
     LINUX_FILE_RENAME,
@@ -316,6 +316,10 @@ int linux_disk_request_count(const struct linux_call *call);
 
 /// Accepts any call. The operation is LINUX_DISK_NOTHING if the arguments are invalid or cannot be read.
 struct linux_disk_request linux_read_disk_request(const struct linux_call *call, int index);
+
+/// Returns where a write begins that bypasses the page cache or waits for the disk; -1 for any other write. Takes a
+/// duplicate of the request's descriptor.
+int64_t linux_offset_of_durable_write(const struct linux_disk_request *request, int target);
 
 /// Takes duplicates of the request's descriptors, and leaves their offsets alone.
 enum linux_disk_need linux_need_of_disk_request(const struct linux_disk_request *request, int target, int source);

@@ -10,6 +10,15 @@ extension InterceptedCall {
         case sync
     }
 
+    /// A write that is on the disk when its call returns.
+    package struct DurableWrite {
+        package let file: FileInfo
+        package let offset: Int
+        package let bytes: Int
+        /// False if the write appends or uses its descriptor's offset, which another thread may move first.
+        package let hasFixedOffset: Bool
+    }
+
     /// Enough for the 65,530 mappings that a process may have by default.
     private static let maxMapsBytes = 16 << 20
 
@@ -38,6 +47,30 @@ extension InterceptedCall {
         return nil
     }
 
+    /// Returns nil unless the call writes to a file with `O_SYNC`, `O_DSYNC` or `O_DIRECT`, or with a flag of that effect.
+    package func durableWrite() throws(SystemCallError) -> DurableWrite? {
+        var raw = raw
+        var request = linux_read_disk_request(&raw, 0)
+        guard [LINUX_DISK_WRITE, LINUX_DISK_COPY, LINUX_DISK_SPLICE].contains(request.operation), request.bytes > 0,
+            case let file = try FileInfo(at: "/proc/\(thread)/fd/\(request.target)", followingLinks: true),
+            file.kind == .regular
+        else { return nil }
+        let process = try openThread().take()
+        defer { close(process) }
+        let target = try systemCall("pidfd_getfd", "thread \(thread)") {
+            linux_take_descriptor(process, request.target)
+        }
+        defer { close(target) }
+        let offset = linux_offset_of_durable_write(&request, target)
+        if offset < 0 { return nil }
+        return DurableWrite(
+            file: file,
+            offset: Int(offset),
+            bytes: Int(request.bytes),
+            hasFixedOffset: offset == request.offset
+        )
+    }
+
     private func need(of request: linux_disk_request) throws(SystemCallError) -> DiskNeed? {
         let process = try openThread().take()
         let target = linux_take_descriptor(process, request.target)
@@ -51,7 +84,7 @@ extension InterceptedCall {
     }
 
     /// Returns the paths of the files that have a shared mapping in the range of an `msync` (proc_pid_maps(5)).
-    private func synchronisedMappings() -> [String] {
+    func synchronisedMappings() -> [String] {
         let start = raw.arguments.0
         let end = start &+ raw.arguments.1
         guard start < end, let maps = try? File.read("/proc/\(thread)/maps", limitInBytes: Self.maxMapsBytes) else {

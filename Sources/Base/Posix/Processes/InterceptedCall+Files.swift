@@ -6,9 +6,11 @@ extension InterceptedCall {
     package enum FileEffect: Equatable, Sendable {
         /// `fsync` or `fdatasync`.
         case sync(path: String)
-        /// `sync`, `syncfs` or `msync`.
+        /// `sync` or `syncfs`.
         case syncAll
-        /// Opens a file for writing, or writes to it with `RWF_SYNC`. Synchronous writes are on the disk when they return.
+        /// `msync`. The paths are those that the kernel shows, so a file that has lost its name cannot be opened.
+        case syncMapped(paths: [String])
+        /// Opens a file for writing. Synchronous writes are on the disk when they return.
         case open(path: String, isSynchronous: Bool, mayCreate: Bool, truncates: Bool)
         /// Writes to a descriptor, which need not be that of a file.
         case write
@@ -38,7 +40,7 @@ extension InterceptedCall {
         return switch withUnsafePointer(to: raw, linux_effect_on_files) {
         case LINUX_FILE_SYNC_ONE: .sync(path: path)
         case LINUX_FILE_SYNC_ALL: .syncAll
-        case LINUX_FILE_SYNCHRONOUS_WRITE: .open(path: path, isSynchronous: true, mayCreate: false, truncates: false)
+        case LINUX_FILE_SYNC_MAPPED: .syncMapped(paths: synchronisedMappings())
         case LINUX_FILE_WRITE: .write
         case LINUX_FILE_RENAME: .rename(path: try namedPath())
         case LINUX_FILE_UNLINK: .unlink(path: try namedPath())

@@ -1,4 +1,4 @@
-/// Decides how much of an unsynchronised append survives a power cut.
+/// Decides how much of the unsynchronised data survives a power cut.
 package struct FileTear: Equatable, Sendable {
     /// The smallest unit that a disk writes whole.
     package static let sectorBytes = 512
@@ -6,11 +6,14 @@ package struct FileTear: Equatable, Sendable {
     /// From 0, which keeps nothing, to below 1.
     private let share: Double
     private let isAtSectors: Bool
+    /// The sectors that stay of a change in place; nil to lose it whole.
+    package let pattern: SectorPattern?
 
     /// - Parameter isAtSectors: whether the tear moves to the nearest sector boundary within the append.
-    package init(keeping share: Double, isAtSectors: Bool = false) {
+    package init(keeping share: Double, isAtSectors: Bool = false, pattern: SectorPattern? = nil) {
         self.share = share
         self.isAtSectors = isAtSectors
+        self.pattern = pattern
     }
 
     /// Returns the first and the last sector boundary inside an append; nil if the append lies within one sector.

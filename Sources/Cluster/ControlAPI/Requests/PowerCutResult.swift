@@ -26,8 +26,47 @@ package struct PowerCutResult: Equatable, Sendable {
     }
 }
 
+/// The part of the answer to `POST /v1/power/writeback` that says how the nodes use their files.
+package struct FileUse: Equatable, Sendable {
+    /// Whether a node has changed a file since it was ready for the first time.
+    package let hasChanges: Bool
+    /// Whether a node has opened a file for synchronous writes.
+    package let hasSynchronousFiles: Bool
+    /// A sentence for each file that the nodes have added to, and that lies where no power cut reaches.
+    package let notes: [String]
+
+    package init(hasChanges: Bool, hasSynchronousFiles: Bool, notes: [String]) {
+        self.hasChanges = hasChanges
+        self.hasSynchronousFiles = hasSynchronousFiles
+        self.notes = notes
+    }
+
+    package init(parsing bytes: some Sequence<UInt8>) throws(DocumentError) {
+        let fields = try FieldReader(parsing: bytes)
+        hasChanges = try fields.bool("changed")
+        hasSynchronousFiles = try fields.bool("synchronous")
+        notes = try fields.strings("notes")
+    }
+
+    package func json(addedTo answer: JSONValue) -> JSONValue {
+        answer.adding("changed", .bool(hasChanges)).adding("synchronous", .bool(hasSynchronousFiles))
+            .adding("notes", .strings(notes))
+    }
+}
+
 /// What a power cut has taken from one file.
 package struct FileLoss: Equatable, Sendable {
+    /// How many sectors were changed in place, and how many of them have stayed.
+    package struct Sectors: Equatable, Sendable {
+        package let changed: Int
+        package let kept: Int
+
+        package init(changed: Int, kept: Int) {
+            self.changed = changed
+            self.kept = kept
+        }
+    }
+
     package let node: String
     /// Relative to the cluster's directory.
     package let file: String
@@ -40,6 +79,8 @@ package struct FileLoss: Equatable, Sendable {
     package let text: String?
     /// Whether the lost change is a truncation, so that the bytes are back.
     package var isTruncation = false
+    /// Nil unless some of the sectors that were changed in place have stayed.
+    package var sectors: Sectors?
 
     package init(node: String, file: String, offset: Int, bytes: Int, isTorn: Bool, text: String?) {
         (self.node, self.file, self.offset, self.bytes, self.isTorn, self.text) = (
@@ -52,14 +93,19 @@ package struct FileLoss: Equatable, Sendable {
         (offset, bytes) = (try fields.integer("offset", in: 0...Int.max), try fields.integer("bytes", in: 0...Int.max))
         (isTorn, text) = (try fields.bool("torn"), try fields.optional("text", fields.string))
         isTruncation = try fields.optional("truncation", fields.bool) ?? false
+        if let counts = try fields.optional("sectors", fields.object) {
+            sectors = Sectors(changed: try counts.integer("changed"), kept: try counts.integer("kept"))
+        }
     }
 
     package var json: JSONValue {
-        let loss: JSONValue = [
+        var loss: JSONObject = [
             "node": .string(node), "file": .string(file), "offset": .integer(offset), "bytes": .integer(bytes),
             "torn": .bool(isTorn), "text": .optional(text, JSONValue.string),
         ]
-        return isTruncation ? loss.adding("truncation", true) : loss
+        if isTruncation { loss["truncation"] = true }
+        loss["sectors"] = sectors.map { ["changed": .integer($0.changed), "kept": .integer($0.kept)] }
+        return .object(loss)
     }
 
     package var isTornInsideSector: Bool { isTorn && !offset.isMultiple(of: FileTear.sectorBytes) }
@@ -69,6 +115,14 @@ package struct FileLoss: Equatable, Sendable {
         if isTruncation {
             return ReadableText.onOneLine(
                 "\(file) gets back \(ReadableText.count(bytes, "byte")), because its truncation was not synchronised"
+            )
+        }
+        if let sectors {
+            let all = "\(ReadableText.count(sectors.changed, "sector")) overwritten since its last sync"
+            return ReadableText.onOneLine(
+                sectors.kept < sectors.changed
+                    ? "\(file) keeps \(sectors.kept) of the \(all); the first lost byte is at offset \(offset)"
+                    : "\(file) keeps the \(all), but loses what was appended"
             )
         }
         let quote = text.map {

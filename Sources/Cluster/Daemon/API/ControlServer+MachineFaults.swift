@@ -77,6 +77,11 @@ extension ControlServer {
         guard let share = Double(text), (0..<1).contains(share) else {
             throw APIError(.badRequest, "torn is \"\(text)\"; expected a share from 0 to below 1")
         }
+        let digits = request.head.query("pattern")
+        let pattern = digits.flatMap { SectorPattern($0) }
+        if let digits, pattern == nil {
+            throw APIError(.badRequest, "pattern is \"\(digits)\"; expected \(SectorPattern.expectation)")
+        }
         let nodes = parts.nodes.all.filter { node in named.contains { $0 === node } }
         for node in nodes { try requireMember(node) }
         // A copy contains the working directories, and all of it is followed.
@@ -92,7 +97,7 @@ extension ControlServer {
             cache: try pageCache(),
             nodes: nodes,
             downtime: downtime,
-            tear: FileTear(keeping: share, isAtSectors: try request.flag("sectors"))
+            tear: FileTear(keeping: share, isAtSectors: try request.flag("sectors"), pattern: pattern)
         )
         cut.begin { [self] outcome in
             for node in nodes {
@@ -114,7 +119,7 @@ extension ControlServer {
         let path = request.head.query("file").map { $0.hasPrefix("/") ? $0 : "\(parts.layout.directory)/\($0)" }
         cache.synchronised(path, among: names)
         for job in parts.nodes.all where job.isDone && path == nil { cache.release(job: job.name) }
-        reply(.success(NodeNames(names).json))
+        reply(.success(cache.use.json(addedTo: NodeNames(names).json)))
     }
 
     func requireMember(_ node: Node) throws(APIError) {

@@ -65,7 +65,7 @@ final class InterceptedNodes {
     /// Spawns a node's process with the filter on its system calls.
     func spawn(_ request: SpawnRequest, for node: String, interceptingSyncs: Bool) throws(SpawnError) -> ProcessHandle {
         let signalGuard = newGuard(interceptingSyncs: interceptingSyncs)
-        pageCache?.willSpawn(node)
+        pageCache?.willSpawn(node, interceptingWrites: addedCalls.contains(.write))
         // In a copy, an interruption matters until the test or the life has ended.
         if !isInCopy { interrupted.forget(node) }
         return try request.spawn(intercepting: signalGuard.kinds) { pid, intercepted in

@@ -88,7 +88,9 @@ final class NodeCalls: EventSource {
         case .write: return passToDisk(call)
         case .sync, .file: return isTrapped(call) ? () : passToDisk(call)
         // A file may have got a watched descriptor.
-        case .send, .renumber: if failIfDiskDoes(call) { return }
+        case .send, .renumber:
+            if failIfDiskDoes(call) { return }
+            if all.addedCalls.contains(.write) { tellCache(of: call) }
         case .ringSetup: if call.mayNeedRing { endpoint?.wasRefusedRing = true }
         case .signals, .allSignals: signalGuard.notice(call)
         default: break
@@ -145,10 +147,15 @@ final class NodeCalls: EventSource {
 
     /// Lets a call on files proceed. A sync counts from here on, and not while it waits for a slow disk.
     private func proceed(_ call: InterceptedCall) {
-        if call.kind != .write, let cache = all.pageCache, sockets.calls.isWaiting(call) {
-            cache.notice(call, of: node)
-        }
+        tellCache(of: call)
         sockets.calls.proceed(call.id)
+    }
+
+    private func tellCache(of call: InterceptedCall) {
+        guard let cache = all.pageCache, call.kind == .sync || call.kind == .file || cache.hasSynchronousFiles,
+            sockets.calls.isWaiting(call)
+        else { return }
+        cache.notice(call, of: node)
     }
 
     private func hold(_ sync: InterceptedCall, on disk: NodeDisk) {

@@ -40,7 +40,7 @@ extension FileCall {
         case .open(let path, _, let mayCreate, let truncates):
             let exists = try Self.exists(path, followingLinks: true)
             return (exists ? truncates : mayCreate) ? (exists ? .truncate : .create, Directory.resolved(path)) : nil
-        case .resize, .syncAll, .write, .link, .asynchronous, nil: return nil
+        case .resize, .syncAll, .syncMapped, .write, .link, .asynchronous, nil: return nil
         }
     }
 }
@@ -60,7 +60,12 @@ extension Layout {
     /// Returns whether faults of disks apply to a file. Logs belong to the supervisor, and Python never checks its caches
     /// for damage.
     func isData(_ path: String) -> Bool {
-        !path.isBelow(stateFolder) && File.split(path).name != "node.log" && !path.contains("/__pycache__/")
+        !path.isBelow(stateFolder) && !isNodeLog(path) && !(path.contains("/__pycache__/") && path.contains(".pyc"))
+    }
+
+    func isNodeLog(_ path: String) -> Bool {
+        let (folder, name) = File.split(path)
+        return name == "node.log" && File.split(folder).folder == directory && isInNodeFolder(path)
     }
 
     fileprivate func holdsData(at path: String) -> Bool { path.isBelow(directory) && isData(path) }

@@ -10,11 +10,18 @@ struct FileImage {
         var bytes: Int
     }
 
+    /// What a disk holds after it has written only some of the changed sectors.
+    struct Mixture {
+        let image: FileImage
+        let sectors: FileLoss.Sectors
+    }
+
     /// Files with more data have no image, because each sync would have to read all of it.
     static let maxBytes = 64 << 20
     private static let blockBytes = 16 << 10
     /// An append may rewrite so much of the old end, such as a closing bracket.
     private static let maxRewrittenBytes = 512
+    private static let sectorBytes = FileTear.sectorBytes
     private static let zeros = [UInt8](repeating: 0, count: blockBytes)
 
     private(set) var size = 0
@@ -68,20 +75,59 @@ struct FileImage {
         return spans.first.map { Difference(offset: $0.lowerBound, bytes: spans.reduce(0) { $0 + $1.count }) }
     }
 
+    /// Returns whether the only change since an earlier image is at its end.
+    func isAppended(to old: FileImage) -> Bool {
+        size > old.size && difference(from: old)?.offset ?? 0 >= old.size - Self.maxRewrittenBytes
+    }
+
     /// Returns this image cut off within what was appended since an earlier one; nil if no byte of an append would stay.
-    ///
-    /// Changes in place are never torn: a disk writes whole sectors, and programs such as etcd rely on that.
     func torn(since old: FileImage, by tear: FileTear) -> FileImage? {
-        guard let tornSize = tear.size(from: old.size, to: size), let change = difference(from: old),
-            change.offset >= old.size - Self.maxRewrittenBytes
-        else { return nil }
-        var torn = FileImage()
-        torn.size = tornSize
-        for (start, block) in blocks where start < torn.size {
-            let count = min(Self.blockBytes, torn.size - start)
-            torn.blocks[start] = Array(block[..<count] + Self.zeros[count...])
-        }
+        guard let tornSize = tear.size(from: old.size, to: size), isAppended(to: old) else { return nil }
+        var torn = self
+        torn.resize(to: tornSize)
         return torn
+    }
+
+    /// Returns an earlier image with some of the sectors that have changed in place since.
+    ///
+    /// Growth counts as one further sector, which stays or is lost whole. A file system that keeps the order of data and
+    /// size, as ext4 does by default, leaves no gaps in an append.
+    func mixed(with old: FileImage, keeping pattern: SectorPattern) -> Mixture {
+        let changed = differingBlocks(old).flatMap { start in
+            let (ours, theirs) = (block(at: start), old.block(at: start))
+            return stride(from: 0, to: min(Self.blockBytes, old.size - start), by: Self.sectorBytes).filter {
+                ours[$0..<$0 + Self.sectorBytes] != theirs[$0..<$0 + Self.sectorBytes]
+            }
+            .map { (start + $0) / Self.sectorBytes }
+        }
+        let kept = changed.indices.filter(pattern.keeps).map { changed[$0] }
+        let image = old.overwritten(by: self, in: kept, growingTo: pattern.keeps(changed.count) ? size : old.size)
+        return Mixture(image: image, sectors: FileLoss.Sectors(changed: changed.count, kept: kept.count))
+    }
+
+    /// Returns this image with some sectors of a later one, and with all that the later one has appended up to a size.
+    func overwritten(by new: FileImage, in sectors: some Sequence<Int>, growingTo newSize: Int) -> FileImage {
+        var result = self
+        let end = max(size, newSize)
+        let appended = end > size ? size / Self.sectorBytes..<(end - 1) / Self.sectorBytes + 1 : 0..<0
+        // A sparse file may have grown by terabytes, so only its blocks with data are visited.
+        let withData = new.blocks.keys.flatMap { $0 / Self.sectorBytes..<($0 + Self.blockBytes) / Self.sectorBytes }
+        for sector in Array(sectors) + appended.prefix(1) + withData.filter(appended.contains) {
+            let place = sector * Self.sectorBytes % Self.blockBytes
+            let start = sector * Self.sectorBytes - place
+            let range = place..<place + Self.sectorBytes
+            result.blocks[start, default: Self.zeros].replaceSubrange(range, with: new.block(at: start)[range])
+        }
+        result.resize(to: end)
+        return result
+    }
+
+    /// Cuts the image off, or extends it with zeros.
+    mutating func resize(to newSize: Int) {
+        size = newSize
+        blocks = blocks.filter { $0.key < newSize }
+        let count = newSize % Self.blockBytes
+        blocks[newSize - count]?.replaceSubrange(count..., with: Self.zeros[count...])
     }
 
     /// Gives this content to a file that holds `current`.

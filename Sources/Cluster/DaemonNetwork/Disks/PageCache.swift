@@ -13,14 +13,18 @@ package final class PageCache {
     /// A file that a node has asked to create. It has no inode until the kernel has run the suspended call.
     private struct NewFile {
         var writers: Set<String> = []
-        var isSynchronous = false
+        var hasDurableWrites = false
+        var hasCachedWrites = false
         var openCount = 0
         let since = Timestamp.now()
     }
 
     private static let maxFiles = 4_096
     private static let maxMemoryBytes = 1 << 30
-    private static let maxOutsiders = 5
+    private static let maxExemptions = 5
+    private static let reasonForOutside = "it lies outside the cluster's directory"
+    /// These folders hold no files of a disk.
+    private static let systemFolders = ["/dev", "/proc", "/sys"]
     private static let writeBackInterval: Duration = .seconds(5)
 
     private let layout: Layout
@@ -33,8 +37,16 @@ package final class PageCache {
     private var sweepCount = 64
     /// The nodes whose files are not followed, with the reason.
     private var unfollowed: [String: String] = [:]
-    /// Some of the files outside ``root`` that each node has synchronised.
-    private var outsiders: [String: Set<String>] = [:]
+    /// For each node, sentences about some files that seem to hold its data, although they are not followed.
+    private var exemptions: [String: Set<String>] = [:]
+    /// The files outside ``root`` that nodes have opened for writing, with their sizes when the workload began.
+    private var outsideSizes: [String: Int64] = [:]
+    /// The folder in which each node has made a file without a name (`O_TMPFILE`), until it synchronises that file.
+    private var unnamedFiles: [String: String] = [:]
+    /// Whether the nodes' writes are intercepted, too.
+    private var seesWrites = false
+    /// Whether a node has opened a file for synchronous writes.
+    private(set) var hasSynchronousFiles = false
     /// Reports the closes of all writers, which gives away those that are not intercepted.
     private var closes: FileWatch?
     private var started: Set<String> = []
@@ -54,18 +66,44 @@ package final class PageCache {
             switch try call.fileEffect() {
             case .sync(let path): try synchronise(path, for: node)
             case .syncAll: writeBack(node)
-            case .open(let path, let isSynchronous, let mayCreate, _):
+            case .syncMapped(let paths):
+                // A mapping that cannot be traced to its file may be that of any.
+                guard !paths.isEmpty, paths.allSatisfy({ (try? FileInfo(at: $0)) != nil }) else {
+                    return writeBack(node)
+                }
+                for path in paths { try synchronise(path, for: node) }
+            case .open(let path, let isSynchronous, let mayCreate, let truncates):
                 // If an open without O_CREAT fails, whoever creates the file later is not this node.
                 if !mayCreate, try FileInfo.ifExists(at: Directory.resolved(path)) == nil { return }
                 try open(path, for: node, isSynchronous: isSynchronous)
+                if truncates { try file(at: path)?.willResize(to: 0, mayShrink: true) }
             case .resize(let path, let bytes, let mayShrink):
-                guard let file = files[try FileInfo(at: path, followingLinks: true).identity] else { return }
-                file.presetSize = mayShrink ? bytes : max(bytes, file.presetSize)
+                try file(at: path)?.willResize(to: bytes, mayShrink: mayShrink)
+            case .write:
+                if let write = try call.durableWrite() { files[write.file.identity]?.willWrite(write, in: call.thread) }
+            case .link:
+                guard let folder = unnamedFiles[node] else { return }
+                exempt("a new file in \(displayName(of: folder))", of: node, because: "it was made with O_TMPFILE")
             case .asynchronous: loseTrack(of: node, because: "it uses asynchronous I/O, whose syncs cannot be seen")
-            case .write, .rename, .unlink, .link, nil: break
+            case .rename, .unlink, nil: break
             }
         }
     }
+
+    /// How the nodes have used their files so far.
+    package var use: FileUse {
+        // A file that cannot be inspected may have changed.
+        let hasChanges = !unfollowed.isEmpty || files.values.contains { (try? $0.hasChanged()) != false }
+        // Only growth counts, because a runtime may keep changing a file of statistics in /tmp, as Java's does.
+        let grown = outsideSizes.filter { Self.size(at: $0) > $1 }.keys.sorted().prefix(Self.maxExemptions)
+        return FileUse(
+            hasChanges: hasChanges,
+            hasSynchronousFiles: hasSynchronousFiles,
+            notes: grown.map { "\($0) keeps everything: \(Self.reasonForOutside)" }
+        )
+    }
+
+    private static func size(at path: String) -> Int64 { (try? FileInfo(at: path).sizeInBytes) ?? 0 }
 
     /// Notes a sync by a program that is no node.
     ///
@@ -74,9 +112,7 @@ package final class PageCache {
         guard let path else { return nodes.forEach(writeBack) }
         do {
             try findNewFiles()
-            if let info = try FileInfo.ifExists(at: path, followingLinks: true) {
-                try files[info.identity]?.synchronise()
-            }
+            try file(at: path)?.synchronise()
         } catch {
             // The sync may have concerned any file.
             nodes.forEach(writeBack)
@@ -94,13 +130,19 @@ package final class PageCache {
     /// Writes back what a node has written at its first start. A start script rarely synchronises the configuration that
     /// it writes, and a real machine would have done so long before its power fails.
     package func hasStarted(_ node: String) {
-        if started.insert(node).inserted { writeBack(node) }
+        guard started.insert(node).inserted else { return }
+        for path in outsideSizes.keys { outsideSizes[path] = Self.size(at: path) }
+        writeBack(node)
+        follow(node) { () throws(SystemCallError) in
+            for file in files.values where file.writers.contains(node) { try file.markUnchanged() }
+        }
     }
 
-    /// Lets a node's files keep everything until it has a new process.
+    /// Stops tracking the node's writes. A power cut then takes nothing from it, until it restarts.
     func loseTrack(of node: String, because reason: String) { unfollowed[node] = unfollowed[node] ?? reason }
 
-    func willSpawn(_ node: String) {
+    func willSpawn(_ node: String, interceptingWrites: Bool) {
+        seesWrites = interceptingWrites
         if unfollowed[node] != nil { forget(node) }
     }
 
@@ -108,7 +150,9 @@ package final class PageCache {
     package func forget(_ node: String) {
         files = files.filter { $0.value.writers != [node] }
         newFiles = newFiles.filter { $0.value.writers != [node] }
-        (unfollowed[node], outsiders[node]) = (nil, nil)
+        unfollowed[node] = nil
+        exemptions[node] = nil
+        unnamedFiles[node] = nil
     }
 
     /// Stops counting a finished job among the writers, so that a file which it has prepared for a node can lose that
@@ -128,27 +172,45 @@ package final class PageCache {
         }
     }
 
+    private func file(at path: String) throws(SystemCallError) -> WrittenFile? {
+        try FileInfo.ifExists(at: path, followingLinks: true).flatMap { files[$0.identity] }
+    }
+
+    private func exempt(_ name: String, of node: String, because reason: String) {
+        guard exemptions[node, default: []].count < Self.maxExemptions else { return }
+        exemptions[node, default: []].insert("\(name) keeps everything: \(reason)")
+    }
+
     private func synchronise(_ path: String, for node: String) throws(SystemCallError) {
         let info = try FileInfo(at: path, followingLinks: true)
         if let file = files[info.identity] { return try file.synchronise() }
-        guard info.kind == .regular, outsiders[node, default: []].count < Self.maxOutsiders,
-            case let name = try Directory.linkTarget(path), !name.isBelow(root)
-        else { return }
-        outsiders[node, default: []].insert(name)
+        if info.isDeleted { return unnamedFiles[node] = nil }
+        guard info.kind == .regular, case let name = Directory.resolved(path), !name.isBelow(root) else { return }
+        exempt(name, of: node, because: Self.reasonForOutside)
     }
 
-    private func open(_ path: String, for node: String, isSynchronous: Bool) throws(SystemCallError) {
-        let path = Directory.resolved(path)
+    private func open(_ given: String, for node: String, isSynchronous: Bool) throws(SystemCallError) {
+        let path = Directory.resolved(given)
+        // A program that opens /dev/stdout reaches its log too, but does not keep its data there.
+        if layout.isNodeLog(path), layout.isNodeLog(File.normalised(given)) {
+            exempt(displayName(of: path), of: node, because: "the supervisor writes the node's output to that file")
+        }
+        if !path.isBelow(root), !Self.systemFolders.contains(where: path.isBelow), outsideSizes.count < Self.maxFiles {
+            outsideSizes[path] = outsideSizes[path] ?? Self.size(at: path)
+        }
         guard isVolatile(path) else { return }
         var new = newFiles[path] ?? NewFile()
         new.writers.insert(node)
         new.openCount += 1
         try watchCloses(at: File.split(path).folder)
-        if isSynchronous { new.isSynchronous = true }
+        if isSynchronous { new.hasDurableWrites = true } else { new.hasCachedWrites = true }
+        if isSynchronous { hasSynchronousFiles = true }
         guard let info = try FileInfo.ifExists(at: path) else {
             guard newFiles.count < Self.maxFiles else { return loseTrack(of: node, because: "it opens too many files") }
             return newFiles[path] = new
         }
+        // A folder can be opened for writing only with O_TMPFILE.
+        if info.kind == .folder { unnamedFiles[node] = path }
         try add(path, info, new, isEmptyOnDisk: false)
     }
 
@@ -198,13 +260,17 @@ package final class PageCache {
             else { return new.writers.forEach { loseTrack(of: $0, because: "the nodes write too many files") } }
             let file = try WrittenFile(at: path)
             try watchCloses(at: path)
-            if !isEmptyOnDisk { try file.synchronise() }
+            if !isEmptyOnDisk {
+                try file.synchronise()
+                try file.markUnchanged()
+            }
             files[info.identity] = file
             if !timer.isSet { timer.set(after: Self.writeBackInterval) }
         }
         files[info.identity]?.writers.formUnion(new.writers)
         files[info.identity]?.openCount += new.openCount
-        if new.isSynchronous { files[info.identity]?.isSynchronous = true }
+        if new.hasDurableWrites, !seesWrites { files[info.identity]?.hasUnseenDurableWrites = true }
+        if new.hasCachedWrites { files[info.identity]?.hasCachedWrites = true }
     }
 
     private func closeDeletedFiles() throws(SystemCallError) {
@@ -258,26 +324,35 @@ package final class PageCache {
         }
         for (path, file) in own.sorted(on: \.path) where isVolatile(path) {
             let name = displayName(of: path)
-            var reason = file.writers.count > 1 ? "several nodes write to it" : nil
-            do {
-                if reason == nil, try file.mayHaveForeignChanges() {
-                    reason = "a program other than \(node) has opened it for writing"
-                }
-                if reason == nil, let loss = try file.loseChanges(of: node, named: name, tear: tear) {
-                    result.losses.append(loss)
-                }
-            } catch  where error.isPermissionDenied {
-                reason = "it is read-only"
-            } catch {
-                throw error.about(name)
-            }
-            if file.isTooLarge { reason = "it has more than \(ReadableText.byteCount(FileImage.maxBytes)) of data" }
-            if let note = reason.map({ "\(name) keeps everything: \($0)" }), !result.notes.contains(note) {
-                result.notes.append(note)
-            }
+            guard try file.hasChanged() || file.writers.count == 1,
+                let reason = try loseChanges(in: file, named: name, of: node, tear: tear, into: &result)
+            else { continue }
+            let note = "\(name) keeps everything: \(reason)"
+            if !result.notes.contains(note) { result.notes.append(note) }
         }
-        result.notes += outsiders[node, default: []].sorted().map {
-            "\($0) keeps everything: it lies outside the cluster's directory"
+        result.notes += exemptions[node, default: []].sorted()
+    }
+
+    /// Takes the unsynchronised changes from a file. Returns the reason if it may have some that cannot be taken.
+    private func loseChanges(
+        in file: WrittenFile,
+        named name: String,
+        of node: String,
+        tear: FileTear,
+        into result: inout PowerCutResult
+    ) throws(SystemCallError) -> String? {
+        if file.writers.count > 1 { return "several nodes write to it" }
+        do {
+            if try file.mayHaveForeignChanges() { return "a program other than \(node) has opened it for writing" }
+            if let loss = try file.loseChanges(of: node, named: name, tear: tear) { result.losses.append(loss) }
+            guard try file.hasChanged() else { return nil }
+        } catch  where error.isPermissionDenied {
+            return "it is read-only"
+        } catch {
+            throw error.about(name)
         }
+        if file.isTooLarge { return "it has more than \(FileImage.maxBytes >> 20) MiB of data" }
+        return file.hasUnseenDurableWrites && file.hasCachedWrites
+            ? "only some of its descriptors are synchronous, and it is unknown which one has made each change" : nil
     }
 }

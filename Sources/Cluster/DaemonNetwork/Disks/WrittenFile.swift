@@ -14,12 +14,19 @@ final class WrittenFile {
 
     private let file: FileDescriptor
     var writers: Set<String> = []
-    /// Whether any writer has opened the file for synchronous writes. A power cut then takes nothing from it.
-    var isSynchronous = false
+    /// Whether the file was opened for synchronous writes, and these are not intercepted. A power cut then takes nothing.
+    var hasUnseenDurableWrites = false
+    /// Whether the file was opened for other than synchronous writes.
+    var hasCachedWrites = false
     /// The number of times that nodes have opened the file for writing, minus the closes by any writer.
     var openCount = 0
     /// The size that a node has last given to the file without writing.
-    var presetSize = 0
+    private var presetSize = 0
+    /// The least size to which a node has truncated the file since its last sync.
+    private var truncatedSize: Int?
+    private var durableWrites = DurableWrites()
+    /// The file when the node was ready for the first time, or has opened it since; nil if the node has created it since.
+    private var initial: FileInfo?
     /// Nil if the file is too large.
     private var durable: FileImage? = FileImage()
     private var syncedAt = Timestamp.now()
@@ -42,7 +49,32 @@ final class WrittenFile {
     /// Counts the present content as being on the disk.
     func synchronise() throws(SystemCallError) {
         (syncedAt, dirtySince) = (.now(), nil)
-        if !isSynchronous, !isTooLarge { durable = try image() }
+        truncatedSize = nil
+        durableWrites.clear()
+        if !hasUnseenDurableWrites, !isTooLarge { durable = try image() }
+    }
+
+    /// Makes ``hasChanged()`` count from now on.
+    func markUnchanged() throws(SystemCallError) { initial = try info() }
+
+    func hasChanged() throws(SystemCallError) -> Bool { try info() != initial }
+
+    /// Notes a call that is about to give the file a size without writing.
+    func willResize(to bytes: Int, mayShrink: Bool) throws(SystemCallError) {
+        presetSize = mayShrink ? bytes : max(bytes, presetSize)
+        guard mayShrink, bytes < (try info().sizeInBytes) else { return }
+        // The content of the durable writes is read from the file at the cut, and would be gone by then.
+        if !durableWrites.sectors.isEmpty { try synchronise() }
+        truncatedSize = min(bytes, truncatedSize ?? bytes)
+    }
+
+    /// Notes a write that is on the disk when it returns. It also brings the file's earlier resizing to the disk.
+    func willWrite(_ write: InterceptedCall.DurableWrite, in thread: Int32) {
+        if let size = truncatedSize.take(), size < durable?.size ?? 0 { durable?.resize(to: size) }
+        if case let size = min(presetSize, Int(write.file.sizeInBytes)), size > durable?.size ?? size {
+            durable?.resize(to: size)
+        }
+        if !isTooLarge { durableWrites.add(write, in: thread) }
     }
 
     /// Synchronises the file if it has had unsynchronised changes for as long as a kernel allows.
@@ -55,20 +87,20 @@ final class WrittenFile {
     /// Returns whether the file has changes, and has had a writer that is no node, whose syncs may have gone unseen. The
     /// nodes that write it must have exited.
     func mayHaveForeignChanges() throws(SystemCallError) -> Bool {
-        guard !isSynchronous, let durable, openCount < 0 || file.hasWriters else { return false }
-        return try image()?.difference(from: durable) != nil
+        guard openCount < 0 || file.hasWriters, let (disk, current) = try images() else { return false }
+        return current.difference(from: disk) != nil
     }
 
     /// Restores the last synchronised content and returns the loss, or nil. All writers must have exited.
     func loseChanges(of node: String, named name: String, tear: FileTear) throws(SystemCallError) -> FileLoss? {
-        guard !isSynchronous, let durable else { return nil }
-        guard let current = try image() else {
-            self.durable = nil
-            return nil
-        }
-        let torn = wasSized(from: durable.size, to: current.size) ? nil : current.torn(since: durable, by: tear)
-        guard let lost = current.difference(from: torn ?? durable) else { return nil }
-        try (torn ?? durable).write(to: try File.open(link, .reopening), over: current)
+        guard let (disk, current) = try images() else { return nil }
+        let torn = wasSized(from: disk.size, to: current.size) ? nil : current.torn(since: disk, by: tear)
+        // After a truncation the new data lies in other blocks than the old, so the two cannot mix.
+        let isInPlace = truncatedSize == nil && current.size >= disk.size && !current.isAppended(to: disk)
+        let mixture = isInPlace ? tear.pattern.map { current.mixed(with: disk, keeping: $0) } : nil
+        let left = torn ?? mixture?.image ?? disk
+        guard let lost = current.difference(from: left) else { return nil }
+        try left.write(to: try File.open(link, .reopening), over: current)
         let first = current.bytes(at: lost.offset, count: min(lost.bytes, Self.maxQuoteBytes))
         let isText = !first.isEmpty && first.allSatisfy { (0x20...0x7E).contains($0) || "\r\n\t".utf8.contains($0) }
         let text = isText ? String(decoding: first, as: UTF8.self) : nil
@@ -81,20 +113,32 @@ final class WrittenFile {
             text: text
         )
         loss.isTruncation = lost.offset >= current.size
+        if let sectors = mixture?.sectors, sectors.kept > 0 { loss.sectors = sectors }
         return loss
     }
 
     /// Returns whether the file has an unsynchronised append that crosses a sector boundary.
     func hasAppendAcrossSectors() throws(SystemCallError) -> Bool {
-        guard !isSynchronous, let durable else { return false }
-        let size = Int(try info().sizeInBytes)
-        return FileTear.boundaries(from: durable.size, to: size) != nil && !wasSized(from: durable.size, to: size)
+        guard !hasUnseenDurableWrites, let durable else { return false }
+        let (old, new) = (max(durable.size, durableWrites.end), Int(try info().sizeInBytes))
+        return FileTear.boundaries(from: old, to: new) != nil && !wasSized(from: old, to: new)
     }
 
     /// Returns whether one call, or one write beyond its end, has extended the file. Such a file cannot be torn, because it
     /// never had a size in between.
     private func wasSized(from oldSize: Int, to newSize: Int) -> Bool {
         presetSize > oldSize || file.hasHole(in: oldSize..<max(oldSize, newSize))
+    }
+
+    /// Returns what the disk has for certain, and what the file holds now; nil if one of them is unknown.
+    private func images() throws(SystemCallError) -> (disk: FileImage, current: FileImage)? {
+        guard !hasUnseenDurableWrites, let durable else { return nil }
+        guard let current = try image() else {
+            self.durable = nil
+            return nil
+        }
+        let end = min(durableWrites.end, current.size)
+        return (durable.overwritten(by: current, in: durableWrites.sectors, growingTo: end), current)
     }
 
     private func image() throws(SystemCallError) -> FileImage? {

@@ -63,6 +63,18 @@ struct FileImageTests {
         #expect(both[1].difference(from: both[1]) == nil)
     }
 
+    /// Each letter stands for a sector.
+    @Test(arguments: [
+        ("abcd", "AbCD", "01", "abCd"), ("abcd", "AbCD", "10", "AbcD"), ("ab", "ABCD", "011", "aBCD"),
+        ("ab", "ABCD", "110", "AB"), ("ab", "abCD", "0", "ab"),
+    ])
+    func aPatternChoosesAmongTheChangedSectors(old: String, new: String, pattern: String, kept: String) throws {
+        func sectors(_ letters: String) -> String { letters.map { String(repeating: $0, count: 512) }.joined() }
+        let all = try images(sectors(old), sectors(new), sectors(kept))
+        let mixture = all[1].mixed(with: all[0], keeping: try #require(SectorPattern(pattern)))
+        #expect(mixture.image.difference(from: all[2]) == nil)
+    }
+
     @Test(arguments: [0, 1, 500, 511, 512, 513], [0.01, 0.3, 0.99])
     func aTearAtSectorsTakesTheNearestBoundaryInsideTheAppend(old: Int, share: Double) {
         for new in [0, 100, 512, 513, 1_024, 1_025, 9_000] {

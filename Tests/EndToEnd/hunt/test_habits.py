@@ -41,6 +41,16 @@ def test_a_redirect_is_followed_nowhere_else(store):
         assert select.select([stranger], [], [], 0)[0] == []
 
 
+def test_the_advice_for_a_redirect_after_a_write_leads_on(store):
+    source = (store.folder / "store.py").read_text()
+    redirect = r'''status, location = (303, "Location: /log/all\r\n") if method == "PUT" else (status, "")'''
+    store.write("store.py", re.sub(r"location = .*", lambda _: redirect, source))
+    store.story("0ms write v1 at node-1", nodes=1)
+    assert "set `yes: [303]` for write" in store.run(*AGAIN, code=WRONG_FILE).stderr
+    store.promises(requests=request("write", "PUT /log/{value}", "yes: [303]") + request("read", "GET /log/all"))
+    store.passes("0ms write v1 at node-1", nodes=1)
+
+
 def test_followers_may_refuse_reads_and_writes_with_503(store):
     store.runs("only-leads")
     notes = store.passes(*WRITES, "2ms write v12 at leader")

@@ -103,13 +103,13 @@ struct Survey {
         let rounds = try attempts(for: Waits.refusalTime, readEverywhere) { $0.allSatisfy(\.isAcknowledged) }
         let reads = SurveyFindings.usualReads(in: rounds)
         if plan.traits.readsKeys, let server = reads.firstIndex(where: \.isAcknowledged) {
-            try surveyMissingKey(at: cluster.client.readers[server])
+            try surveyMissingKey(at: cluster.client.readers[server], besides: reads)
         }
         findings.sawReads(reads)
     }
 
     /// Reads a key that nobody has written. An error says something about the key only while the node serves another.
-    private mutating func surveyMissingKey(at node: Int) throws(Failure) {
+    private mutating func surveyMissingKey(at node: Int, besides others: [Call]) throws(Failure) {
         let began = MonotonicClock.now()
         var errors: [Call] = []
         let reads = try attempts(for: waits.recovery) { () throws(Failure) in
@@ -121,7 +121,7 @@ struct Survey {
             return read.isAcknowledged || alike == Self.minAttempts && MonotonicClock.now() - began > Waits.surveyTime
         }
         guard reads.last?.isAcknowledged == false, let failed = errors.last else { return }
-        do { try findings.sawMissingKey(failed) } catch { throw cluster.failure(error) }
+        do { try findings.sawMissingKey(failed, besides: others) } catch { throw cluster.failure(error) }
     }
 
     private mutating func surveyComparison(from value: String, at leader: Int) throws(Failure) {

@@ -87,7 +87,8 @@ extension WorkloadClient {
             spawn: { request throws(SpawnError) in
                 var request = request
                 prepare(&request)
-                return try CommandCalls.spawn(request, on: host, book, transport.loop, syncs: syncObserver)
+                let observers = CommandCalls.Observers(syncs: syncObserver, opens: host == nil ? nil : openObserver)
+                return try CommandCalls.spawn(request, on: host, book, transport.loop, observers)
             },
             report: { [transport] in transport.report("\($0)") },
             done: done

@@ -30,22 +30,26 @@ extension NodeAnswer {
     }
 
     /// Returns a line for hunt.yaml that matches this answer, such as `no: [503]`; nil if the answer has neither fixed
-    /// words nor a status, or if the line would take a failed connection for a statement about the data.
+    /// words nor a status of its own, or if the line would take a failed connection for a statement about the data.
     ///
-    /// - Parameter key: `no`, `missing` or `mismatch`.
-    package func matchingLine(_ key: String) -> String? {
-        if key != "no", blamesConnection { return nil }
-        let words = text.split(separator: " ")
-        let codeAt = text.hasPrefix("HTTP ") ? 1 : text.hasPrefix("exit code ") ? 2 : nil
-        let code = codeAt.flatMap { words.dropFirst($0).first }.flatMap { Int($0.prefix(while: \.isNumber)) }
-        // Other texts begin with our own words, up to a colon.
-        let said =
-            codeAt == 1
-            ? words.dropFirst(2) : text.split(separator: ": ").dropFirst().last?.split(separator: " ")[...]
-        // Signs would need care in an expression, and words with digits change.
-        let plain = (said ?? []).map { $0.contains(where: \.isNumber) ? "0" : $0 }.joined(separator: " ")
-        let phrases = plain.split { !$0.isLetter && $0 != " " }.map { $0.split(separator: " ").prefix(4) }
-        let phrase = phrases.max { $0.count < $1.count }?.joined(separator: " ") ?? ""
-        return phrase.isEmpty ? code.map { "\(key): [\($0)]" } : "\(key): '\(phrase)'"
+    /// - Parameters:
+    ///   - key: `no`, `missing` or `mismatch`.
+    ///   - successes: answers that the line must not match.
+    package func matchingLine(_ key: String, unlike successes: [NodeAnswer] = []) -> String? {
+        guard let raw, key == "no" || !blamesConnection else { return nil }
+        let others = successes.compactMap(\.raw)
+        // Signs would need care in an expression, and words with digits change. So each phrase is its own expression.
+        let phrases = raw.text.split { !($0.isASCII && ($0.isLetter || $0.isNumber)) && $0 != " " }
+            .flatMap { $0.split(separator: " ").split { $0.contains(where: \.isNumber) } }.map { $0.prefix(4) }
+            // Of phrases with as many words, the last is more likely a value in JSON than its key.
+            .reversed().sorted(on: \.count, by: >).map { $0.joined(separator: " ") }
+        let telling = phrases.first { phrase in
+            raw.text[...].has(phrase) && !others.contains { $0.text[...].has(phrase) }
+        }
+        if let telling { return "\(key): '\(telling)'" }
+        guard let status = raw.status, status != 0, !text[...].has("HTTP 2"),
+            !others.contains(where: { $0.status == status })
+        else { return nil }
+        return "\(key): [\(status)]"
     }
 }

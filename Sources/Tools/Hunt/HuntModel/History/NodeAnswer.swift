@@ -35,6 +35,18 @@ package struct NodeAnswer: Equatable, Sendable {
         }
     }
 
+    /// An answer as the expressions and statuses of hunt.yaml see it.
+    package struct Raw: Equatable, Sendable {
+        package let text: String
+        /// The status of an HTTP response, or the exit code of a command.
+        package let status: Int?
+
+        package init(_ text: String, status: Int?) {
+            self.text = text.utf8.count > searchedBytes ? String(text.prefix(searchedBytes)) : text
+            self.status = status
+        }
+    }
+
     package static let maxTextLength = 200
     /// How much of the end of a long answer is searched for an error.
     package static let searchedBytes = 4_000
@@ -46,6 +58,8 @@ package struct NodeAnswer: Equatable, Sendable {
     package var lists: [[String]] = []
     /// What the node answered or what went wrong, as one short line.
     package var text: String
+    /// Nil unless hunt.yaml says how to understand the answer, and the node has said something.
+    package var raw: Raw?
     /// False if the node could not be reached, or has not answered in time.
     package var isFromNode = true
     /// Whether a read has failed in the way in which this program answers for a key that nobody has written.

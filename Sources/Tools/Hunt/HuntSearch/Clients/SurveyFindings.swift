@@ -23,13 +23,19 @@ package struct SurveyFindings: Sendable {
 
     package func showsNew(_ read: Call) -> Bool { !written.isDisjoint(with: read.answer.values) }
 
-    package mutating func sawMissingKey(_ read: Call) throws(Flaw) {
+    package mutating func sawMissingKey(_ read: Call, besides successes: [Call] = []) throws(Flaw) {
         if traits.usesClientProgram {
             let advice = "Let the client acknowledge such a read, with an empty list"
             throw Flaw(problem: "a read of a key without values fails", call: read, advice: advice)
         }
         profile.missingKeyAnswer = read.answer
-        note("a read of a missing key fails (\(read.answer.text))", "if it always means that", "missing", read)
+        note(
+            "a read of a missing key fails (\(read.answer.text))",
+            "if it always means that",
+            "missing",
+            read,
+            successes
+        )
     }
 
     /// Returns how each node usually answers, so that one timeout or one busy moment does not decide.
@@ -44,7 +50,7 @@ package struct SurveyFindings: Sendable {
         }
     }
 
-    /// Learns which nodes serve reads. Call this after ``sawMissingKey(_:)``.
+    /// Learns which nodes serve reads. Call this after ``sawMissingKey(_:besides:)``.
     package mutating func sawReads(_ reads: [Call]) {
         let failed = reads.filter { !$0.isAcknowledged }
         let isHabit = failed.allSatisfy {
@@ -66,7 +72,13 @@ package struct SurveyFindings: Sendable {
             throw Flaw(problem: "a cas succeeds although the key holds another value", call: wrong, advice: advice)
         }
         if wrong.outcome != .mismatch {
-            note("a cas from a wrong value fails (\(wrong.answer.text))", "if it always means that", "mismatch", wrong)
+            note(
+                "a cas from a wrong value fails (\(wrong.answer.text))",
+                "if it always means that",
+                "mismatch",
+                wrong,
+                [right]
+            )
         }
         guard right.isAcknowledged else { throw Flaw(problem: "a cas from the right value fails", call: right) }
     }
@@ -81,7 +93,7 @@ package struct SurveyFindings: Sendable {
         {
             let finding =
                 "a write at a follower fails (\(write.answer.text)), and the hunt assumes that it may take effect"
-            note(finding, "if it never does", "no", write)
+            note(finding, "if it never does", "no", write, writes)
         }
         for write in writes { sawWrite(write) }
     }
@@ -136,8 +148,9 @@ package struct SurveyFindings: Sendable {
         )
     }
 
-    private mutating func note(_ finding: String, _ condition: String, _ key: String, _ call: Call) {
-        let line = traits.isAdjustable ? call.answer.matchingLine(key) : nil
+    private mutating func note(_ finding: String, _ condition: String, _ key: String, _ call: Call, _ others: [Call]) {
+        let successes = others.filter(\.isAcknowledged).map(\.answer)
+        let line = traits.isAdjustable ? call.answer.matchingLine(key, unlike: successes) : nil
         let remedy = line.map { "; \(condition), add `\($0)` to \(call.operation.name) in hunt.yaml" }
         notes.append(finding + (remedy ?? ""))
     }

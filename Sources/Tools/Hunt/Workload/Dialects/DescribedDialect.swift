@@ -71,6 +71,7 @@ struct DescribedDialect: Dialect {
                 if let answer = rules.answer(toMessage: reply) { return answer }
                 exchange.remark = "neither yes nor no matches: \(reply.plain)"
                 exchange.unmatchedKey = "yes"
+                exchange.unmatchedText = reply.plain
                 return nil
             }
         }
@@ -98,6 +99,10 @@ struct DescribedDialect: Dialect {
                 "`\(key)` of \(call.operation.name) in hunt.yaml matches nothing in this answer. "
                 + "If the answer is right, correct that expression"
             return call.answer.blamesRequest ? hint : adviceToTryByHand(hint: hint, afterWaiting: wait)
+        }
+        if !call.isRead, let status = call.answer.raw?.status, AnswerRules.redirectsAfterWrite.contains(status) {
+            return
+                "If this redirect means that the write is stored, set `yes: [\(status)]` for \(call.operation.name) in hunt.yaml"
         }
         let line =
             call.isRead && call.answer.text.hasPrefix("HTTP 404") ? call.answer.matchingLine("no") : nil

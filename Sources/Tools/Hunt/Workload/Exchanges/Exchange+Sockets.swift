@@ -32,7 +32,9 @@ extension Exchange {
             guard !piece.isEmpty else { return mayGoOn ? conclude(call) : () }
             let problem = received.last == lineFeed ? "neither yes nor no matches" : "no line feed follows"
             let end = received.dropFirst(NodeAnswer.maxTextLength).suffix(NodeAnswer.searchedBytes)
-            remark = "\(problem): \(AnswerText(received.prefix(NodeAnswer.maxTextLength) + end).plain)"
+            let text = AnswerText(received.prefix(NodeAnswer.maxTextLength) + end).plain
+            remark = "\(problem): \(text)"
+            unmatchedText = received.last == lineFeed ? text : nil
             unmatchedKey = received.last == lineFeed ? "yes" : nil
             guard mayGoOn else { return conclude(call) }
             timedOut = { [self] in
@@ -52,7 +54,7 @@ extension Exchange {
             if let location = response.location,
                 request.isRedirected(by: response.status, isRead: rules.purpose == .read)
             {
-                return self.follow(location, response.status, request, rules, nodes, hops)
+                return self.follow(location, response, request, rules, nodes, hops)
             }
             let answer = rules.answer(toStatus: response.status, body: response.body)
             guard response.mayBeTruncated, rules.content != .nothing else { return self.finish(answer) }
@@ -63,21 +65,29 @@ extension Exchange {
 
     private func follow(
         _ location: String,
-        _ status: Int,
+        _ response: HTTPAnswer,
         _ request: HTTPCall,
         _ rules: AnswerRules,
         _ nodes: RedirectionTargets,
         _ hops: Int
     ) {
+        let status = response.status
         // After 301 or 302 the node may have done the write, and only names a page to go to.
         let isUndone = rules.purpose == .read || status == 307 || status == 308
-        func giveUp(_ reason: String) {
-            finish(NodeAnswer(isUndone ? .refused : .unknown, "HTTP \(status) to \(location), \(reason)"))
+        func giveUp(_ reason: String, raw: NodeAnswer.Raw? = nil) {
+            var answer = NodeAnswer(isUndone ? .refused : .unknown, "HTTP \(status) to \(location), \(reason)")
+            answer.raw = raw
+            finish(answer)
         }
         guard let (port, target) = nodes.resolve(location, from: request) else {
             return giveUp("which is no node of the cluster")
         }
-        guard isUndone || port.node != request.port.node else { return giveUp("on the same node") }
+        guard isUndone || port.node != request.port.node else {
+            guard rules.acknowledges(redirect: status, body: response.body) else {
+                return giveUp("on the same node", raw: NodeAnswer.Raw(response.body.plain, status: status))
+            }
+            return finish(rules.answer(toStatus: status, body: response.body))
+        }
         guard hops < WorkloadLimits.redirections else { return giveUp("after \(hops) redirections") }
         (isSent, redirectedTo) = (!isUndone, port.node)
         let next = HTTPCall(

@@ -36,6 +36,8 @@ package final class Exchange {
     var remark: String?
     /// The ``NodeAnswer/unmatchedKey`` of a failure.
     var unmatchedKey: String?
+    /// The whole lines or the message that neither `yes` nor `no` matches.
+    var unmatchedText: String?
     /// The node to which the request was redirected last.
     var redirectedTo: Int?
     /// Gets the chance to finish with what has come, when the time is over.
@@ -84,6 +86,7 @@ package final class Exchange {
         answer.isTooLarge = isTooLarge
         answer.isFromNode = remark != nil
         answer.unmatchedKey = unmatchedKey
+        answer.raw = unmatchedText.map { NodeAnswer.Raw($0, status: nil) }
         finish(answer)
     }
 

@@ -20,6 +20,9 @@ struct AnswerRules {
         case id
     }
 
+    /// The statuses with which a server may name the next page after it has done a write (RFC 9110, section 15.4).
+    static let redirectsAfterWrite = 301...303
+
     var purpose = Purpose.write
     var content = Content.nothing
     var yes: AnswerPattern?
@@ -40,18 +43,34 @@ struct AnswerRules {
         let presumed: Outcome =
             switch status {
             case 200..<300: .acknowledged
+            case _ where acknowledges(redirect: status, body: body): .acknowledged
             // Servers send these after they have given up waiting for a write.
             case 408, 499: .unknown
             case 400..<500: .refused
             default: .unknown
             }
         let isUsualNotFound = purpose == .read && status == 404 || purpose == .cas && status == 412
-        if isUsualNotFound, no?.matches(body, status: status) != true { return notFound(quote) }
-        return answer(body, status: status, presuming: presumed, quote: quote)
+        guard isUsualNotFound, no?.matches(body, status: status) != true else {
+            return answer(body, status: status, presuming: presumed, quote: quote)
+        }
+        var answer = notFound(quote)
+        answer.raw = NodeAnswer.Raw(body.plain, status: status)
+        return answer
+    }
+
+    /// Returns whether a redirect says that a write is done. Many web programs answer a form with the page to show next.
+    func acknowledges(redirect status: Int, body: AnswerText) -> Bool {
+        purpose != .read && Self.redirectsAfterWrite.contains(status) && yes?.matches(body, status: status) == true
     }
 
     /// - Parameter outcome: the meaning of the status or the exit code alone.
     func answer(_ text: AnswerText, status: Int? = nil, presuming outcome: Outcome, quote: String) -> NodeAnswer {
+        var answer = meaning(of: text, status: status, presuming: outcome, quote: quote)
+        answer.raw = NodeAnswer.Raw(text.plain, status: status)
+        return answer
+    }
+
+    private func meaning(of text: AnswerText, status: Int?, presuming outcome: Outcome, quote: String) -> NodeAnswer {
         if notFound?.matches(text, status: status) == true { return notFound(quote) }
         let saysYes = yes?.matches(text, status: status)
         if no?.matches(text, status: status) == true {

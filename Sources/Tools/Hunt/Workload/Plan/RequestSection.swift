@@ -17,7 +17,7 @@ struct RequestSection {
         ("path", "The path of the WebSocket."),
         ("port", "A name from worker.ports, instead of the node's first port."),
         ("role", "The role whose nodes take the request; by default that of write."),
-        ("yes", "An expression that a successful answer matches."),
+        ("yes", "An expression that a successful answer matches, or the statuses of a successful HTTP write."),
         ("no", "An expression, or statuses, for answers after which the request certainly has no effect."),
         ("timeout", "How long to wait for the answer."),
     ]
@@ -32,7 +32,7 @@ struct RequestSection {
 
     /// Sections that lead through all branches of this parser, for the schema.
     static let samples = [
-        "{http: GET /, body: a, headers: {a: a}, no: [1], missing: [1], mismatch: [1]}",
+        "{http: GET /, body: a, headers: {a: a}, yes: [200], no: [1], missing: [1], mismatch: [1]}",
         "{command: [a], no: [1], missing: [1], mismatch: [1]}",
         "{line: a, yes: a, no: a, missing: a, mismatch: a, each: a}", "{websocket: a}",
     ]
@@ -222,9 +222,14 @@ struct RequestSection {
 
     /// Returns an expression, or the statuses or exit codes in a list of numbers.
     private func pattern(_ key: String) -> AnswerPattern? {
-        guard section.has("http") || section.has("command"), key != "yes", section.node(key)?.items?.isEmpty == false
-        else {
+        let takesStatuses =
+            key == "yes" ? section.has("http") && purpose != .read : section.has("http") || section.has("command")
+        guard takesStatuses, section.node(key)?.items?.isEmpty == false else {
             return expression(key).map(AnswerPattern.expression)
+        }
+        if key == "yes" {
+            let successes = 200...AnswerRules.redirectsAfterWrite.upperBound
+            return .statuses(section.list(key, of: .integer(successes), example: "[302]", default: []))
         }
         let range = section.has("http") ? 300...599 : 1...255
         return .statuses(section.list(key, of: .integer(range), example: "[503]", default: []))

@@ -11,7 +11,9 @@ private let described = {
 }()
 
 private func failure(_ operation: ClientOperation, _ text: String) -> Call {
-    Call(operation, key: "k1", node: "node-2", time: .zero ... .zero, NodeAnswer(.unknown, text))
+    var answer = NodeAnswer(.unknown, text)
+    answer.raw = NodeAnswer.Raw(text, status: nil)
+    return Call(operation, key: "k1", node: "node-2", time: .zero ... .zero, answer)
 }
 
 @Suite struct FirstWriteTests {

@@ -177,13 +177,25 @@ struct HuntPlanTests {
     }
 
     @Test(arguments: [
-        ("HTTP 503 not the leader", "no: 'not the leader'"), ("HTTP 503", "no: [503]"), ("exit code 22", "no: [22]"),
-        ("HTTP 500 k3 not found (request ac2ef)", "no: 'not found'"),
-        (#"HTTP 500 {"error": "node 2 is a follower"}"#, "no: 'is a follower'"),
-        ("exit code 1; last output: READONLY replica", "no: 'READONLY replica'"),
+        (503, "not the leader", "no: 'not the leader'"), (503, "", "no: [503]"), (22, "", "no: [22]"),
+        (500, "k3 not found (request ac2ef)", "no: 'not found'"),
+        (500, #"{"error": "node 2 is a follower"}"#, "no: 'is a follower'"),
+        (1, "READONLY replica", "no: 'READONLY replica'"), (500, "not\tfound", "no: 'found'"),
     ])
-    func theLineToAddMatchesTheAnswer(text: String, line: String) {
-        #expect(NodeAnswer(.unknown, text).matchingLine("no") == line)
+    func theLineToAddMatchesTheAnswer(status: Int, text: String, line: String) {
+        #expect(answer(status, text).matchingLine("no") == line)
+    }
+
+    @Test func theLineToAddMatchesNoSuccess() {
+        let successes = [answer(200, #"{"request state": "done"}"#)]
+        #expect(answer(200, #"{"request state": "busy"}"#).matchingLine("no", unlike: successes) == "no: 'busy'")
+        #expect(answer(200, #"{"request state": 7}"#).matchingLine("no", unlike: successes) == nil)
+    }
+
+    private func answer(_ status: Int, _ text: String) -> NodeAnswer {
+        var answer = NodeAnswer(.unknown, text)
+        answer.raw = NodeAnswer.Raw(text, status: status)
+        return answer
     }
 
     @Test(arguments: [

@@ -33,7 +33,7 @@ def test_a_write_skew_without_faults_shrinks_to_its_transactions(lists):
 
 def test_a_search_without_faults_says_so(lists):
     said = lists("strict-serializable", more="faults: []\n").run("hunt", "--seconds", 1, "--clusters", 1).stdout
-    assert re.search(r"no promise broken .* with \d+ committed transactions", said) and "not tried: any fault" in said
+    assert re.search(r"no promise broken .* with \d+ committed transactions", said) and "not checked: any fault" in said
 
 
 def test_other_promises_need_a_fault(lists):

@@ -12,7 +12,7 @@ import pytest
 
 from control import Control
 from eventually import eventually
-from hunted import AGAIN, BROKEN, LOG
+from hunted import AGAIN, BROKEN, LOG, UNKNOWN
 from processes import kill_and_wait
 
 pytestmark = pytest.mark.guards_data
@@ -99,6 +99,8 @@ WAYS = {
     "rewritten": ("os.fsync(put(FILE, 'long')); put(FILE, 'b', os.O_TRUNC)", "long"),
     "in-place": ("os.fsync(put(FILE, 'abc')); os.pwrite(os.open(FILE, O_RDWR), b'X', 1)", "abc"),
     "mapped": ("f = put(FILE, 'abc'); os.fsync(f); mmap.mmap(f, 3)[1:2] = b'X'", "abc"),
+    "msync": ("mmap.mmap(put(FILE, 'a'), 1).flush(); put(FILE, 'b')", "a"),
+    "msync-elsewhere": ("put(FILE, 'a'); mmap.mmap(put('index', 'x'), 1).flush()", ""),
     "o-sync": ("put(FILE, 'a', os.O_SYNC)", "a"),
     "o-dsync-renamed": ("os.close(put('new', 'a', os.O_DSYNC)); os.rename('new', FILE)", "a"),
     "rwf-dsync": ("os.pwritev(put(FILE, ''), [b'a'], 0, os.RWF_DSYNC)", "a"),
@@ -127,9 +129,8 @@ def test_a_file_that_a_node_has_failed_to_open_is_not_its_own(cluster):
     assert content(cluster, "late") == "from a hook"
 
 
-@pytest.mark.parametrize("call", ["libc.syncfs(f)", "mmap.mmap(f, 1).flush()"])
-def test_other_syncs_count_too(cluster, call):
-    do(cluster, f"f = put('log', 'a'); {call}; put('log', 'b')")
+def test_a_sync_of_the_file_system_counts_too(cluster):
+    do(cluster, "libc.syncfs(put('log', 'a')); put('log', 'b')")
     cut(cluster)
     assert content(cluster, "log") == "a"
 
@@ -156,6 +157,91 @@ def test_a_tear_at_sectors_needs_an_append_across_a_boundary(cluster):
         do(cluster, f"FILE = '{old}+{added}'; os.fsync(put(FILE, 'a' * {old})); put(FILE, 'b' * {added})")
     assert post(cluster, "power/cut?nodes=1&for=3600&torn=0.5&sectors=true")[0] == 200
     assert {(old, added): len(content(cluster, f"{old}+{added}")) for old, added in sizes} == sizes
+
+
+def test_a_pattern_keeps_some_of_the_overwritten_sectors(cluster):
+    do(cluster, "os.fsync(put('pages', 'a' * 2048)); os.pwrite(os.open('pages', O_RDWR), b'b' * 1536, 512)")
+    status, result = post(cluster, "power/cut?nodes=1&for=3600&pattern=10")
+    assert (status, [loss["sectors"] for loss in result["lost"]]) == (200, [{"changed": 3, "kept": 2}])
+    assert content(cluster, "pages") == "".join(letter * 512 for letter in "abab")
+
+
+#: A store with its values in the file `data`. The first argument prepares it, and the second one stores `value`.
+SMALL_STORE = """
+import os, socket, sys
+data = os.open("data", os.O_RDWR | os.O_CREAT)
+exec(sys.argv[1])
+server = socket.create_server(("127.0.0.1", int(os.environ["PORT"])))
+while True:
+    with server.accept()[0] as client:
+        for value in client.recv(99).split()[1:]:
+            exec(sys.argv[2])
+        client.sendall(b" ".join(os.pread(data, 1 << 16, 0).replace(b"\\0", b" ").split()) + b" ok\\n")
+"""
+WRITE_AND_CUT = ["0ms write v1 at node-1 and wait", "1ms power for 1ms"]
+
+
+def small_store(store, setup, write):
+    store.write("node.py", SMALL_STORE)
+    command = json.dumps([sys.executable, "-S", "../node.py", setup, write])
+    store.write("cluster.yaml", f"template: none\nmesh: {{links: none}}\nworker: {{command: {command}}}\n")
+    requests = "write: {line: 'add {value}', yes: ok, timeout: 15s}\nread: {line: list, yes: ok, timeout: 15s}\n"
+    store.promises(requests=requests, settle="500ms")
+
+
+class TestSynchronousDescriptors:
+    """As LMDB does, the store opens its file a second time with O_DSYNC."""
+
+    SETUP = "durable = os.open('data', os.O_WRONLY | os.O_DSYNC)"
+
+    def test_they_protect_what_was_written_through_them(self, store):
+        small_store(store, self.SETUP, "os.pwrite(durable, value, 512 * (int(value[1:]) % 97))")
+        assert store.passes(*WRITE_AND_CUT, nodes=1) == []
+
+    def test_they_protect_nothing_else(self, store):
+        small_store(store, self.SETUP, "os.pwrite(data, value, 512 * (int(value[1:]) % 97))")
+        assert any(step.startswith("node-1/data loses") for step in store.finding(*WRITE_AND_CUT, nodes=1)["steps"])
+
+
+def test_a_story_chooses_the_sectors_and_its_finding_tells_them(store):
+    """The store clears the only copy of its values while it writes the next one, and synchronises both together."""
+    move = (
+        "old = os.pread(data, 1024, 0); new = (old.replace(bytes(1), b'') + b' ' + value).ljust(512, bytes(1)); "
+        "os.pwrite(data, bytes(512) + new if old[0] else new + bytes(512), 0); os.fsync(data)"
+    )
+    small_store(store, "os.ftruncate(data, 1024)", move)
+    write = "10ms write v1 at node-1 and wait"
+    store.passes("0ms power for 1ms before 1 sync data", write, nodes=1)
+    outcomes = []
+    for pattern in "01", "10":
+        store.story(f"0ms power keeping sectors {pattern} for 1ms before 1 sync data", write, nodes=1)
+        outcomes.append(store.run(*AGAIN, code=None))
+    [broken] = [outcome for outcome in outcomes if "has lost" in outcome.stdout]
+    assert "node-1/data keeps 1 of the 2 sectors overwritten since its last sync" in broken.stdout
+
+
+@pytest.mark.parametrize(
+    ("setup", "reason"),
+    [
+        ("os.pwrite(data, b'x' * (65 << 20), 1 << 16)", "node-1/data keeps everything: it has more than 64"),
+        ("data = os.open('../shared', os.O_RDWR | os.O_CREAT)", "shared keeps everything: several nodes write to it"),
+        ("data = os.open(os.environ['OUTSIDE'], os.O_RDWR | os.O_CREAT | os.O_TRUNC)", "it lies outside the cluster's directory"),
+    ],
+    ids=["large", "shared", "outside"],
+)
+def test_a_file_that_the_cut_cannot_reach_leaves_no_verdict(store, setup, reason, tmp_path_factory):
+    store.environment["OUTSIDE"] = str(tmp_path_factory.mktemp("outside") / "data")
+    small_store(store, setup, "os.pwrite(data, value, 512 * (int(value[1:]) % 97))")
+    store.story(*WRITE_AND_CUT, nodes=2 if "shared" in setup else 1)
+    assert reason in "".join(store.report(*AGAIN, code=UNKNOWN)["reasons"])
+
+
+def test_an_engine_in_the_client_leaves_no_verdict(store):
+    store.write("cluster.yaml", "template: none\nhealth: {check: none}\nworker: {command: [sleep, '600']}\n")
+    write = "write: {command: [sh, -c, 'echo $0 >> $1/data', '{value}', '{name}']}\n"
+    store.promises(requests=write + "read: {command: [cat, '{name}/data']}\n")
+    store.story(*WRITE_AND_CUT, nodes=1)
+    assert "node-1/data keeps everything: a client writes it" in "".join(store.report(*AGAIN, code=UNKNOWN)["reasons"])
 
 
 class TestTornJournal:
@@ -429,7 +515,7 @@ def test_a_database_keeps_its_commits_whichever_sync_the_cut_meets(cluster, data
         with begin(cluster, "while True: commit()"):
             for _ in range(sync + 1):
                 eventually(delayed, "the next sync waits")
-            assert cut(cluster, 1, *torn)["notes"] == []
+            assert [note for note in cut(cluster, 1, *torn)["notes"] if "descriptors are synchronous" not in note] == []
         post(cluster, "nodes/1/disk?delay=0")
         cluster.do("start", 1)
         do(cluster, database + f"assert count() >= {content(cluster, 'acknowledged')} >= {commits}")
@@ -442,7 +528,7 @@ def test_a_database_keeps_its_commits_whichever_sync_the_cut_meets(cluster, data
             pytest.param(SQLITE.format(journal, "full"), SQLITE.format(journal, level), 1, id=f"sqlite-{journal}")
             for journal, level in [("delete", "off"), ("truncate", "off"), ("wal", "normal")]
         ],
-        # Without `writemap`, LMDB opens its file a second time with O_DSYNC, and such a file loses nothing.
+        # Without `writemap`, LMDB opens its file a second time with O_DSYNC. Only a hunt tells the two descriptors apart.
         pytest.param(LMDB.format(""), LMDB.format("sync=False"), 2, id="lmdb"),
         pytest.param(LMDB.format("writemap=True"), LMDB.format("writemap=True, sync=False"), 1, id="lmdb-writemap"),
     ],
@@ -453,3 +539,12 @@ def test_a_database_loses_only_the_commit_without_syncs(cluster, careful, carele
     cut(cluster)
     cluster.do("start", 1)
     do(cluster, careful + f"assert count() == {kept}, count()")
+
+
+@pytest.mark.long
+def test_the_summary_names_the_largest_loss_that_a_known_finding_has_covered(store):
+    store.promises(settle="200ms", more="known: [hunt/1.story]\n")
+    store.write("hunt.yaml", (store.folder / "hunt.yaml").read_text().replace("life: 50ms", "life: 2s"))
+    store.story(*WRITE_AND_CUT, nodes=1)
+    with store.start("hunt", "--nodes", 1, "--faults", "power", "--seconds", 15, "--seed", 1) as hunt:
+        assert "the worst of these lost " in hunt.stdout.read()

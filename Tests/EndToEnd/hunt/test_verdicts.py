@@ -47,10 +47,10 @@ def test_the_report_says_how_the_program_was_shaken(store):
 
 def test_the_summary_says_it_in_words(store):
     store.runs("redirects")
-    first, second, third = store.run(*SEARCH, "--faults", "pause", "--clusters", 2).stdout.splitlines()
-    assert re.fullmatch(r"  the largest life had \d+ writes", third)
+    first, *lines = store.run(*SEARCH, "--faults", "pause", "--clusters", 2).stdout.splitlines()
     assert re.fullmatch(r"no promise broken in \d+ lives \(.*\), with \d+ acknowledged writes and \d+ pauses?", first)
-    assert re.fullmatch(r"  the leader never changed; 0 restarts; 0 writes refused, 0 with an unknown outcome; the longest fault took .*s", second)
+    assert re.fullmatch(r"  held: every acknowledged write reaches every node, with up to \d+ writes in one life", lines[0])
+    assert lines[1:] == ["  not checked: a change of leader", "  to check more: supervisor hunt --clusters 2 --faults pause"]
 
 
 def test_a_crash_breaks_no_promise_but_is_reported(store):
@@ -76,7 +76,8 @@ def test_faults_that_touch_no_traffic_do_not_count(store):
 def test_without_an_acknowledged_write_there_is_no_verdict(store):
     store.runs("declines")
     result = store.run(*SEARCH, "--faults", "pause", "--nodes", 1, "--clusters", 1, code=UNKNOWN)
-    assert re.match(r"\? no verdict after .*, with 0 acknowledged writes .*\n  0 restarts; [1-9]\d* writes refused", result.stdout)
+    assert re.match(r"\? no verdict after .*, with 0 acknowledged writes ", result.stdout)
+    assert "held" not in result.stdout
     assert "it is unknown whether the promise holds: no write was acknowledged under faults" in result.stderr
 
 
@@ -136,6 +137,15 @@ def test_a_cluster_has_to_take_writes_after_healing(store):
     assert story["promise"] == "writes"
     assert story["steps"][-1].endswith("HTTP 403 read-only)") and "no node takes a write again" in story["steps"][-1]
     assert {call["node"] for call in store.witnesses()} == {"node-1", "node-2", "node-3"}
+
+
+def test_a_long_story_is_told_in_fifteen_lines(store):
+    store.runs("loses")
+    store.promises(settle="200ms")
+    values = [*range(100, 110), 10, *range(110, 120)]
+    steps = [(f"{20 * place}ms pause node-1 for 5ms", f"{20 * place + 10}ms write v{value} at node-1 and wait") for place, value in enumerate(values)]
+    told = store.finding(*sum(steps, ()), nodes=1)["steps"]
+    assert len(told) <= 15 and any("writes v10 to" in step for step in told) and any(step.startswith("… ") for step in told), told
 
 
 def test_a_finding_tells_the_crash_that_led_to_it(store):

@@ -67,6 +67,10 @@ package struct Profile: FaultProfile {
     package var obstacles: [Fault.Kind: String] = [:]
     /// Whether a fault can begin just after a call on a file. Old kernels allow only the moment before it.
     package var stopsAfterCalls = true
+    /// Whether the nodes open files for synchronous writes. A power cut then has to know of each write.
+    package var writesSynchronously = false
+    /// A sentence for each file that seems to hold the data, although only clients write it, or although it lies outside.
+    package var sparedFiles: Set<String> = []
     /// The time from a reset until all nodes have a first write.
     package var startTime = Duration.zero
     /// The part of the start in which the nodes were ready, but acknowledged no write.
@@ -199,9 +203,16 @@ package struct Profile: FaultProfile {
         return min(max(Self.failoverTimeouts.lowerBound, 4 * tempo, measured), Self.failoverTimeouts.upperBound)
     }
 
-    /// A note for each reason that keeps wanted kinds of fault out of the stories. Kinds that do not fit the program's
+    /// The kinds that fit the program and the machine, and that a hunt with the usual faults leaves out.
+    package var furtherKinds: [Fault.Kind] {
+        guard fairKinds == nil, Set(wantedKinds).isSuperset(of: Fault.Kind.usual) else { return [] }
+        let possible: [Fault.Kind] = (canTrapFileCalls ? [.power] : []) + (nodesBehindNAT.isEmpty ? [] : [.rebind])
+        return possible.filter { !wantedKinds.contains($0) }
+    }
+
+    /// The wanted kinds of fault that the stories cannot have, grouped by the reason. Kinds that do not fit the program's
     /// traffic are named only if the user has singled them out.
-    package var notesOnUntriedKinds: [String] {
+    package var untriedKinds: [String] {
         let areSingledOut = !Set(wantedKinds).isSuperset(of: Fault.Kind.usual)
         var untried = Dictionary(grouping: wantedKinds.filter { areSingledOut || !$0.needsDatagrams }, by: reason)
         if areSingledOut, !hasContestedMessages, kinds.contains(.race), Set(kinds).count > 1 {
@@ -210,9 +221,9 @@ package struct Profile: FaultProfile {
         let spared = founders.filter { !cast.canWipe($0) }.compactMap(cast.role).distinct
         let onWipes =
             spared.isEmpty || !kinds.contains(.wipe)
-            ? [] : ["not tried: wipe in \(ReadableText.list(spared)) (\(Self.reasonAgainstWipe))"]
+            ? [] : ["wipe in \(ReadableText.list(spared)) (\(Self.reasonAgainstWipe))"]
         let notes: [String] = untried.compactMap { reason, kinds in
-            reason.map { "not tried: \(kinds.map(\.name).joined(separator: ", ")) (\($0))" }
+            reason.map { "\(kinds.map(\.name).joined(separator: ", ")) (\($0))" }
         }
         return notes.sorted() + onWipes
     }

@@ -41,6 +41,6 @@ extension Fault.Trigger {
         let call = "\(entry.call.operation.rawValue) \(entry.call.file == "." ? "its folder" : entry.call.file)"
         let text =
             "the disk holds \(entry.node)'s call to \(call), for up to \(ReadableText.span(.milliseconds(delay)))"
-        return [(now - .microseconds(Timestamp.microsecondsNow() - entry.time), text)]
+        return [Sentence(at: now - .microseconds(Timestamp.microsecondsNow() - entry.time), text)]
     }
 }

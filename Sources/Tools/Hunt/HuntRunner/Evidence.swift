@@ -10,16 +10,19 @@ import Posix
 
 /// What is kept of a life that has broken a promise.
 struct Evidence {
+    /// The most lines in which a finding is told. Its page has all steps.
+    private static let maxLines = 15
+    /// The most lines for the proof of an anomaly, so that some are left for the faults.
+    private static let maxLinesOfProof = 11
+
     let breach: Breach
     let likeness: Likeness
     /// The text of the breach, with the nodes' roles.
     let headline: String
     /// The document of the history, with the witnesses marked.
     let history: JSONValue
-    /// The steps in words; the last one is the breach.
+    /// The steps in words, or an ``Outline`` of them; the last one is the breach.
     let sentences: [String]
-    /// The same for a long story, with only the witnesses and the faults next to them.
-    let outline: [String]
     /// Why an overloaded machine may have caused the breach; nil if it has not.
     let overload: String?
     /// What the processes of `client` have written to standard error.
@@ -32,30 +35,33 @@ struct Evidence {
         let (plan, layout) = (setup.plan, life.cluster.mesh.layout)
         self.breach = plan.dialect.qualified(breach, in: life.history)
         headline = life.history.namingRoles(in: self.breach.text)
-        likeness = Likeness(breach, in: life.history, of: life.story)
+        likeness = life.likeness(of: breach)
         overload = life.load.caveat(on: breach)
         clientErrors = life.history.clientErrors.map(\.text)
         history = life.history.json(keep: plan.keep.name, breach: breach)
         let writes = plan.keep.needs.writes
         let end = breach.time ?? .seconds(Int.max)
         let past = life.history.until(end)
-        func steps(of history: History) -> [Sentence] {
-            history.sentences(witnesses: breach.witnesses, writes: writes).filter { $0.at <= end }
-        }
-        let all = steps(of: past)
+        let all = past.sentences(witnesses: breach.witnesses, writes: writes).filter { $0.at <= end }
         let ending = ReadableText.onOneLine(Self.time(of: breach, in: life) + breach.text)
+        let proof = Self.shortened(proof: breach.anomaly?.sentences ?? [])
+        func steps(of history: History, besides others: Int) -> [Sentence] {
+            let lines = Self.maxLines - proof.count - 1 - others
+            return Outline.sentences(of: history, upTo: breach, writes: writes, within: lines)
+        }
         let told =
-            (Self.decisiveRound(of: life, breach) ?? Self.witnessedRound(of: life.story, past, breach, steps)
-            ?? all.map(\.text)).map(ReadableText.onOneLine)
-        let proof = breach.anomaly?.sentences ?? []
-        sentences = (told + proof + [ending]).map(past.namingRoles)
-        let excerpt = steps(of: past.excerpt(around: breach)).map { ReadableText.onOneLine($0.text) }
-        outline = (excerpt + proof + [ending]).map(past.namingRoles)
+            Self.decisiveRound(of: life, breach) { steps(of: $0, besides: 0) }
+            ?? Self.witnessedRound(of: life.story, past, breach) { steps(of: $0, besides: 1) }
+            ?? steps(of: past, besides: 0).map(\.text)
+        sentences = (told.map(ReadableText.onOneLine) + proof + [ending]).map(past.namingRoles)
         let shown = (past.forbidden == nil ? life.history : past).condensed(keeping: breach.witnesses, writes: writes)
         let start = Timestamp(milliseconds: life.storyStart / 1_000)
         var (run, status) = try Record.recorded(since: start, layout, setup.invocation)
-        for (time, text) in all {
-            run.add(step: past.namingRoles(in: text), atMicroseconds: life.storyStart + time.nanoseconds / 1_000)
+        for step in all {
+            run.add(
+                step: past.namingRoles(in: step.text),
+                atMicroseconds: life.storyStart + step.at.nanoseconds / 1_000
+            )
         }
         run.add(step: past.namingRoles(in: ending), atMicroseconds: Timestamp.microsecondsNow())
         let promise = (plan.checkers + [Checkers.afterHealing]).first { $0.name == breach.promise }?.promise
@@ -69,13 +75,20 @@ struct Evidence {
         self.run = run.document(status, configuration: PublicConfiguration.text(in: setup.layout), savedAt: .now())
     }
 
+    private static func shortened(proof: [String]) -> [String] {
+        guard proof.count > maxLinesOfProof else { return proof }
+        return proof.prefix(maxLinesOfProof - 1) + [
+            "… the page has the other \(proof.count - maxLinesOfProof + 1) steps of the proof"
+        ]
+    }
+
     /// Returns the steps of the round that has broken the promise, if the story repeats one fault.
-    private static func decisiveRound(of life: Life, _ breach: Breach) -> [String]? {
+    private static func decisiveRound(of life: Life, _ breach: Breach, _ tell: (History) -> [Sentence]) -> [String]? {
         let story = life.story
         guard story.rounds > 1, story.stepCount == 1, let fault = breach.precedingFault,
             let round = story.unrolled.faults.firstIndex(of: fault)
         else { return nil }
-        let steps = life.history.only(fault).sentences().map(\.text)
+        let steps = tell(life.history.only(fault)).map(\.text)
         return steps.prefix(1).map { "in round \(round + 1) of \(story.rounds), \($0)" } + steps.dropFirst()
     }
 

@@ -102,6 +102,7 @@ extension Hunt {
                     if let interruption = life.interruption { report.coverage.setAside(because: interruption) }
                     report.coverage.count(life.history.crashes)
                     report.coverage.countExcuses(in: life.history)
+                    report.coverage.countSparedFiles(in: life.history)
                     report.isUnconfirmed = hunter.hasSuspect
                 }
                 try noteRemarks(hunter)

@@ -94,15 +94,13 @@ extension Hunt {
         }
     }
 
-    /// Returns whether a shorter story has the symptom of an earlier finding, and not the one that is being shrunk.
+    /// Returns whether a shorter story looks like an earlier finding whose symptom the original lacks.
     /// Accepting such a story would lose the new finding.
     func showsEarlierFinding(_ life: Life, insteadOf original: Likeness, _ hunter: Hunter) -> Bool {
-        guard let breach = life.breach else { return false }
-        let likeness = Likeness(breach, in: life.history, of: life.story)
-        return !likeness.hasSymptom(of: original)
-            && (report.known + report.stories.dropLast()).contains {
-                $0.evidence?.likeness.covers(likeness, hunter.profile) == true
-            }
+        guard let likeness = life.breach.map(life.likeness) else { return false }
+        return (report.known + report.stories.dropLast()).compactMap(\.evidence?.likeness).contains {
+            $0.covers(likeness, hunter.profile) && !$0.hasSymptom(of: original)
+        }
     }
 
     /// Shrinks a breach, and returns whether it is a new finding. Its short story may turn out to look like an earlier one.

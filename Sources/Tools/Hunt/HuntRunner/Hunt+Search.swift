@@ -8,6 +8,8 @@ import Workload
 
 /// Searches for a story that breaks a promise.
 extension Hunt {
+    static let secondsRange = 1...1_000_000
+    static let usualSeconds = 120
     /// Each of two versions is first hunted alone, for an eighth of the search or at most so long.
     private static let maxTimeAlone: Duration = .seconds(15)
     /// The last lives get this time beyond the waits that a verdict may need.
@@ -16,8 +18,11 @@ extension Hunt {
     private static let minTimeToShrink: Duration = .seconds(300)
 
     func search() throws(Failure) {
-        let seconds = try invocation.arguments.number(Self.seconds, in: 1...1_000_000, of: invocation.verb) ?? 120
+        let seconds =
+            try invocation.arguments.number(Self.seconds, in: Self.secondsRange, of: invocation.verb)
+            ?? Self.usualSeconds
         report.seed = setup.seed
+        report.limit = .seconds(seconds)
         try loadKnownStories()
         invocation.console.note(setup.introduction)
         line.show { "trying the program without faults" }
@@ -25,12 +30,13 @@ extension Hunt {
             defer {
                 report.profile = hunter.profile
                 ledger?.save(hunter.profile)
-                report.notes += hunter.profile.notesOnUntriedKinds + [ledger?.failure].compactMap(\.self)
+                report.untried += hunter.profile.untriedKinds
+                report.notes += [ledger?.failure].compactMap(\.self)
             }
-            if let omitted = setup.plan.omission(from: setup.kinds) { report.notes.append("not tried: \(omitted)") }
+            if let omitted = setup.plan.omission(from: setup.kinds) { report.untried.append(omitted) }
             if hunter.profile.kinds.isEmpty, !hunter.profile.isFaultless {
                 let problem = "none of the faults is possible, so the hunt has nothing to inject into the cluster"
-                var lines = [problem] + report.notes + hunter.profile.notesOnUntriedKinds
+                var lines = [problem] + (report.untried + hunter.profile.untriedKinds).map { "not tried: \($0)" }
                 if setup.kinds.isEmpty {
                     lines.append(
                         "`faults` in hunt.yaml is empty. A hunt without faults needs an isolation level in `keep`."
@@ -107,7 +113,7 @@ extension Hunt {
             report.coverage.count(life.verdicts, of: setup.plan.checkers)
             if let interruption = life.interruption { report.coverage.setAside(because: interruption) }
             if let breach = life.breach {
-                if group(Likeness(breach, in: life.history, of: life.story), of: life, hunter) != nil { return }
+                if group(life.likeness(of: breach), of: life, hunter) != nil { return }
                 found = (life, try Evidence(of: breach, in: life, setup))
                 return hunter.giveSecondChance(to: life, accusedOf: breach)
             }

@@ -7,9 +7,6 @@ import Posix
 
 /// Shrinks the story of a breach. Runs the lives that the ``Shrinker`` requests, and shows the progress.
 extension Hunt {
-    /// A story with more steps is first printed in outline.
-    private static let maxFirstSteps = 12
-
     /// Prints and saves the original story, then shrinks it. Returns false if the finding is withdrawn.
     func follow(_ life: Life, number: Int, _ evidence: Evidence, _ hunter: Hunter) throws(Failure) -> Bool {
         let mayBeSlow = evidence.breach.property == .convergence && life.load.isHigh
@@ -20,9 +17,7 @@ extension Hunt {
             .init(file: file, story: life.story, trial: Trial(lives: 1, breaches: 1), evidence: evidence)
         )
         report.isUnconfirmed = hunter.hasSuspect
-        let isLong = evidence.sentences.count > Self.maxFirstSteps
-        if isLong { try print("  in outline, without the other requests and faults:") }
-        try print(HuntReport.steps(isLong ? evidence.outline : evidence.sentences, invocation.console))
+        try print(HuntReport.steps(evidence.sentences, invocation.console))
         try print("  the whole story is in \(file.path); looking for the shortest way there …")
         let hasRecurred = try shrink(life, evidence, in: file, hunter)
         guard try isConfirmed(hunter) else {

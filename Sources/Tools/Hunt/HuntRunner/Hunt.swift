@@ -25,6 +25,7 @@ import Workload
 //     Shrinker        finds a short story that repeats the breach, among Candidates
 //     Likeness        groups a breach with an earlier or a known finding
 //     Evidence        the steps in words and the page, which a StoryFile saves and a HuntReport prints
+//     HuntSummary     says what has held, what was not checked, and what to try next
 
 extension Verb {
     package static let hunt = Verb(
@@ -223,9 +224,12 @@ final class Hunt {
 
     private func conclude() throws(Failure) {
         line.clear()
-        if report.stories.isEmpty || invocation.arguments.has(Self.keepGoing) { try print(report.summary(style)) }
-        for line in report.linesOnGroups(listingAll: invocation.arguments.has(Self.keepGoing)) { try print(line) }
-        for note in report.closingNotes { invocation.console.note(note) }
+        let keepsGoing = invocation.arguments.has(Self.keepGoing)
+        let summary = report.stories.isEmpty || keepsGoing ? HuntSummary(report: report, setup: setup) : nil
+        let namesUntried = summary?.hasDetails == true && !invocation.wantsJSON
+        for note in (namesUntried ? [] : report.notesOnUntried) + report.closingNotes { invocation.console.note(note) }
+        if let summary { try print(summary.text) }
+        for line in report.linesOnGroups(listingAll: keepsGoing) { try print(line) }
         if invocation.wantsJSON { try invocation.console.print(report.json) }
         let broken = report.stories.filter { $0.evidence != nil }.map(\.file)
         guard let first = broken.first else {

@@ -40,6 +40,13 @@ struct HuntReport {
         /// Names the promises that no life of this story has checked.
         var doubts: [Coverage.Doubt] { checks.doubts(nil) }
         var alike: Int { lookAlikes.count }
+        /// Says so if a grouped breach has lost more than this finding, which may have had too few writes to show a limit.
+        var largerLoss: String? {
+            guard let most = lookAlikes.map(\.likeness.loss.count).max(),
+                most > max(1, evidence?.likeness.loss.count ?? 0)
+            else { return nil }
+            return "the worst of these lost \(ReadableText.count(most, "value"))"
+        }
         /// A few forbidden log lines of the grouped breaches that differ from this finding's line. The summary prints
         /// them, so that the user can spot a second bug that was grouped here by mistake.
         var otherLines: ArraySlice<String> {
@@ -52,9 +59,13 @@ struct HuntReport {
     /// Nil for `hunt again`.
     var seed: UInt64?
     var duration = Duration.zero
+    /// How long the search was meant to take.
+    var limit = Duration.zero
     /// The lives of the search that have broken no promise.
     var coverage = Coverage()
-    /// What was not tried or checked, and why.
+    /// The faults that the search could not try, or has left out, each with the reason.
+    var untried: [String] = []
+    /// Further remarks for people.
     var notes: [String] = []
     /// Notes that the user has read already.
     var printedNotes: [String] = []
@@ -132,7 +143,9 @@ struct HuntReport {
 
     // MARK: Text
 
-    private var extent: String {
+    var notesOnUntried: [String] { untried.map { "not tried: \($0)" } }
+
+    var extent: String {
         "\(ReadableText.lives(coverage.lives)) (\(ReadableText.duration(seconds: duration.seconds))), with \(coverage.tried)"
     }
 
@@ -151,25 +164,6 @@ struct HuntReport {
             "\(activity) \(ReadableText.lives(coverage.lives)), \(ReadableText.count(coverage.faultCount, "fault")) so far"
     }
 
-    /// Says what was tried.
-    func summary(_ style: Style) -> String {
-        let noVerdict = style(.caution, "? ") + "no verdict"
-        guard let profile else {
-            return "\(noVerdict): "
-                + (seed == nil ? "no life had ended" : "the first cluster, without faults, was still being tried")
-        }
-        guard coverage.lives > 0 || isBroken else {
-            let start = ReadableText.span(profile.startTime)
-            return
-                "\(noVerdict): the program starts and takes a write in \(start), but no life with faults had ended"
-        }
-        let head = conclusion != .unknown ? prelude : "\(noVerdict) after \(extent)"
-        let lines =
-            coverage.lines(profile, kindsInFindings: stories.flatMap(\.story.faults).map(\.kind))
-            + PointSummary(profile, after: duration).lines
-        return ([head] + lines.map { "  " + ReadableText.onOneLine($0) }).joined(separator: "\n")
-    }
-
     /// Returns a line for each known finding, with the number of lives that looked like it.
     ///
     /// - Parameter listingAll: whether the new findings get such a line too.
@@ -178,7 +172,7 @@ struct HuntReport {
         return groups.compactMap { label, entry in
             entry.evidence.map {
                 "\(label)\(entry.file.path), and \(ReadableText.lives(entry.alike)) that looked like it\n  "
-                    + ReadableText.onOneLine($0.headline)
+                    + ReadableText.onOneLine($0.headline) + (entry.largerLoss.map { "\n  \($0)" } ?? "")
                     + entry.otherLines.map { "\n  in one of these, " + ReadableText.onOneLine($0) }.joined()
             }
         }
@@ -214,7 +208,7 @@ struct HuntReport {
         ]
         for (name, value) in coverage.members(profile).members.map({ ($0.key, $0.value) }) { members[name] = value }
         members["interruption"] = .optional(interruption, JSONValue.string)
-        members["notes"] = .strings(printedNotes + closingNotes)
+        members["notes"] = .strings(printedNotes + notesOnUntried + closingNotes)
         members["stories"] = .array(stories.map(json))
         members["points"] = .optional(profile) { PointSummary($0, after: duration).json }
         members["known"] = .array(

@@ -30,8 +30,8 @@ final class HuntedCluster {
             interceptsSyncs = needs(.interceptedSyncs)
             interceptsFileCalls =
                 attempt.watch != nil && profile.canTrapFileCalls || story.faults.contains { $0.fileCall != nil }
-            interceptsWrites = needs(.interceptedWrites)
-            tracksWrites = needs(.trackedWrites)
+            interceptsWrites = needs(.interceptedWrites) || needs(.trackedWrites) && profile.writesSynchronously
+            tracksWrites = needs(.trackedWrites) || attempt.surveysFiles
         }
     }
 
@@ -52,8 +52,8 @@ final class HuntedCluster {
     private(set) var profile: Profile
     /// How the latest reset has started the nodes.
     private(set) var preparation: Preparation?
-    /// The files that power cuts have spared, a sentence each.
-    var notesOnPower: Set<String> = []
+    /// The files that the clients have opened for writing in a life that surveys the files, and when that life began.
+    private var filesOfClients: (paths: Set<String>, since: Timestamp)?
     /// The last event before the latest reset.
     private var eventCursor = 0
     private var isResting = false
@@ -126,6 +126,8 @@ final class HuntedCluster {
                 control.sendAside(APICall(.writeBack, ["file": path])) { _ in done() }
             }
         }
+        filesOfClients = attempt.surveysFiles ? ([], .now()) : nil
+        client.openObserver = attempt.surveysFiles ? { [unowned self] in filesOfClients?.paths.insert($0) } : nil
         let call = APICall(
             .reset,
             [
@@ -203,6 +205,26 @@ final class HuntedCluster {
         guard preparation?.interceptsFileCalls == true else { return FileCallLog() }
         let answer = try ControlClient(mesh.layout, waiter).request(APICall(.fileCalls))
         return try ControlClient.read(FileCallLog(parsing: answer))
+    }
+
+    /// Returns how the nodes have used their files in a life that surveys them.
+    func fileUse() throws(Failure) -> FileUse {
+        let answer = try ControlClient(mesh.layout, waiter).request(APICall(.writeBack))
+        return try ControlClient.read(FileUse(parsing: answer))
+    }
+
+    /// Returns a sentence for each file in which the clients seem to store the data, because it lies in a node's folder,
+    /// or because the nodes have changed no file. A power cut stops no client, and takes nothing from its files.
+    func sparedFilesOfClients(beside use: FileUse) -> Set<String> {
+        guard let (paths, since) = filesOfClients else { return [] }
+        let layout = mesh.layout
+        let data = paths.map(Directory.resolved).filter { path in
+            guard let info = try? FileInfo(at: path), info.kind == .regular, !NameHint.isInPackage(path),
+                info.modifiedMilliseconds >= since.milliseconds
+            else { return false }
+            return layout.isInNodeFolder(path) || path.isBelow(layout.directory) && !use.hasChanges
+        }
+        return Set(data.map { "\(layout.name(of: $0)) keeps everything: a client writes it, and no node" })
     }
 
     /// Returns how the nodes' messages have travelled so far.
@@ -295,7 +317,6 @@ final class HuntedCluster {
             status.lateness?.complaint == nil
             ? [] : ["this machine did not keep up with the network, so messages came late"]
         return Array(mistakes.prefix(1)) + lateness + status.unreached + status.caveats + client.remarks
-            + notesOnPower.sorted()
     }
 
     /// Returns a note if some of these faults cannot reach the files in a node's working directory.

@@ -72,6 +72,7 @@ final class Hunter {
             requests: [ClientRequest(at: 0, value: "v1", node: .node(profile.writers[0]))]
         )
         var attempt: Attempt? = Attempt(story, for: plan.keep.needs.command == nil ? .probe(candidate: 0) : .search)
+        attempt?.surveysFiles = profile.kinds.contains(.power)
         try run { _ in
             attempt.take()
         } ended: { life throws(Failure) in
@@ -88,6 +89,10 @@ final class Hunter {
             profile.firstWriteDelay = life.start?.firstWriteDelay ?? .zero
             profile.timeOfLostWrites = life.start?.timeOfLostWrites ?? .zero
             profile.requestTime = life.history.shortestRequest
+            guard life.attempt.surveysFiles else { return }
+            let use = try life.cluster.fileUse()
+            profile.writesSynchronously = use.hasSynchronousFiles
+            profile.sparedFiles = life.cluster.sparedFilesOfClients(beside: use).union(use.notes)
         }
         let notes = survey.findings.notes + [cluster.noteOnUnreachedFiles(by: setup.kinds)].compactMap(\.self)
         remarks = notes

@@ -118,6 +118,10 @@ final class Life {
         observation.messages.isEmpty ? try cluster.messages(after: messageCursor) : observation.messages
     }
 
+    func likeness(of breach: Breach) -> Likeness {
+        Likeness(breach, in: history, of: story, writes: cluster.plan.keep.needs.writes)
+    }
+
     /// Whether the checkers could have noticed a breach.
     var hasVerdict: Bool { interruption == nil && verdicts.first == .kept }
 
@@ -175,6 +179,9 @@ final class Life {
 
     private func wasPlayed(_ played: (history: History, leader: Int)) {
         (observation.history, leader) = played
+        if history.faults.contains(where: \.kind.losesWrites) {
+            observation.history.sparedFiles.formUnion(cluster.profile.sparedFiles)
+        }
         member.phase = .settling
         timer.cancel()
         observation.history.healed = MonotonicClock.now() - origin

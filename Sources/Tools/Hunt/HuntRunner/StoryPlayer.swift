@@ -153,7 +153,6 @@ final class StoryPlayer {
         var history = historyOfCalls
         history.enter(script, from: faults)
         if cluster.profile.oldVersion != nil { history.version = story.startsOld ? .old : .new }
-        cluster.notesOnPower.formUnion(faults.notes)
         done.take()?(.success((history, leader)))
     }
 

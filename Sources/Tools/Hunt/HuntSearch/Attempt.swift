@@ -23,6 +23,8 @@ package struct Attempt: Sendable {
     /// The strategies that have led to the story.
     package let strategies: Set<Strategy>
     package var errand: Errand?
+    /// Whether the life finds out who writes the files, and how, as power cuts need to know.
+    package var surveysFiles = false
 
     package init(_ story: Story, for purpose: Purpose, by strategies: Set<Strategy> = [], errand: Errand? = nil) {
         self.errand = errand

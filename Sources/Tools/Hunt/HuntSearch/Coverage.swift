@@ -23,6 +23,7 @@ package struct Coverage: Sendable {
     /// Nodes keep crashing if they do in so many lives, and in most.
     private static let minCrashedLives = 3
     private static let maxCrashReasons = 10
+    private static let maxSparedFiles = 3
     /// A message without a type is named by its first bytes, which may never repeat.
     private static let maxTypes = 10_000
     /// How many faults must have an effect, by the number of kinds that are tried. The last entry also serves more kinds.
@@ -55,6 +56,8 @@ package struct Coverage: Sendable {
     private var reboots = 0
     private var cutsWithLosses = 0
     private var hasTornFile = false
+    /// The first few changed files from which power cuts could take nothing, a sentence each.
+    private var sparedFiles: [String] = []
     private var typesAtFaults: Set<String> = []
     private var crashedLives = 0
     /// The first crash with each reason, and how many there were.
@@ -114,12 +117,17 @@ package struct Coverage: Sendable {
         countExcuses(in: history)
         hookFailure = history.hookFailure ?? hookFailure
         cutsWithLosses += effective.count { !$0.losses.isEmpty }
-        if effective.flatMap(\.losses).contains(where: \.isTorn) { hasTornFile = true }
+        if effective.flatMap(\.losses).contains(where: { $0.isTorn || $0.sectors != nil }) { hasTornFile = true }
+        countSparedFiles(in: history)
         leaderChanges += history.leaderChanges.count
         if typesAtFaults.count < Self.maxTypes {
             typesAtFaults.formUnion(effective.compactMap { $0.active.message?.name ?? $0.active.fault.race?.type })
         }
         count(history.crashes, isOfFinding: isOfFinding)
+    }
+
+    package mutating func countSparedFiles(in history: History) {
+        sparedFiles = Array((sparedFiles + history.sparedFiles.sorted()).distinct.prefix(Self.maxSparedFiles))
     }
 
     package mutating func countExcuses(in history: History) {
@@ -149,7 +157,7 @@ package struct Coverage: Sendable {
     package func doubts(_ profile: Profile?) -> [Doubt] {
         let never =
             unchecked.sorted(on: \.key).map(\.value).filter { $0.lives == checkedLives }
-            .map { Doubt("\($0.name) was not checked: \($0.reason)") } + [interrupted].compactMap(\.self)
+            .map { Doubt("\($0.name) was not checked: \($0.reason)") } + [interrupted, spared].compactMap(\.self)
         guard let profile else { return never }
         if profile.isFaultless {
             return never + (lives == 0 ? [Doubt("no life has ended")] : []) + [crashing].compactMap(\.self)
@@ -173,6 +181,16 @@ package struct Coverage: Sendable {
         )
     }
 
+    private var spared: Doubt? {
+        if sparedFiles.isEmpty { return nil }
+        return Doubt(
+            "the power cuts could not reach all files that have changed (\(sparedFiles.joined(separator: "; ")))",
+            advice:
+                "A power cut reaches a file of up to 64 MiB that one node alone writes in its folder, other than node.log. "
+                + "For a verdict on the other faults, hunt without power"
+        )
+    }
+
     private func untouched(_ profile: Profile) -> Doubt? {
         let idle = idleFaults.filter { !$0.key.isOfNode }.values.reduce(0, +)
         let isTrafficAffected = faults.keys.contains { !$0.isOfNode }
@@ -188,8 +206,14 @@ package struct Coverage: Sendable {
         )
     }
 
-    /// The user has asked for each lasting kind of fault by name, so other faults do not make up for it.
+    /// The user has asked for power cuts and for each lasting kind of fault by name, so other faults do not make up for them.
     private func unchanged(_ profile: Profile) -> Doubt? {
+        if profile.wantedKinds.contains(.power), faults[.power] == nil, !faults.isEmpty {
+            guard let obstacle = profile.obstacles[.power] else {
+                return Doubt("no power cut has happened", advice: "Hunt for longer, with --seconds")
+            }
+            return Doubt("power cuts are not possible: \(obstacle)", advice: "Remove that cause, or hunt without power")
+        }
         guard let kind = profile.kinds.first(where: { $0.isLasting && faults[$0] == nil }) else { return nil }
         return Doubt(
             "no \(kind.noun) was completed",
@@ -246,67 +270,46 @@ package struct Coverage: Sendable {
         return ReadableText.list([requests] + kinds)
     }
 
-    /// Returns what the faults have done to the program, and what not; a line each.
+    /// Says how hard the lives have tested the promise, as the end of a sentence about it.
+    package func ordeal(_ profile: Profile) -> String {
+        let events = [
+            restarts == 0 ? nil : ReadableText.count(restarts, "restart"),
+            profile.hasLeader && leaderChanges > 0 ? "\(ReadableText.count(leaderChanges, "change")) of leader" : nil,
+        ].compactMap(\.self)
+        let volume = "with up to \(ReadableText.count(mostWrites, "write")) in one life"
+        return events.isEmpty ? volume : "through \(ReadableText.list(events)), \(volume)"
+    }
+
+    /// Returns what the lives have not checked, although a longer hunt could.
     ///
     /// - Parameter kindsInFindings: the faults of new findings, whose lives are not counted here.
-    package func lines(_ profile: Profile, kindsInFindings: [Fault.Kind] = []) -> [String] {
-        let (outcomes, noun) = profile.sendsTransactions ? (transactions, "transaction") : (writes, "write")
+    package func gaps(_ profile: Profile, kindsInFindings: [Fault.Kind] = []) -> [String] {
+        if profile.isFaultless { return ["any fault, because `faults` in hunt.yaml is empty"] }
+        // A failed command may still have had an effect, so commands are named one by one.
+        let kinds = profile.kinds.distinct.filter {
+            $0 != .command && faults[$0] == nil && !kindsInFindings.contains($0)
+        }
         let failed =
-            "\(ReadableText.count(outcomes[.refused] ?? 0, noun)) refused, \(outcomes[.unknown] ?? 0) with an unknown outcome"
-        if profile.isFaultless { return [failed, "not tried: any fault, because `faults` in hunt.yaml is empty"] }
-        let untouchedTypes = untouchedTypes(profile)
-        let runs = profile.commands.keys.sorted().map { "\($0) \(commands[$0].map(ReadableText.times) ?? "not yet")" }
-        // Leave out commands, which get their own line. A failed command may still have had an effect.
-        let kinds = profile.kinds.distinct.filter { $0 != .command }
-        let missingKinds = kinds.filter { faults[$0] == nil && !kindsInFindings.contains($0) }.map(\.name)
-        let suggestsPower = profile.wantedKinds == Fault.Kind.usual && profile.obstacles[.disk] == nil
-        let suggestsRebind = profile.wantedKinds == Fault.Kind.usual && !profile.nodesBehindNAT.isEmpty
-        let leader =
-            leaderChanges == 0 ? "the leader never changed" : "the leader changed \(ReadableText.times(leaderChanges))"
-        let shaken = [
-            profile.hasLeader ? leader : nil, ReadableText.count(restarts, "restart"),
-            failed,
-            faults.isEmpty ? nil : "the longest fault took \(ReadableText.span(longestFault))",
-        ]
-        let idle = idleFaults.values.reduce(0, +)
+            profile.kinds.contains(.command) ? profile.commands.keys.filter { commands[$0] == nil }.sorted() : []
+        let isLeaderIdle = profile.hasLeader && leaderChanges == 0
         return [
-            shaken.compactMap(\.self).joined(separator: "; "),
-            recovery(profile).joined(separator: "; "),
-            faults[.power].map {
-                "files have lost unsynchronised data in \(cutsWithLosses) of \(ReadableText.count($0, "power cut"))"
-            },
-            faults[.power] == nil ? nil : "not checked: the fsync of folders; a power cut here keeps every file's name",
-            lineOnTears, lineOnMappedMemory,
-            lineOnExcuses,
-            idle == 0 ? nil : "not counted: \(ReadableText.count(idle, "fault")) that had no effect",
-            missingKinds.isEmpty
-                ? nil : "kinds of fault that have had no effect yet: \(ReadableText.list(missingKinds))",
-            runs.isEmpty || !profile.kinds.contains(.command)
-                ? nil : "commands that have succeeded during the search: \(ReadableText.list(runs))",
-            untouchedTypes.isEmpty
-                ? nil : "types of message at which no fault has begun yet: \(ReadableText.few(untouchedTypes))",
-            suggestsPower
-                ? "not tried: power cuts, which lose what was not synchronised; add them with --faults usual,power"
-                : nil,
-            suggestsRebind ? "not tried: NATs that forget their mappings; add them with --faults usual,rebind" : nil,
+            kinds.isEmpty
+                ? nil
+                : "\(ReadableText.list(kinds.map(\.name))), which \(kinds.count == 1 ? "has" : "have") had no effect yet",
+            failed.isEmpty
+                ? nil : "\(ReadableText.list(failed)), which \(failed.count == 1 ? "has" : "have") not succeeded yet",
+            isLeaderIdle ? "a change of leader" : nil,
         ].compactMap(\.self)
     }
 
-    private var lineOnTears: String? {
-        guard faults[.power] != nil, !hasTornFile else { return nil }
-        return "not checked: torn files; a power cut tears only an unsynchronised append that crosses a sector boundary"
-    }
-
-    private var lineOnMappedMemory: String? {
-        faults[.diskError] == nil ? nil : "not checked: writes through mapped memory; a failing disk here takes them"
-    }
-
-    /// Says how far the lives have reached into snapshots and recovery.
-    private func recovery(_ profile: Profile) -> [String] {
-        let volume = "the largest life had \(ReadableText.count(mostWrites, "write"))"
-        guard profile.kinds.contains(where: \.kills) else { return [volume] }
-        return [volume] + (profile.nodes > 1 ? ["several nodes died together \(ReadableText.times(reboots))"] : [])
-            + ["\(ReadableText.count(faultsAtFileCalls, "fault")) began at a call on a file"]
+    /// What the faults that were tried cannot show, or have not shown.
+    package var limitsOfFaults: [String] {
+        [
+            faults[.power] == nil ? nil : "a missing fsync of a folder",
+            faults[.power] == nil || hasTornFile
+                ? nil : "torn files, since no power cut has torn one yet",
+            faults[.diskError] == nil ? nil : "a failing disk under mapped memory",
+        ].compactMap(\.self)
     }
 
     package var lineOnExcuses: String? {
@@ -327,6 +330,7 @@ package struct Coverage: Sendable {
     package func notesOnUnchecked(isBroken: Bool) -> [String] {
         unchecked.sorted(on: \.key).map(\.value).filter { $0.lives < checkedLives || isBroken }
             .map { "\($0.name) was not checked in \($0.lives) of \(ReadableText.lives(checkedLives)): \($0.reason)" }
+            + (isBroken ? sparedFiles.map { "in a power cut, \($0)" } : [])
     }
 
     package func members(_ profile: Profile?) -> JSONObject {

@@ -6,23 +6,28 @@ import HuntStories
 /// Only the program's source could tell whether two breaches have one cause, so the hunt never says more than "looks like".
 package struct Likeness: Sendable {
     /// The promise, the name of an anomaly, and the marks of a forbidden line or crash, or else its words without digits.
+    /// An anomaly's name does not count if data was lost, because the readers' timing decides how that shows.
     private let symptom: [String]
     private let faults: [Fault]
     private let writes: Int
     private let isAnomaly: Bool
+    package let loss: DataLoss
 
-    package init(_ breach: Breach, in history: History, of story: Story) {
+    package init(_ breach: Breach, in history: History, of story: Story, writes meaning: CheckerNeeds.Writes = .add) {
+        loss = DataLoss(in: history, writes: meaning)
+        let anomaly = loss.isEmpty ? breach.anomaly : nil
         let words = NodeAnswer.words(of: history.forbidden?.text ?? "").filter { !$0.contains(where: \.isNumber) }
         let marks = history.forbidden?.marks ?? []
-        symptom = [breach.promise, breach.anomaly?.commonName ?? ""] + (marks.isEmpty ? words.map(String.init) : marks)
-        isAnomaly = breach.anomaly != nil
+        symptom = [breach.promise, anomaly?.commonName ?? ""] + (marks.isEmpty ? words.map(String.init) : marks)
+        isAnomaly = anomaly != nil
         // Further rounds only repeat the faults of the first.
         faults =
             story.rounds > 1 ? story.faults : (breach.time.map(history.until) ?? history).faults.map(\.active.fault)
         writes = history.calls.count { !$0.isRead && $0.outcome != .refused }
     }
 
-    package func hasSymptom(of other: Likeness) -> Bool { symptom == other.symptom }
+    /// Returns whether another breach has the same thing wrong, and has not lost much more.
+    package func hasSymptom(of other: Likeness) -> Bool { symptom == other.symptom && loss.includes(other.loss) }
 
     /// Returns whether a breach looks like this finding, whose story should be short.
     package func covers(_ other: Likeness, _ profile: Profile) -> Bool {

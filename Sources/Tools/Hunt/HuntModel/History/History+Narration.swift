@@ -3,41 +3,46 @@ import HuntStories
 
 /// Tells a life in words.
 extension History {
-    private static let maxExcerpted = 3
-
     /// Returns a sentence for each fault and each new kind of crash, and for the requests between them.
     ///
     /// - Parameters:
     ///   - witnesses: these are told even if they were refused.
     ///   - writes: decides the verb for a write.
-    package func sentences(witnesses: [Call] = [], writes: CheckerNeeds.Writes = .add) -> [Sentence] {
+    ///   - singlesOut: whether each witness gets a sentence of its own.
+    package func sentences(witnesses: [Call] = [], writes: CheckerNeeds.Writes = .add, singlesOut: Bool = false)
+        -> [Sentence]
+    {
         let all = condensed(writes: writes).calls
         let calls = all.filter { !$0.isOfBurst && ($0.outcome != .refused || witnesses.contains($0)) }.sorted(
             on: \.began
         )
         let starts = (calls + all.filter(\.isOfBurst)).map(\.began) + faults.map(\.time.lowerBound)
         let lastStart = max(starts.max() ?? .zero, forbidden?.at ?? .zero)
-        var sentences: [Sentence] = version.map { [(.zero, "all nodes run the \($0) version")] } ?? []
+        var sentences: [Sentence] = version.map { [Sentence(at: .zero, "all nodes run the \($0) version")] } ?? []
         sentences += faults.sentences(lastStart: lastStart) { occasion(of: $0, among: all, writes) }
         sentences += delayedCalls
         for burst in all where burst.isOfBurst {
             guard let gist = burst.answer.gist else { continue }
             if let shape = burst.step?.transactions, !shape.isRandom {
                 let verb = burst.step?.count == 1 ? "sends" : "repeats"
-                sentences.append((burst.began, "a client \(verb) a transaction at \(burst.node): \(shape.text)"))
+                let text = "a client \(verb) a transaction at \(burst.node): \(shape.text)"
+                sentences.append(Sentence(at: burst.began, text, .burst))
                 continue
             }
             let length = ReadableText.span(burst.ended - burst.began)
-            sentences.append((burst.began, "clients \(gist.asked) at \(burst.answer.text) in \(length), \(gist.told)"))
+            let text = "clients \(gist.asked) at \(burst.answer.text) in \(length), \(gist.told)"
+            sentences.append(Sentence(at: burst.began, text, .burst))
         }
         // Skip a forbidden crash here, because the last sentence of the finding tells it.
         var told = Set([forbidden].compactMap { $0?.kind == .crash ? $0 : nil }.map { [$0.node, $0.text] })
         sentences += crashes.filter { told.insert([$0.node, $0.reason]).inserted }.map {
-            ($0.at, "\($0.node) crashes: \($0.reason)")
+            Sentence(at: $0.at, "\($0.node) crashes: \($0.reason)", .crash)
         }
         let namesKeys = !habits.contains(.replacesValues) || writes == .replace
         let hasKeys = namesKeys && Set(calls.map(\.key)).count > 1
-        for group in Self.groups(of: calls, between: sentences.map(\.at) + [healed].compactMap(\.self)) {
+        let singles = singlesOut ? calls.filter(witnesses.contains) : []
+        let borders = sentences.map(\.at) + [healed].compactMap(\.self)
+        for group in Self.groups(of: calls, between: borders, except: singles) {
             let first = calls[group.lowerBound]
             let open = calls[..<group.lowerBound].last { $0.overlaps(first) && (!hasKeys || $0.key == first.key) }
             let client = open.map { "while \(subject(of: $0, writes)) is still open, another client" } ?? "a client"
@@ -45,7 +50,10 @@ extension History {
             let text =
                 "\(occasion)\(client) \(deed(of: calls[group], writes))"
                 + (hasKeys && first.answer.gist == nil && !first.operation.isTransaction ? " (key \(first.key))" : "")
-            sentences.append((first.began, text))
+            let reads = calls[group].count(where: \.isRead)
+            let topic: Sentence.Topic =
+                singles.contains(first) ? .witness : .requests(writes: group.count - reads, reads: reads)
+            sentences.append(Sentence(at: first.began, text, topic))
         }
         return sentences.sorted(on: \.at)
     }
@@ -100,35 +108,12 @@ extension History {
         return start
     }
 
-    /// Returns the outline of this life. It keeps the latest witnesses and the nearest faults. It also keeps the steps
-    /// whose effect can show much later: bursts, commands, lasting faults, group kills and crashes at file calls.
-    package func excerpt(around breach: Breach) -> History {
-        var excerpt = self
-        let witnesses = Array(calls.filter { !$0.isOfBurst && breach.witnesses.contains($0) }.suffix(Self.maxExcerpted))
-        excerpt.calls = witnesses + calls.filter(\.isOfBurst)
-        let preceding = faults.first { $0.active.fault == breach.precedingFault }
-        let write = witnesses.last ?? breach.witnesses.last(where: \.isOfBurst)
-        let last = write?.time ?? preceding?.time ?? (healed ?? .zero)...(healed ?? .zero)
-        func distance(_ fault: PastFault) -> Duration {
-            max(.zero, fault.time.lowerBound - last.upperBound, last.lowerBound - fault.time.upperBound)
-        }
-        func reachesFar(_ fault: PastFault) -> Bool {
-            fault.kind.isLasting || fault.kind == .command || fault.active.fault.fileCall != nil
-                || fault.kind.kills && fault.active.nodes.count > 1
-        }
-        // Keep failed commands too: a command that a crash interrupted may have done part of its work.
-        let effective = faults.filter { $0.hadEffect || $0.kind == .command }
-        excerpt.faults =
-            effective.filter(reachesFar)
-            + effective.filter { !reachesFar($0) }.sorted(on: distance).prefix(Self.maxExcerpted)
-        return excerpt
-    }
-
     /// Joins writes that follow each other at one node with the same result, unless a border lies between them.
-    private static func groups(of calls: [Call], between borders: [Duration]) -> [Range<Int>] {
+    private static func groups(of calls: [Call], between borders: [Duration], except singles: [Call]) -> [Range<Int>] {
         var groups: [Range<Int>] = []
         for (index, call) in calls.enumerated() {
             guard let last = groups.last, case let before = calls[index - 1], call.isLike(before),
+                !singles.contains(call), !singles.contains(before),
                 !calls[..<index].contains(where: { $0.overlaps(call) }),
                 !calls[..<last.lowerBound].contains(where: { $0.overlaps(calls[last.lowerBound]) }),
                 !borders.contains(where: { before.began < $0 && $0 <= call.began })

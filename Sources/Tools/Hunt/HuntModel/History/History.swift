@@ -39,6 +39,8 @@ package struct History: Sendable {
     package private(set) var missingCall: (call: FileCall, nth: Int)?
     /// The calls that a trap has delayed although its fault never began, in words.
     package var delayedCalls: [Sentence] = []
+    /// A sentence for each changed file from which a power cut could not take the unsynchronised data.
+    package var sparedFiles: Set<String> = []
     /// When the hunt began to watch an operation, and which node had each title then.
     package var watch: (since: Duration, nodes: [(title: Title, number: Int)])?
     /// The nodes that a fault has started without data, each with the first such fault: a join or a wipe.
@@ -71,6 +73,7 @@ package struct History: Sendable {
     /// Enters the faults once all have ended. Their places in `planned` are their numbers in the ledger.
     package mutating func enter(_ planned: [Fault], from ledger: FaultLedger) {
         restarts = ledger.restarts
+        sparedFiles = ledger.sparedFiles
         for (node, role) in ledger.roster.cast.ofNode { roles[nodeName(node)] = role.name }
         hookFailure = ledger.hookFailure
         faults = planned.indices.compactMap { ledger.records[$0] }.sorted(on: \.time.upperBound)

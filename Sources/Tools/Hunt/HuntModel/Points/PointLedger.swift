@@ -40,7 +40,7 @@ package struct PointLedger: Sendable {
 
     package mutating func add(_ recording: Recording, of operation: RareOperation, _ profile: Profile) {
         lives += 1
-        recordings[operation.key] = (recordings(of: operation) + [recording]).suffix(Self.maxRecordings)
+        recordings[operation.key] = (recordings[operation.key, default: []] + [recording]).suffix(Self.maxRecordings)
         listPoints(of: [operation] + (operation.isQuiet ? Array(points.keys) : []), profile)
     }
 
@@ -53,7 +53,19 @@ package struct PointLedger: Sendable {
         }
     }
 
-    package func recordings(of operation: RareOperation) -> [Recording] { recordings[operation.key] ?? [] }
+    /// Returns whether clients have to pause for an operation, because it has never succeeded while they wrote. For
+    /// example, a database may refuse a checkpoint during transactions.
+    package func needsQuiet(_ operation: RareOperation) -> Bool {
+        guard operation.isNamed, let all = recordings[operation.key], !all.isEmpty else { return false }
+        return !all.contains { $0.hasSucceeded && !$0.wasQuiet }
+    }
+
+    /// Returns the recordings that were made with the same load as the operation's next life.
+    package func recordings(of operation: RareOperation) -> [Recording] {
+        let isQuiet = needsQuiet(operation)
+        return recordings[operation.key, default: []].filter { $0.wasQuiet == isQuiet }
+    }
+
     package func points(of operation: RareOperation) -> [CrashPoint] { points[operation] ?? [] }
 
     /// Each recording of a snapshot has another size, so it is compared with the smaller ones and with ordinary writes.
@@ -146,7 +158,7 @@ package struct PointLedger: Sendable {
     package func isOpen(_ trial: PointTrial) -> Bool {
         if let ways = broken[trial.point.key], !trial.separatesBugs || ways.contains(trial.key) { return false }
         let count = count(of: trial)
-        return count.survived == 0 && count.missed < Self.maxMisses && !isUnreached(trial.point)
+        return count.survived < trial.neededLives && count.missed < Self.maxMisses && !isUnreached(trial.point)
     }
 
     /// Returns whether two crashes seem to hit the same gap in a program's work: an operation makes both calls, and the

@@ -1,3 +1,4 @@
+import ControlAPI
 import HuntStories
 
 /// One way to crash a program at a point.
@@ -11,6 +12,8 @@ package struct PointTrial: Equatable, Sendable {
         case slow
         /// All nodes get the time to reach the same call and die there, so that none can repair another.
         case together
+        /// Before a sync, the disk has written some of the changed sectors and not the others.
+        case scattered
     }
 
     private typealias Way = (kind: Fault.Kind, side: Side, manner: Manner, rank: Int)
@@ -19,10 +22,12 @@ package struct PointTrial: Equatable, Sendable {
         (.kill, .after, .plain, 0), (.kill, .before, .plain, 1), (.kill, .after, .slow, 1),
         (.kill, .after, .together, 2), (.kill, .before, .slow, 3), (.kill, .before, .together, 4),
         (.power, .after, .plain, 4), (.power, .before, .plain, 5), (.power, .after, .together, 5),
-        (.diskError, .before, .plain, 5),
+        (.diskError, .before, .plain, 5), (.power, .before, .scattered, 1),
     ]
+    /// The choices of sectors, for one life after the other. The first two are complements, so a point needs both.
+    private static let sectorPatterns = ["01", "10", "0011", "1100", "0111", "1000", "1110", "0001"]
     private static let waysAtMessage: [Way] = [
-        (.kill, .sender, .plain, 0), (.kill, .receiver, .plain, 0), (.cut, .sender, .plain, 1),
+        (.kill, .sender, .plain, 0), (.kill, .receiver, .plain, 0), (.cut, .sender, .plain, 0),
         (.kill, .sender, .slow, 3), (.kill, .receiver, .slow, 3), (.cut, .sender, .slow, 3),
         (.power, .sender, .plain, 4), (.power, .receiver, .plain, 5),
     ]
@@ -38,6 +43,14 @@ package struct PointTrial: Equatable, Sendable {
 
     /// The name in the ledger, among the trials of the point.
     var key: String { "\(kind.name) \(side.rawValue) \(manner.rawValue)" }
+
+    /// How many lives the program has to survive before the trial is finished.
+    package var neededLives: Int { manner == .scattered ? 2 : 1 }
+
+    /// Returns the sectors that stay in the next life; nil unless the manner is ``Manner/scattered``.
+    package func sectorPattern(afterSurviving lives: Int) -> SectorPattern? {
+        manner == .scattered ? SectorPattern(Self.sectorPatterns[lives % Self.sectorPatterns.count]) : nil
+    }
 
     /// Returns the trials that the user and the machine allow at these points.
     package static func all(at points: [CrashPoint], _ profile: Profile) -> [PointTrial] {
@@ -62,6 +75,7 @@ package struct PointTrial: Equatable, Sendable {
 
     private static func suits(_ way: Way, _ point: CrashPoint, _ profile: Profile) -> Bool {
         if way.manner == .together { return point.isFirst }
+        if way.manner == .scattered, point.deed.call?.operation != .sync { return false }
         guard way.kind.kills, profile.maxDown == 1, point.operation.stopsNode(in: profile) else { return true }
         // A second node must not die while the first is down or still recovers.
         return point.node == point.operation.subject && way.side != .receiver

@@ -9,7 +9,8 @@ extension Profile {
 
     package var memory: JSONValue {
         let recordings = points.recordings.sorted(on: \.key).flatMap { key, all in
-            all.map { $0.json.adding("operation", .string(key)) }
+            // The next hunt watches an operation again if it has failed even without writers.
+            all.filter { $0.hasSucceeded || !$0.wasQuiet }.map { $0.json.adding("operation", .string(key)) }
         }
         let trials = points.lastingCounts.sorted(on: \.key).flatMap { point, counts in
             counts.sorted(on: \.key).map { way, count -> JSONValue in
@@ -78,6 +79,7 @@ extension Profile {
             events: events,
             writes: try fields.integer("writes"),
             hasSucceeded: try fields.bool("succeeded"),
+            wasQuiet: try fields.optional("quiet", fields.bool) ?? false,
             isCutShort: try fields.bool("cut_short")
         )
     }
@@ -99,7 +101,7 @@ extension Recording {
         }
         return [
             "writes": .integer(writes), "succeeded": .bool(hasSucceeded), "cut_short": .bool(isCutShort),
-            "events": .array(events),
+            "quiet": .bool(wasQuiet), "events": .array(events),
         ]
     }
 }

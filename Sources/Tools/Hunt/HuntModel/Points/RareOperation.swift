@@ -65,6 +65,13 @@ package struct RareOperation: Hashable, Sendable {
 
     package var isCommand: Bool { if case .command = kind { true } else { false } }
     package var isQuiet: Bool { kind == .writing || kind == .snapshot }
+    /// Whether the user has asked for the operation: a command, or a change of members or versions.
+    package var isNamed: Bool {
+        switch kind {
+        case .command, .change, .lastUpgrade: true
+        case .writing, .snapshot, .recovery, .catchUp, .election, .isolation: false
+        }
+    }
     /// The title of the node that the operation is about.
     var subject: Title? { kind == .change(.join) ? .newcomer : node }
 

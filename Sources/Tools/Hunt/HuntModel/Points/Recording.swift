@@ -37,6 +37,8 @@ package struct Recording: Equatable, Sendable {
     package var writes = 0
     /// False if a command failed, or a change of members or versions was not completed.
     package var hasSucceeded = true
+    /// Whether clients had finished writing before a named operation began.
+    package var wasQuiet = false
     /// Whether the nodes did more than the recording could hold.
     package var isCutShort = false
 }
@@ -59,6 +61,7 @@ extension Recording {
         hasSucceeded =
             history.watch != nil && history.omittedFaults.isEmpty
             && history.faults.allSatisfy { $0.hadEffect || !$0.kind.isOfNode }
+        wasQuiet = operation.isNamed && history.calls.first?.step?.isAwaited == true
         guard let (since, nodes) = history.watch else { return }
         let sent = Self.firstOfEachType(in: messages, time: time)
         isCutShort = log.isFull || sent.count >= Self.maxMessages

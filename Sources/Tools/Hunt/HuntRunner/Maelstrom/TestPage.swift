@@ -58,8 +58,8 @@ struct TestPage {
         for call in witnesses {
             for line in logs.lines(until: call, among: witnesses, count: Self.logLines) { run.add(line) }
         }
-        for (time, text) in history.sentences(witnesses: witnesses, writes: checker.needs.writes) {
-            run.add(step: setup.renamed(text), atMicroseconds: microseconds(at: time))
+        for sentence in history.sentences(witnesses: witnesses, writes: checker.needs.writes) {
+            run.add(step: setup.renamed(sentence.text), atMicroseconds: microseconds(at: sentence.at))
         }
         run.add(
             step: ReadableText.onOneLine(breach.text),

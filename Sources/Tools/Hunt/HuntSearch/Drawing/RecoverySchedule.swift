@@ -16,8 +16,8 @@ struct RecoverySchedule: Sendable {
     private static let minTimeForBurst: Duration = .seconds(10)
     /// A story of crashes in rounds takes at most this share of the time that is left.
     private static let maxShareOfRounds = 0.125
-    /// With power cuts, a story tears an append after so many usual ones.
-    private static let tearCycle = 10
+    /// With power cuts, a story tears a write after so many usual ones: an append, and a change in place, in turns.
+    private static let tearCycle = 5
     private static let storiesBeforeTears = 4
 
     /// A search has time for few bursts, so they take turns too, instead of leaving it to chance which ones are played.
@@ -33,6 +33,7 @@ struct RecoverySchedule: Sendable {
     private var usualStories = 0
     private var isRebootDue = false
     private var nextTear = Self.storiesBeforeTears
+    private var tearsInPlace = false
     private var turn = 0
     private var storiesAtSnapshot = 0
     /// The time that the other stories have taken beyond that of the bursts.
@@ -70,7 +71,8 @@ struct RecoverySchedule: Sendable {
     {
         searchTime = max(searchTime, time)
         var draw = StoryDraw(profile, seed: "\(seed) recovery \(drawn)")
-        if rollout == nil, usualStories >= nextTear, let story = draw.tornAppend() {
+        if rollout == nil, usualStories >= nextTear, let story = draw.tornWrite(isInPlace: tearsInPlace) {
+            tearsInPlace.toggle()
             nextTear = usualStories + Self.tearCycle
             drawn += 1
             return Attempt(story, for: .search, by: draw.used)

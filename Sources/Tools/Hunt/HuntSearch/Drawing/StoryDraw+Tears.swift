@@ -2,7 +2,7 @@ import ControlAPI
 import HuntModel
 import HuntStories
 
-/// Draws stories that tear a record in a file.
+/// Draws stories that tear a record in a file, or a change of several pages.
 ///
 /// A disk tears only an append that crosses a sector boundary. The few short records of a usual story rarely reach one.
 extension StoryDraw {
@@ -17,7 +17,10 @@ extension StoryDraw {
     ///
     /// Another write and another cut follow, because a program may append to the torn record and fail only at its next
     /// start. The second cut also tears the files that the program never synchronises.
-    mutating func tornAppend() -> Story? {
+    ///
+    /// - Parameter isInPlace: whether to cut the power before any of the syncs instead, and keep random sectors. The
+    ///   points try that only at the first writes, when no page of a B-tree has split yet.
+    mutating func tornWrite(isInPlace: Bool) -> Story? {
         guard profile.canTrapFileCalls, profile.kinds.contains(.power), use(.tears) else { return nil }
         let node = profile.titles[0]
         let takesAll = profile.maxDown >= profile.nodes
@@ -27,6 +30,15 @@ extension StoryDraw {
         var trigger = Fault.Trigger(FileCall(.sync, of: "*"), nth: pick([1, 1, 2, 3]), isAfter: false)
         trigger.isAcrossSectors = true
         var first = Fault(kind: .power, at: 0, length: Fault.moment, amount: pick([30, 80]))
+        if isInPlace {
+            trigger.isAcrossSectors = false
+            trigger.nth = number(in: 1...writes.reduce(0) { $0 + $1.count })
+            // Runs of equal choices keep or lose whole pages.
+            let run = pick([1, 2, 8])
+            first.sectorPattern = SectorPattern(
+                (0..<8).flatMap { _ in repeatElement(pick([true, false]), count: run) }
+            )
+        }
         var second = first
         first.trigger = trigger
         first.titles = takesAll ? [] : [.caller]

@@ -11,6 +11,8 @@ struct PointPlan: Sendable {
     private static let shares = (named: 2.0, usual: 0.5, repeating: 0.2)
     /// How far each life in which a point did not come moves its trial back.
     private static let rankOfMiss = 2
+    /// How far the points of ordinary writes move back beside named operations. Random stories hit them by luck, too.
+    private static let rankOfOrdinaryWrites = 3
 
     private var credit = Duration.zero
     private var repeats = 0
@@ -31,11 +33,14 @@ struct PointPlan: Sendable {
             running.count { $0.watch?.operation == operation } < Self.missingRecordings(of: operation, profile)
         }
         let watches = unwatched.map { (rank: $0.rank, errand: Attempt.Errand.watch($0, from: draw.start(of: $0))) }
-        let open = trials.filter(ledger.isOpen).map {
-            (rank: $0.rank + Self.rankOfMiss * ledger.count(of: $0).missed, errand: Attempt.Errand.trial($0))
+        let hasNamed = RareOperation.all(in: profile).contains(where: \.isNamed)
+        let open = trials.filter(ledger.isOpen).map { trial in
+            let delay = hasNamed && trial.point.operation == .writing ? Self.rankOfOrdinaryWrites : 0
+            let rank = trial.rank + delay + Self.rankOfMiss * ledger.count(of: trial).missed
+            return (rank: rank, errand: Attempt.Errand.trial(trial))
         }
         var errands = (watches + open).sorted(on: \.rank).map(\.errand)
-        var share = operations.contains { $0.rank == 0 && !$0.isQuiet } ? Self.shares.named : Self.shares.usual
+        var share = operations.contains(where: \.isNamed) ? Self.shares.named : Self.shares.usual
         if errands.isEmpty, case let all = trials.filter({ !ledger.isBroken($0.point) }), !all.isEmpty {
             errands = [.trial(all.sorted(on: \.rank)[repeats % all.count])]
             repeats += 1

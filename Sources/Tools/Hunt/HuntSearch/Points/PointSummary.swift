@@ -8,7 +8,7 @@ package struct PointSummary {
     /// One operation, at all nodes together.
     private struct Row {
         let name: String
-        let isCommand: Bool
+        let isNamed: Bool
         let watched: Int
         let unwatched: Int
         let recordings: [Recording]
@@ -22,7 +22,7 @@ package struct PointSummary {
     private var rows: [Row] = []
     private let remainingLives: Int
     /// At the pace of this hunt; nil if it has played no such life.
-    private let remainingTime: Duration?
+    package let remainingTime: Duration?
 
     /// - Parameter time: how long the hunt has searched.
     package init(_ profile: Profile, after time: Duration) {
@@ -40,7 +40,7 @@ package struct PointSummary {
             rows.append(
                 Row(
                     name: label,
-                    isCommand: alike[0].isCommand,
+                    isNamed: alike[0].isNamed,
                     watched: watched.count,
                     unwatched: alike.count - watched.count,
                     recordings: watched.flatMap(ledger.recordings(of:)),
@@ -53,28 +53,42 @@ package struct PointSummary {
         remainingTime = ledger.lives == 0 ? nil : time * remainingLives / ledger.lives
     }
 
-    package var lines: [String] {
-        let empty = rows.filter { $0.unwatched == 0 && $0.points.isEmpty && !$0.isCommand && $0.hasSucceeded }.map(
-            \.name
-        )
+    /// Names the points that are left; nil if there are none.
+    package var gap: String? {
+        let points = rows.flatMap(\.points)
+        let untried = points.count { !ledger.isTried($0) }
         let unwatched = rows.filter { $0.watched == 0 }.map(\.name)
-        var lines = rows.filter { !(empty + unwatched).contains($0.name) }.map(line)
-        if !empty.isEmpty { lines.append("no points seen in: \(ReadableText.list(empty))") }
-        if !unwatched.isEmpty {
-            lines.append("not yet watched for points to crash at: \(ReadableText.list(unwatched))")
-        }
-        guard remainingLives > 0 else { return lines }
-        let time = remainingTime.map { ", or about \(ReadableText.duration(seconds: max(1, $0.seconds.rounded())))" }
-        return lines + [
-            "finishing the points seen so far would take \(ReadableText.lives(remainingLives))\(time ?? "")"
-        ]
+        let all = "the \(ReadableText.count(points.count, "crash point"))"
+        let known = untried > 0 ? "\(untried) of \(all)" : remainingLives > 0 ? "further ways to fail at \(all)" : nil
+        let unknown = unwatched.isEmpty ? nil : "the crash points of \(ReadableText.list(unwatched))"
+        let parts = [known, unknown].compactMap(\.self)
+        return parts.isEmpty ? nil : parts.joined(separator: ", and ")
+    }
+
+    /// Whether the hunt has crashed a node at a call on a file.
+    package var hasTriedFileCalls: Bool {
+        rows.flatMap(\.points).contains { $0.deed.call != nil && ledger.isTried($0) }
+    }
+
+    /// A line for each operation that the user has named, and for each other one that has more to say than a count.
+    package var lines: [String] {
+        rows.filter { $0.watched > 0 && ($0.isNamed || !remarks(on: $0).isEmpty) }.map(line)
     }
 
     private func line(for row: Row) -> String {
         let tried = row.points.count(where: ledger.isTried)
         var head = "\(tried) of \(ReadableText.count(row.points.count, "point")) tried"
         if tried > 0 { head += ", \(finished(in: row)) in every way" }
-        if row.points.isEmpty { head = "no visible effect, beyond the calls and messages of ordinary writes" }
+        if row.points.isEmpty {
+            head =
+                row.hasSucceeded ? "no visible effect, beyond the calls and messages of ordinary writes" : "not checked"
+        }
+        let rest =
+            row.unwatched == 0 ? [] : ["still to be watched at \(ReadableText.count(row.unwatched, "more node"))"]
+        return "\(row.name): " + ([head] + remarks(on: row) + rest).joined(separator: "; ")
+    }
+
+    private func remarks(on row: Row) -> [String] {
         let counts = [
             (row.points.count(where: ledger.isBroken), "broke the promise"),
             (row.points.count(where: ledger.isUnreached), "could not be reached again"),
@@ -84,19 +98,18 @@ package struct PointSummary {
             ),
         ]
         let remarks = [
-            row.hasSucceeded ? nil : "it did not succeed while it was watched",
-            row.unwatched == 0 ? nil : "still to be watched at \(ReadableText.count(row.unwatched, "more node"))",
+            row.hasSucceeded
+                ? nil : "it did not succeed while it was watched\(row.isNamed ? ", not even without writers" : "")",
             row.recordings.contains(where: \.isCutShort) ? "it has more steps than the hunt could record" : nil,
         ]
-        let parts = [head] + counts.filter { $0.0 > 0 }.map { "\($0) \($1)" } + remarks.compactMap(\.self)
-        return "\(row.name): " + parts.joined(separator: "; ")
+        return counts.filter { $0.0 > 0 }.map { "\($0) \($1)" } + remarks.compactMap(\.self)
     }
 
     /// Returns the number of points at which the program has survived every trial.
     private func finished(in row: Row) -> Int {
         row.points.count { point in
             let trials = row.trials.filter { $0.point == point }
-            return !trials.isEmpty && trials.allSatisfy { ledger.count(of: $0).survived > 0 }
+            return !trials.isEmpty && trials.allSatisfy { ledger.count(of: $0).survived >= $0.neededLives }
         }
     }
 

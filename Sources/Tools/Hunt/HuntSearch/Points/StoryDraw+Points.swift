@@ -44,10 +44,13 @@ extension StoryDraw {
 
     /// Returns the size of a burst that lasts beyond a point, or through a quick operation.
     func wantedLoad(for point: CrashPoint?) -> Int {
-        let time = lead + (point?.delay ?? Self.loadMargin / 2) * 3 / 2 + Self.loadMargin
         let readable = Int(Self.maxClientTime / max(profile.volume.readTimePerWrite, .microseconds(1)))
-        let count = min(profile.volume.writes(in: .milliseconds(time)), readable)
+        let count = min(profile.volume.writes(in: .milliseconds(loadTime(for: point))), readable)
         return Volume.enough(for: max(count, point?.writes ?? 0))
+    }
+
+    private func loadTime(for point: CrashPoint?) -> Milliseconds {
+        lead + (point?.delay ?? Self.loadMargin / 2) * 3 / 2 + Self.loadMargin
     }
 
     // MARK: Operations
@@ -119,8 +122,28 @@ extension StoryDraw {
             return writes(wantedLoad(for: nil), at: 0, areAwaited: false)
                 + failover(at: lead + 1, within: profile.failoverTimeout ?? profile.tempo)
         default:
-            return writes(wantedLoad(for: point), at: max(0, (fault?.at ?? 0) - lead), areAwaited: false)
+            let start = max(0, (fault?.at ?? 0) - lead)
+            if profile.points.needsQuiet(operation) { return writes(wantedLoad(for: nil), at: start, areAwaited: true) }
+            let load = writes(wantedLoad(for: point), at: start, areAwaited: false)
+            return point.map { stretched(load, beyond: $0) } ?? load
         }
+    }
+
+    /// Spreads writes that would be over before a late point, as at the end of a join. The reads limit their number.
+    /// Without writes during the fault, a node that wrongly goes on serving would lose nothing.
+    private func stretched(_ load: [ClientRequest], beyond point: CrashPoint) -> [ClientRequest] {
+        let time = min(loadTime(for: point), Story.times.upperBound)
+        guard var first = load.first, first.isBurst else {
+            // The single writes that stand in for a burst are repeated around the point.
+            return load
+                + (point.delay > 2 * lead ? load : []).map { request in
+                    var later = request
+                    later.at += point.delay
+                    return later
+                }
+        }
+        if profile.volume.duration(ofBurst: first.count) < .milliseconds(time) { first.spread = time }
+        return [first]
     }
 
     /// Returns a burst no larger than those that have been tested, or else a few single writes.
@@ -152,7 +175,7 @@ extension StoryDraw {
             story = slowed(story, diskOf: nil, until: expected)
         } else if trial.manner == .slow, trial.side == .after, canSlowDisk(at: point) {
             story = slowed(story, diskOf: point.node, until: expected)
-        } else if trial.manner != .plain {
+        } else if trial.manner == .slow || trial.manner == .together {
             fault.trigger?.delay = min(max(Self.callDelays.lowerBound, profile.tempo), Self.callDelays.upperBound)
         }
         story.faults.append(fault)
@@ -190,6 +213,7 @@ extension StoryDraw {
         case .call(let call):
             fault.trigger = Fault.Trigger(call, nth: point.nthMatch, isAfter: trial.side == .after)
             fault.titles = trial.manner == .together ? [] : [node ?? .caller]
+            fault.sectorPattern = trial.sectorPattern(afterSurviving: profile.points.count(of: trial).survived)
         case .message(let type):
             fault.trigger = Fault.Trigger(type: type, nth: point.nthMatch, from: node)
             fault.titles = [trial.side == .sender ? .sender : .receiver]

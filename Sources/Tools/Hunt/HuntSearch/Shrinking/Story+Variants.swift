@@ -146,6 +146,7 @@ extension Fault {
                 $0.tearsInsideSectors = false
             },
             { $0.tearsInsideSectors = false },
+            { $0.sectorPattern = nil },
             { if $0.kind == .kill, $0.titles.count > 1 { $0.titles.removeLast() } },
             {
                 if $0.kind == .kill, $0.titles.isEmpty {

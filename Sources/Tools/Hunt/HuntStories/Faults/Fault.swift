@@ -52,6 +52,8 @@ package struct Fault: Hashable, Sendable {
     package var amount = 0
     /// Whether a power cut tears files at any byte, as `torn` without `at sectors` does. The search never sets this.
     package var tearsInsideSectors = false
+    /// Which sectors a power cut keeps of a change in place; nil for none.
+    package var sectorPattern: SectorPattern?
     package var trigger: Trigger?
     /// Nil unless the kind is `race`.
     package var race: Race?

@@ -47,7 +47,7 @@ package struct FaultLedger: Sendable {
     private var active: [Int] = []
     package private(set) var restarts = 0
     /// The files that power cuts have spared, a sentence each.
-    package private(set) var notes: Set<String> = []
+    package private(set) var sparedFiles: Set<String> = []
 
     package init(_ profile: any FaultProfile, startsOld: Bool = false) {
         self.profile = profile
@@ -163,11 +163,11 @@ package struct FaultLedger: Sendable {
             guard try FieldReader(parsing: answer).integer(member) > 0 else { return }
             for number in order.replaced { records[number]?.hadEffect = true }
         case .nodes(.lostData):
-            guard let number = order.begun, let noun = records[number]?.kind.noun else { return }
+            guard let number = order.begun else { return }
             let result = try PowerCutResult(parsing: answer)
             records[number]?.losses = result.losses
             if !result.losses.isEmpty { records[number]?.hadEffect = true }
-            notes.formUnion(result.notes.map { "in a \(noun), \($0)" })
+            sparedFiles.formUnion(result.notes)
         }
     }
 

@@ -1,6 +1,29 @@
 import Basics
 
-package typealias Sentence = (at: Duration, text: String)
+/// One line in the account of a life.
+package struct Sentence: Sendable {
+    /// What the sentence tells. A fault is given by its place among the life's faults.
+    package enum Topic: Equatable, Sendable {
+        case fault(Int)
+        /// What a power cut has taken, or what a race has let through.
+        case effect(ofFault: Int)
+        case ending(ofFault: Int)
+        case requests(writes: Int, reads: Int)
+        /// A request that the verdict names.
+        case witness
+        case burst, crash, remark
+    }
+
+    package let at: Duration
+    package var text: String
+    package let topic: Topic
+
+    package init(at: Duration, _ text: String, _ topic: Topic = .remark) {
+        self.at = at
+        self.text = text
+        self.topic = topic
+    }
+}
 
 /// Describes the faults of a life.
 extension [PastFault] {
@@ -8,14 +31,14 @@ extension [PastFault] {
     ///   - lastStart: when the last step of the life began.
     ///   - occasion: returns the words that open a fault's sentence.
     package func sentences(lastStart: Duration, occasion: (PastFault) -> String) -> [Sentence] {
-        let beginnings: [Sentence] = flatMap { fault in
-            ([occasion(fault) + fault.beginning] + fault.sentencesOnLosses + fault.sentencesOnSectors).map {
-                (fault.time.lowerBound, $0)
-            }
-                + moves(of: fault)
+        let beginnings = enumerated().flatMap { place, fault in
+            let start = fault.time.lowerBound
+            let losses = (fault.sentencesOnLosses + fault.sentencesOnSectors).map { (at: start, text: $0) }
+            return [Sentence(at: start, occasion(fault) + fault.beginning, .fault(place))]
+                + (losses + moves(of: fault)).map { Sentence(at: $0.at, $0.text, .effect(ofFault: place)) }
         }
         // An end is worth a sentence only if something follows it, and no fault like it goes on.
-        let ends = filter { fault in
+        let ends = enumerated().filter { _, fault in
             let end = fault.time.upperBound
             if fault.kind.changesMembers { return true }
             // The sentence about a restart has already said that the node starts again.
@@ -25,11 +48,14 @@ extension [PastFault] {
                         && $0.time.contains(end) && $0.time.upperBound > end
                 }
         }
-        return beginnings + ends.compactMap { fault in fault.ending.map { (fault.time.upperBound, $0) } }
+        return beginnings
+            + ends.compactMap { place, fault in
+                fault.ending.map { Sentence(at: fault.time.upperBound, $0, .ending(ofFault: place)) }
+            }
     }
 
     /// Returns a sentence for each run of moves in which a race has let one sender's messages through.
-    private func moves(of fault: PastFault) -> [Sentence] {
+    private func moves(of fault: PastFault) -> [(at: Duration, text: String)] {
         var runs: [(first: RaceRecord.Pass, receivers: [Int])] = []
         for pass in fault.race?.passes ?? [] where !mayBeLost(pass, in: fault) {
             guard let (first, receivers) = runs.last,

@@ -205,6 +205,7 @@ extension Fault {
             words += [form.option ?? "by", "\(amount)\(form.unit.rawValue)"]
         }
         if tearsAtSectors { words += ["at", "sectors"] }
+        if let sectorPattern { words += ["keeping", "sectors", sectorPattern.text] }
         if !kind.isInstant || length > 1 { words += [kind.changesMembers ? "over" : "for", "\(length)ms"] }
         guard let trigger else { return words + (race?.words ?? []) }
         return words + trigger.words
@@ -231,6 +232,11 @@ extension Fault {
         while let title = try line.title(ofMessage: true) { titles.append(title) }
         amount = try kind.amount?.read(from: &line) ?? 0
         if kind.losesWrites, amount > 0 { tearsInsideSectors = try !line.skipSectors(after: "at") }
+        if kind.losesWrites, try line.skipSectors(after: "keeping") {
+            sectorPattern = line.words.first.flatMap { SectorPattern(String($0)) }
+            if sectorPattern == nil { throw line.expected(SectorPattern.expectation) }
+            line.words.removeFirst()
+        }
         let word = kind.changesMembers ? "over" : "for"
         if line.skip(word) {
             length = try line.milliseconds(in: 1...Story.times.upperBound)

@@ -60,10 +60,10 @@ import Testing
     @Test func kindsThatCannotBeTriedAreNamedWithTheReason() {
         var profile = profile
         profile.obstacles = [.clock: "not here"]
-        #expect(profile.notesOnUntriedKinds == ["not tried: clock (not here)"])
+        #expect(profile.untriedKinds == ["clock (not here)"])
         profile.wantedKinds = [.kill, .reorder]
         #expect(profile.kinds == [.kill])
-        #expect(profile.notesOnUntriedKinds == ["not tried: reorder (the nodes have sent no datagrams)"])
+        #expect(profile.untriedKinds == ["reorder (the nodes have sent no datagrams)"])
     }
 
     @Test func faultsWithoutEffectProveNothing() {
@@ -111,15 +111,24 @@ import Testing
         coverage.count(life([PastFault(held, time: .zero ... .milliseconds(5), hadEffect: true)]))
         #expect(coverage.tried == "2 acknowledged writes, 1 kill and 1 late message")
         profile.wantedKinds = [.kill, .cut, .hold, .pause]
+        #expect(coverage.ordeal(profile) == "through 1 restart and 1 change of leader, with up to 1 write in one life")
+        #expect(coverage.gaps(profile) == ["cut and pause, which have had no effect yet"])
+    }
+
+    @Test func aFileThatPowerCutsHaveSparedLeavesNoVerdict() {
+        var cut = life([fault(.power, 0...10)])
+        #expect(reasons([cut], kinds: [.power]).isEmpty)
+        cut.sparedFiles = ["data is too large"]
         #expect(
-            coverage.lines(profile) == [
-                "the leader changed once; 1 restart; 0 writes refused, 2 with an unknown outcome; the longest fault took 250 ms",
-                "the largest life had 1 write; several nodes died together once; 0 faults began at a call on a file",
-                "not counted: 1 fault that had no effect",
-                "kinds of fault that have had no effect yet: cut and pause",
-                "types of message at which no fault has begun yet: VOTE",
+            reasons([cut], kinds: [.power]) == [
+                "the power cuts could not reach all files that have changed (data is too large)"
             ]
         )
+    }
+
+    @Test func otherFaultsDoNotMakeUpForPowerCuts() {
+        let kills = Array(repeating: life([fault(.kill, 0...10)]), count: 9)
+        #expect(reasons(kills, kinds: [.kill, .power]) == ["no power cut has happened"])
     }
 
     @Test func eachNodeStaysAwayForAnElectionIfClientsSeeNoLeader() {

@@ -111,7 +111,7 @@ extension Profile {
         profile.volume = Volume(wanted: 0)
     }
 
-    private var summary: [String] { PointSummary(profile, after: .seconds(profile.points.lives)).lines }
+    private var summary: PointSummary { PointSummary(profile, after: .seconds(profile.points.lives)) }
     private var trials: [PointTrial] { PointTrial.all(at: profile.points.points(of: Self.compact), profile) }
 
     private func trial(_ way: String, at call: String) throws -> PointTrial {
@@ -147,8 +147,8 @@ extension Profile {
     }
 
     @Test mutating func eachPointIsTriedOnceInEachWay() throws {
-        // Four operations are watched twice, and six points are tried in six ways.
-        let tried = try play(8 + 36)
+        // Four operations are watched twice, six points are tried in six ways, and three syncs with two choices of sectors.
+        let tried = try play(8 + 36 + 6)
         #expect(
             tried.map(\.point.deed.text).distinct == ["truncate log", "rename data.new", "unlink old", "sync data.new"]
         )
@@ -159,28 +159,51 @@ extension Profile {
             ]
         )
         #expect(
-            summary == [
-                "ordinary writes: 2 of 2 points tried, 2 in every way", "compact: 4 of 4 points tried, 4 in every way",
+            summary.lines == [
+                "compact: 4 of 4 points tried, 4 in every way",
                 "status: no visible effect, beyond the calls and messages of ordinary writes",
-                "no points seen in: restart",
             ]
+        )
+        #expect(summary.gap == nil)
+    }
+
+    @Test mutating func aSyncIsTriedWithEachSectorKeptAndLost() throws {
+        try play(6)
+        let trial = try trial("power before scattered", at: "sync data.new")
+        var patterns: [String?] = []
+        while profile.points.isOpen(trial) {
+            let story = StoryDraw(profile, seed: "").story(for: .trial(trial))
+            patterns.append(story.faults.first { $0.kind == .power }?.sectorPattern?.text)
+            profile.survive(trial, in: story)
+        }
+        #expect(patterns == ["01", "10"])
+    }
+
+    @Test mutating func aCommandThatFailsBesideWritersIsWatchedAgainWithoutThem() {
+        var recording = Recording(events: [event("sync log")])
+        recording.hasSucceeded = false
+        profile.watch(.writing, Recording(events: []), Recording(events: []))
+        profile.watch(Self.compact, recording)
+        #expect(!profile.points.isWatched(Self.compact))
+        let story = StoryDraw(profile, seed: "").story(for: .watch(Self.compact, from: 0))
+        #expect(story.requests.first?.isAwaited == true)
+        (recording.events, recording.wasQuiet) = ([], true)
+        profile.watch(Self.compact, recording, recording)
+        #expect(
+            summary.lines == ["compact: not checked; it did not succeed while it was watched, not even without writers"]
         )
     }
 
     @Test mutating func theSummarySaysWhatIsLeft() throws {
         try play(8)
-        #expect(summary[1] == "compact: 2 of 4 points tried, 0 in every way")
-        #expect(
-            summary.suffix(2) == [
-                "not yet watched for points to crash at: restart",
-                "finishing the points seen so far would take 34 lives, or about 34 s",
-            ]
-        )
+        #expect(summary.lines.first == "compact: 2 of 4 points tried, 0 in every way")
+        #expect(summary.gap == "4 of the 6 crash points, and the crash points of restart")
+        #expect(summary.remainingTime == .seconds(37))
     }
 
     @Test mutating func aPointThatNeverComesAgainIsNotCountedAsTried() throws {
-        #expect(try play(42, missing: "unlink old").count { $0.point.deed.text == "unlink old" } == 3)
-        #expect(summary[1] == "compact: 3 of 4 points tried, 3 in every way; 1 could not be reached again")
+        #expect(try play(48, missing: "unlink old").count { $0.point.deed.text == "unlink old" } == 3)
+        #expect(summary.lines.first == "compact: 3 of 4 points tried, 3 in every way; 1 could not be reached again")
     }
 
     @Test mutating func aCrashAtAnotherKindOfFileDoesNotCount() throws {

@@ -41,6 +41,7 @@ private func probe(of count: Int) -> Story {
         "kill for 20ms after 1 rename dump.tmp taking 400ms", "power node-2 torn 30% for 20ms after 1 sync *",
         "disk-error follower-1 for 20ms", "command compact node-1",
         "power torn 30% at sectors for 20ms before 2 sync * across sectors taking 100ms",
+        "power caller keeping sectors 011 for 20ms before 1 sync data",
     ])
     func aStepIsReadBackFromItsText(step: String) throws {
         let text = "nodes 3\n5ms \(step)\n"
@@ -160,7 +161,7 @@ private func probe(of count: Int) -> Story {
         profile.wantedKinds = [.power]
         profile.volume = Volume(wanted: volume)
         var draw = StoryDraw(profile, seed: "1")
-        let drawn = draw.tornAppend()
+        let drawn = draw.tornWrite(isInPlace: false)
         let aimed = try #require(drawn)
         #expect((aimed.volume > 0) == (volume > 0))
         for story in [aimed] + (0..<20).map({ _ in draw.episode(maxFaults: 2) }) {

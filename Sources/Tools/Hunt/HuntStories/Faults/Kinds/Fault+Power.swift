@@ -20,6 +20,7 @@ extension Fault.Kind {
                     let sectors: Bool? = cut.fault.tearsAtSectors ? true : nil
                     let parameters: APICall.Parameters = [
                         "nodes": nodes, "for": Fault.secondsDead, "torn": cut.fault.share, "sectors": sectors,
+                        "pattern": cut.fault.sectorPattern?.text,
                     ]
                     return [APICall(.cutPower, parameters)]
                 },

@@ -1,0 +1,84 @@
+import Basics
+import CommandKit
+import Copies
+import HuntModel
+import HuntSearch
+import HuntStories
+
+/// The last lines of a search: what has held, what was not checked, and the one step that would check most of that.
+struct HuntSummary {
+    /// The next hunt is meant to take at least the first of these multiples of this one's time, and at most the second.
+    private static let growth = 2...10
+
+    let report: HuntReport
+    let setup: HuntSetup
+
+    /// Whether the ``text`` names the faults that were not tried.
+    var hasDetails: Bool { report.profile != nil && (report.coverage.lives > 0 || report.isBroken) }
+
+    var text: String {
+        let noVerdict = setup.invocation.console.style(.caution, "? ") + "no verdict"
+        guard let profile = report.profile else {
+            return "\(noVerdict): "
+                + (report.seed == nil
+                    ? "no life had ended" : "the first cluster, without faults, was still being tried")
+        }
+        guard hasDetails else {
+            let start = ReadableText.span(profile.startTime)
+            return "\(noVerdict): the program starts and takes a write in \(start), but no life with faults had ended"
+        }
+        let points = PointSummary(profile, after: report.duration)
+        let isClean = report.conclusion == .notBroken
+        var lines = isClean ? ["held: \(promise), \(report.coverage.ordeal(profile))"] : []
+        lines += [report.coverage.lineOnExcuses].compactMap(\.self)
+        lines += gaps(profile, points).map { "not checked: \($0)" }
+        if isClean { lines.append("to check more: \(nextStep(profile, points))") }
+        let head = report.conclusion == .unknown ? "\(noVerdict) after \(report.extent)" : report.prelude
+        return ([head] + (lines + points.lines).map { "  " + ReadableText.onOneLine($0) }).joined(separator: "\n")
+    }
+
+    private var promise: String {
+        let hasKnown = report.known.contains { $0.evidence != nil }
+        return setup.plan.keep.promise + (hasKnown ? ", apart from the known findings" : "")
+    }
+
+    private func gaps(_ profile: Profile, _ points: PointSummary) -> [String] {
+        let further = profile.furtherKinds.map {
+            $0 == .power ? "power cuts, which lose what was not synchronised" : "NATs that forget their mappings"
+        }
+        let kindsInFindings = report.stories.flatMap(\.story.faults).map(\.kind)
+        let betweenWrites = points.hasTriedFileCalls ? ["a plain kill between two writes to a file"] : []
+        let limits = betweenWrites + report.coverage.limitsOfFaults
+        return further + report.untried + report.coverage.gaps(profile, kindsInFindings: kindsInFindings)
+            + [points.gap, limits.isEmpty ? nil : limits.joined(separator: "; ")].compactMap(\.self)
+    }
+
+    /// Returns a key if hunt.yaml limits the search, and otherwise this hunt's command with more faults or more time.
+    private func nextStep(_ profile: Profile, _ points: PointSummary) -> String {
+        if profile.isFaultless { return "write `faults: [usual]` in hunt.yaml" }
+        let further = profile.furtherKinds.map(\.name)
+        let typed = setup.invocation.arguments[Hunt.faults]
+        if !further.isEmpty, typed == nil, setup.plan.faults != nil {
+            return "add \(ReadableText.list(further.map { "`\($0)`" })) to `faults` in hunt.yaml"
+        }
+        let present = typed.map { [$0] } ?? ["usual"] + profile.wantedKinds.filter { !$0.isUsual }.map(\.name)
+        let faults = further.isEmpty ? typed : (present + further).joined(separator: ",")
+        let seconds = Int(report.limit.seconds)
+        let needed = Int((points.remainingTime ?? .zero).seconds.rounded(.up))
+        let longer = min(max(needed, seconds * Self.growth.lowerBound), seconds * Self.growth.upperBound)
+        let next = min(max(Hunt.usualSeconds, further.isEmpty ? longer : seconds), Hunt.secondsRange.upperBound)
+        let time = next == Hunt.usualSeconds ? [] : ["--seconds", String(Volume.rounded(next))]
+        let words = ["supervisor", "hunt"] + keptOptions + (faults.map { ["--faults", $0] } ?? []) + time
+        return words.map(ReadableText.forShell).joined(separator: " ")
+    }
+
+    /// The typed options that say what is hunted, and how it has to be copied.
+    private var keptOptions: [String] {
+        let options = [
+            .directory, .file, Hunt.nodes, Hunt.from, Hunt.clusters, TemporaryMesh.copy, TemporaryMesh.freePorts,
+        ]
+        return options.flatMap { option in
+            setup.invocation.arguments.all(option).flatMap { ["--\(option.name)"] + (option.value == nil ? [] : [$0]) }
+        }
+    }
+}

@@ -2,4 +2,4 @@ name: embedded
 nodes: 1
 template: none
 worker:
-  command: [/usr/bin/python3, ../node.py, "${ENGINE:-sqlite}"]
+  command: ["${PYTHON:-/usr/bin/python3}", ../node.py, "${ENGINE:-sqlite}"]

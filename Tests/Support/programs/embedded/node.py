@@ -1,4 +1,4 @@
-"""A set of values in an embedded database: `node.py sqlite`, `sqlite-wal` or `lmdb`.
+"""A set of values in an embedded database: `node.py sqlite[-JOURNAL[-SYNCHRONOUS]]` or `lmdb[-nosync]`.
 
 It answers `ADD v1`, `LIST` and `COMPACT`, and exits if the database reports an error.
 """
@@ -12,10 +12,11 @@ import traceback
 
 
 class SQLite:
-    def __init__(self, journal):
+    def __init__(self, journal="delete", synchronous="extra"):
         self.database = sqlite3.connect("data", isolation_level=None, check_same_thread=False)
-        for statement in f"pragma journal_mode={journal}", "pragma synchronous=extra", "create table if not exists t (v primary key)":
-            self.database.execute(statement)
+        self.database.execute(f"pragma journal_mode={journal}")
+        self.database.execute(f"pragma synchronous={synchronous}")
+        self.database.execute("create table if not exists t (v primary key)")
 
     def add(self, value):
         self.database.execute("insert or ignore into t values (?)", [value])
@@ -29,10 +30,10 @@ class SQLite:
 
 
 class LMDB:
-    def __init__(self):
+    def __init__(self, mode="sync"):
         import lmdb
 
-        self.database = lmdb.open("data", map_size=1 << 28)
+        self.database = lmdb.open("data", map_size=1 << 28, sync=mode == "sync")
 
     def add(self, value):
         with self.database.begin(write=True) as transaction:
@@ -46,7 +47,8 @@ class LMDB:
         self.database.sync(True)
 
 
-store = LMDB() if sys.argv[1] == "lmdb" else SQLite("wal" if sys.argv[1] == "sqlite-wal" else "delete")
+engine, *settings = sys.argv[1].split("-")
+store = LMDB(*settings) if engine == "lmdb" else SQLite(*settings)
 lock = threading.Lock()
 
 

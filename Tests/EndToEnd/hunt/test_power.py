@@ -178,6 +178,11 @@ while True:
             exec(sys.argv[2])
         client.sendall(b" ".join(os.pread(data, 1 << 16, 0).replace(b"\\0", b" ").split()) + b" ok\\n")
 """
+#: Keeps the data in a file outside the project, which a node empties at its first start in a life.
+OPEN_OUTSIDE = """
+data = os.open(os.environ["OUTSIDE"], os.O_RDWR | os.O_CREAT | (0 if os.path.exists("started") else os.O_TRUNC))
+open("started", "w").close()
+"""
 WRITE_AND_CUT = ["0ms write v1 at node-1 and wait", "1ms power for 1ms"]
 
 
@@ -225,7 +230,7 @@ def test_a_story_chooses_the_sectors_and_its_finding_tells_them(store):
     [
         ("os.pwrite(data, b'x' * (65 << 20), 1 << 16)", "node-1/data keeps everything: it has more than 64"),
         ("data = os.open('../shared', os.O_RDWR | os.O_CREAT)", "shared keeps everything: several nodes write to it"),
-        ("data = os.open(os.environ['OUTSIDE'], os.O_RDWR | os.O_CREAT | os.O_TRUNC)", "it lies outside the cluster's directory"),
+        (OPEN_OUTSIDE, "it lies outside the cluster's directory"),
     ],
     ids=["large", "shared", "outside"],
 )

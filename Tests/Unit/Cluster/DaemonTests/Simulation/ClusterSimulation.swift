@@ -283,7 +283,9 @@ final class ClusterSimulation {
 
     private func down(keepingData: Bool) {
         let answer = ask("down", keepingData ? "--keep" : "")
+        // A removal is final once its hook has run, even if the node's stop still waits for a restarting store.
         let staying = nodes.filter { $0.lifecycle.record.intent != .removed }.map(\.number)
+            .filter { cluster?.parts.nodes.agenda.action(for: $0) != .remove }
         if keepingData {
             machine.toKeep.formUnion(staying)
         } else if !machine.isGoingDown {

@@ -415,7 +415,7 @@ def test_a_cluster_has_to_be_started_for_it(new_cluster):
 @pytest.mark.long
 def test_a_forgotten_sync_is_found_only_with_power_cuts(store):
     store.promises(settle="1s")
-    assert "--faults usual,power" in store.run("hunt", "--nodes", 1, "--seconds", 1, "--seed", 1, code=None).stdout
+    assert "--faults usual,power" in store.run("hunt", "--nodes", 1, "--seconds", 10, "--seed", 1).stdout
     [story] = store.report("hunt", "--nodes", 1, "--faults", "power", "--seed", 1, code=BROKEN)["stories"]
     assert any(step.startswith("node-1/journal ") and "not synchronised" in step for step in story["steps"]), story
     store.runs("flushes")

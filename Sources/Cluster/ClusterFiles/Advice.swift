@@ -86,6 +86,11 @@ package struct Advice {
         )
     }
 
+    /// Removes a node by its bare number, for a caller that knows nothing else about it.
+    package static func remove(number: Int) -> Advice {
+        Advice(command: "supervisor remove \(number)", consequences: ["deletes the node's data"])
+    }
+
     /// Deletes all nodes of a cluster.
     package static func down(withMarkedData: Bool = false) -> Advice {
         Advice(

@@ -90,7 +90,7 @@ extension Invocation {
             throw Failure(
                 .usage,
                 "\(problem); nothing was removed",
-                advice: "Type only the number of the node whose data is to be deleted, as in: supervisor remove \(host)"
+                advice: Advice.remove(number: host).offered("To remove the node with that host name")
             )
         }
     }

@@ -41,7 +41,7 @@ package struct Signal: RawRepresentable, Hashable, Sendable {
         return Self.names.indices.contains(index) ? Self.names[index] : "\(rawValue)"
     }
 
-    /// Whether a program gets this signal for a bug of its own, such as a failed assertion.
+    /// Whether the signal indicates a bug in the program, such as a failed assertion or an invalid memory access.
     package var indicatesBug: Bool { ["ILL", "TRAP", "ABRT", "BUS", "FPE", "SEGV"].contains(name) }
 
     /// The names of signals 1 to 31, as signal(7) lists them for x86 and ARM.

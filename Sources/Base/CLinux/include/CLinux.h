@@ -317,8 +317,8 @@ int linux_disk_request_count(const struct linux_call *call);
 /// Accepts any call. The operation is LINUX_DISK_NOTHING if the arguments are invalid or cannot be read.
 struct linux_disk_request linux_read_disk_request(const struct linux_call *call, int index);
 
-/// Returns where a write begins that bypasses the page cache or waits for the disk; -1 for any other write. Takes a
-/// duplicate of the request's descriptor.
+/// Returns the file offset of a synchronous or direct write (O_SYNC, O_DSYNC, O_DIRECT), and -1 for any other write.
+/// `target` is a duplicate of the request's descriptor.
 int64_t linux_offset_of_durable_write(const struct linux_disk_request *request, int target);
 
 /// Takes duplicates of the request's descriptors, and leaves their offsets alone.

@@ -9,7 +9,8 @@ import ControlAPI
 package struct NodeLabels {
     /// The label and the role of each node, by its name.
     private var entries: [String: (label: String, role: String)] = [:]
-    /// The numbers of the nodes whose host name, such as `node-1`, is not their own number; by that host name.
+    /// Maps a host name such as `node-1` to the number of the node that has it, if that number is not the one in the
+    /// name.
     private var misnamedHosts: [String: Int] = [:]
     /// When each name was last removed, as RFC 3339. A new node may take that name, and have another role.
     package var removals: [String: String] = [:]

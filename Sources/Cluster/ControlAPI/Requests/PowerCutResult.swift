@@ -26,7 +26,7 @@ package struct PowerCutResult: Equatable, Sendable {
     }
 }
 
-/// The part of the answer to `POST /v1/power/writeback` that says how the nodes use their files.
+/// Describes how the nodes use their files. `POST /v1/power/writeback` includes these members in its response.
 package struct FileUse: Equatable, Sendable {
     /// Whether a node has changed a file since it was ready for the first time.
     package let hasChanges: Bool

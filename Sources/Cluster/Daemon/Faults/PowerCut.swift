@@ -11,7 +11,7 @@ import Supervision
 //     NodeCalls     passes on each call that opens, sizes, renames or synchronises a file; CommandCalls, the syncs of
 //                   hooks and clients
 //     PageCache     decides which files are followed, and when their changes count as being on the disk
-//     WrittenFile   one of these files, with a FileImage of its last sync, and the DurableWrites since
+//     WrittenFile   one followed file: its last synced content (FileImage) and later synchronous writes (DurableWrites)
 //     PowerCut      kills nodes, waits for their last process, and has the PageCache lose their changes
 //
 // docs/reference/power.md describes the model.

@@ -5,8 +5,8 @@ import Supervision
 /// Detects crash loops in nodes that pass their readiness check first. For example, gunicorn opens its port and only
 /// then fails to load the application. Such a node looks ready most of the time, but the mesh is not formed with it.
 ///
-/// A loop ends when a process has run twice as long as the one that crashed. One crash of a node that has been part
-/// of a formed mesh is not yet a loop.
+/// A crash loop ends once the node's new process has run twice as long as the process that crashed. A node that has
+/// been part of a formed mesh has to crash twice in a row before it counts as looping.
 struct CrashLoops {
     /// A new process has to run this much longer still, because starts vary.
     private static let margin: Duration = .milliseconds(500)

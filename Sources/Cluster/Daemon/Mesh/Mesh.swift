@@ -20,7 +20,7 @@ struct Mesh {
     /// How the programs talk to each other, as far as the wire has seen.
     struct Traffic {
         var hasDatagrams = false
-        /// Whether some nodes speak HTTP or connect for single requests, and so dial only when they have a request.
+        /// Whether some nodes connect on demand, as HTTP clients do. A missing link between them is no sign of a fault.
         var isOnDemand = false
     }
 

@@ -5,7 +5,8 @@ import HuntModel
 import HuntSearch
 import HuntStories
 
-/// The last lines of a search: what has held, what was not checked, and the one step that would check most of that.
+/// The summary that ends a search. It names the promise that held, the faults and crash points that were not checked,
+/// and the command or key that would check most of them.
 struct HuntSummary {
     /// The next hunt is meant to take at least the first of these multiples of this one's time, and at most the second.
     private static let growth = 2...10
@@ -72,7 +73,7 @@ struct HuntSummary {
         return words.map(ReadableText.forShell).joined(separator: " ")
     }
 
-    /// The typed options that say what is hunted, and how it has to be copied.
+    /// The options of this hunt that the suggested command has to repeat: those that choose the cluster and its copies.
     private var keptOptions: [String] {
         let options = [
             .directory, .file, Hunt.nodes, Hunt.from, Hunt.clusters, TemporaryMesh.copy, TemporaryMesh.freePorts,

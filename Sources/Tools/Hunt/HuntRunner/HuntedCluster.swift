@@ -52,7 +52,7 @@ final class HuntedCluster {
     private(set) var profile: Profile
     /// How the latest reset has started the nodes.
     private(set) var preparation: Preparation?
-    /// The files that the clients have opened for writing in a life that surveys the files, and when that life began.
+    /// The files that clients have opened for writing, and when the life began. Nil unless this life surveys the files.
     private var filesOfClients: (paths: Set<String>, since: Timestamp)?
     /// The last event before the latest reset.
     private var eventCursor = 0

@@ -56,7 +56,7 @@ package struct Coverage: Sendable {
     private var reboots = 0
     private var cutsWithLosses = 0
     private var hasTornFile = false
-    /// The first few changed files from which power cuts could take nothing, a sentence each.
+    /// A sentence for each changed file that the power cuts could not roll back, up to ``maxSparedFiles``.
     private var sparedFiles: [String] = []
     private var typesAtFaults: Set<String> = []
     private var crashedLives = 0
@@ -186,7 +186,7 @@ package struct Coverage: Sendable {
         return Doubt(
             "the power cuts could not reach all files that have changed (\(sparedFiles.joined(separator: "; ")))",
             advice:
-                "A power cut reaches a file of up to 64 MiB that one node alone writes in its folder, other than node.log. "
+                "Keep each data file in its node's folder, under 64 MiB, with a single writer, and apart from node.log. "
                 + "For a verdict on the other faults, hunt without power"
         )
     }

@@ -44,7 +44,7 @@ package final class WorkloadClient {
     package var enclosureOfCheck: Enclosure?
     /// Takes the syncs of commands; nil unless a power cut may follow.
     package var syncObserver: CommandCalls.SyncObserver?
-    /// Takes the paths that the commands for reads and writes open for writing; nil if nobody asks.
+    /// Called with each path that a client command opens for writing. If this is nil, those calls are not intercepted.
     package var openObserver: ((String) -> Void)?
     package let processes: ClientPool
     private var exchanges: [UInt64: Exchange] = [:]

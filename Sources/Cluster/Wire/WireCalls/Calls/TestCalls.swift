@@ -43,7 +43,7 @@ package final class TestCalls {
     private var former: Client?
     private let signalGuard = newGuard()
     private let releaseGuard: (_ thread: Int32, _ directory: String) -> String?
-    /// Why the test's programs have no guard, by the paths of their executables.
+    /// Maps the path of each unguarded executable of the test to the reason why it has no signal guard.
     private var unguarded: [String?: String] = [:]
     private var latestCall: UInt64?
     /// The first evidence that we have made a call of the test fail.
@@ -143,8 +143,8 @@ package final class TestCalls {
         }
     }
 
-    /// Notes a call of an unguarded program that a signal has ended before we received it. The kernel numbers the calls,
-    /// so that shows as a gap.
+    /// Records a doubt if a signal has interrupted an unguarded program's system call before we received it. The kernel
+    /// numbers the calls consecutively, so a missing number reveals such an interruption.
     private func noteGap(before call: InterceptedCall) {
         guard let latest = exchange(&latestCall, with: call.id), call.id != latest &+ 1, !unguarded.isEmpty,
             case let program = call.executable, let reason = unguarded[program]

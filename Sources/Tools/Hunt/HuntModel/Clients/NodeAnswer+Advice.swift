@@ -41,7 +41,7 @@ extension NodeAnswer {
         // Signs would need care in an expression, and words with digits change. So each phrase is its own expression.
         let phrases = raw.text.split { !($0.isASCII && ($0.isLetter || $0.isNumber)) && $0 != " " }
             .flatMap { $0.split(separator: " ").split { $0.contains(where: \.isNumber) } }.map { $0.prefix(4) }
-            // Of phrases with as many words, the last is more likely a value in JSON than its key.
+            // Prefer the last of several equally long phrases. In JSON, it is more likely to be a value than a key.
             .reversed().sorted(on: \.count, by: >).map { $0.joined(separator: " ") }
         let telling = phrases.first { phrase in
             raw.text[...].has(phrase) && !others.contains { $0.text[...].has(phrase) }

@@ -58,7 +58,7 @@ package struct NodeAnswer: Equatable, Sendable {
     package var lists: [[String]] = []
     /// What the node answered or what went wrong, as one short line.
     package var text: String
-    /// Nil unless hunt.yaml says how to understand the answer, and the node has said something.
+    /// The answer before hunt.yaml's rules were applied. Nil if the node did not answer, or if no such rules exist.
     package var raw: Raw?
     /// False if the node could not be reached, or has not answered in time.
     package var isFromNode = true

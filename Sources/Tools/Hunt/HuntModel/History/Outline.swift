@@ -31,7 +31,8 @@ package struct Outline {
         self.all = all
     }
 
-    /// Returns the steps of a life up to its breach: all of them if they fit, and otherwise an outline.
+    /// Returns the steps that led to a breach. If they need more than `lines` lines, the less important ones are
+    /// summarised.
     package static func sentences(
         of history: History,
         upTo breach: Breach,

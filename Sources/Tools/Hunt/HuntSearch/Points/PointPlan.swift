@@ -11,7 +11,8 @@ struct PointPlan: Sendable {
     private static let shares = (named: 2.0, usual: 0.5, repeating: 0.2)
     /// How far each life in which a point did not come moves its trial back.
     private static let rankOfMiss = 2
-    /// How far the points of ordinary writes move back beside named operations. Random stories hit them by luck, too.
+    /// The rank penalty for the crash points of ordinary writes, if the user has named operations. Those operations
+    /// come first, because random stories already crash nodes during ordinary writes.
     private static let rankOfOrdinaryWrites = 3
 
     private var credit = Duration.zero

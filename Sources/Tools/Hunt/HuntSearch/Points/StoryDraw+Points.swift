@@ -134,7 +134,7 @@ extension StoryDraw {
     private func stretched(_ load: [ClientRequest], beyond point: CrashPoint) -> [ClientRequest] {
         let time = min(loadTime(for: point), Story.times.upperBound)
         guard var first = load.first, first.isBurst else {
-            // The single writes that stand in for a burst are repeated around the point.
+            // Without a burst, the load consists of single writes. Repeat them shortly before a late crash point.
             return load
                 + (point.delay > 2 * lead ? load : []).map { request in
                     var later = request

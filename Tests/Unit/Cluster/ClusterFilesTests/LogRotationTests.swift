@@ -1,6 +1,5 @@
 import Glibc
 import Posix
-import TestSupport
 import Testing
 
 @testable import ClusterFiles
@@ -21,6 +20,12 @@ import Testing
 
     private func rotate(_ path: String, at size: Int64 = 64 << 10, keep: Int = 3) throws {
         try LogRotation(path: path, maxSizeBytes: size, keep: keep).perform()
+        // The lock outlives the rotation if another test has just forked, because the child holds a copy of the
+        // descriptor until its exec. The next rotation would then do nothing.
+        let file = try File.open(path, .reading)
+        let isFree = flock(file.rawValue, LOCK_EX) == 0 && flock(file.rawValue, LOCK_UN) == 0
+        _ = consume file
+        try #require(isFree)
     }
 
     /// Writes so many lines through one descriptor, as a program does, and rotates again and again meanwhile.
@@ -216,14 +221,12 @@ import Testing
             try File.open(path, .appending).writeAll(numbered(0..<50_000))
             let other = try File.open(path, .reading)
             #expect(try other.tryLocking())
-            try rotate(path)
+            try LogRotation(path: path, maxSizeBytes: 64 << 10, keep: 3).perform()
             #expect(try names(beside: path) == ["node.log"])
-            _ = consume other
-            let isRotated = try eventually {
-                try rotate(path)
-                return try names(beside: path).count > 1
-            }
-            #expect(isRotated)
+            let result = flock(other.rawValue, LOCK_UN)
+            try #require(result == 0)
+            try rotate(path)
+            #expect(try names(beside: path).count > 1)
         }
     }
 

@@ -56,6 +56,8 @@ summarise() {
     [[ ! -e $logs/unsteady ]] || cat "$logs/unsteady"
     [[ -e $logs/failed ]] || return 0
     while read -r name; do
+        # `swift test` names a failed expectation when it happens, which may be thousands of lines before its end.
+        grep --after-context 3 'recorded an issue' "$logs/$name.log" || true
         echo "==> $name has failed; the end of $logs/$name.log:"
         tail --lines 60 "$logs/$name.log"
     done <"$logs/failed"

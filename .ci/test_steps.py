@@ -20,6 +20,11 @@ def test_failure_ends_the_run_with_its_output(tmp_path, then):
     assert not (tmp_path / "later").exists()
 
 
+def test_summary_has_an_early_failure_of_a_unit_test(tmp_path):
+    result = run(tmp_path, "step test sh -c 'echo Test early recorded an issue; seq 100; exit 1'")
+    assert "Test early recorded an issue" in result.stdout.partition("in all")[2]
+
+
 def test_summary_has_all_steps_and_the_unsteady_tests(tmp_path):
     result = run(tmp_path, "step first true & step second true; join_steps; echo test_shaky >unsteady")
     assert result.returncode == 0

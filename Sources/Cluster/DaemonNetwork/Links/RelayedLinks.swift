@@ -100,16 +100,16 @@ final class RelayedLinks {
 
     /// Whether some nodes speak HTTP, or count as linked only because of a recent request. An HTTP client keeps idle
     /// connections, but does not dial again until it has a request.
-    var connectsOnDemand: Bool { !httpConnections.isEmpty || !briefLinks.isEmpty }
+    var connectsOnDemand: Bool { !httpConnections.isEmpty || briefLinks.contains { _ in true } }
 
     /// Returns the nodes with which this one connects on demand.
     func onDemandPeers(of node: String) -> Set<String> {
-        let links = (httpConnections.values + briefLinks).filter { $0.from == node || $0.to == node }
+        let links = (Array(httpConnections.values) + briefLinks).filter { $0.from == node || $0.to == node }
         return Set(links.map { $0.from == node ? $0.to : $0.from })
     }
 
-    private var briefLinks: [Ends] {
-        history.lingeringLinks(at: loop.now).filter { !isOpen($0) && !isOpen($0.reversed) }
+    private var briefLinks: some Sequence<Ends> {
+        history.lingeringLinks(at: loop.now).lazy.filter { !self.isOpen($0) && !self.isOpen($0.reversed) }
     }
 
     // MARK: Datagrams

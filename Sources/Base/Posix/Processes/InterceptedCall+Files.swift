@@ -10,7 +10,7 @@ extension InterceptedCall {
         case syncAll
         /// `msync`. The paths are those that the kernel shows, so a file that has lost its name cannot be opened.
         case syncMapped(paths: [String])
-        /// Opens a file for writing. Synchronous writes are on the disk when they return.
+        /// Opens a file for writing. If it is synchronous, each write through it reaches the disk before it returns.
         case open(path: String, isSynchronous: Bool, mayCreate: Bool, truncates: Bool)
         /// Writes to a descriptor, which need not be that of a file.
         case write

@@ -11,7 +11,7 @@ extension WorkerPlan {
         ("directory", "The working directory, relative to cluster.yaml, instead of the node's folder."),
         ("hostname", "The host name with separate hosts, instead of node-N."),
         ("publish", "Ports of this machine that lead to the node, such as \"8004:8000\"."),
-        ("port", "The port of every node, with separate hosts. A role can give each node its own: {{index + 8000}}."),
+        ("port", "The port of every node, with separate hosts. In a role, it may be a formula like {{index + 8000}}."),
         ("ports", "The names of further ports; with separate hosts also a mapping to their numbers."),
         ("tty", "Gives a terminal to a program that otherwise holds back its output."),
         ("stdin", "Programs read what you type in `supervisor attach`."),

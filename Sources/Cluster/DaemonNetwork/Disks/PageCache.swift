@@ -353,6 +353,6 @@ package final class PageCache {
         }
         if file.isTooLarge { return "it has more than \(FileImage.maxBytes >> 20) MiB of data" }
         return file.hasUnseenDurableWrites && file.hasCachedWrites
-            ? "only some of its descriptors are synchronous, and it is unknown which one has made each change" : nil
+            ? "only some of its descriptors are synchronous, and it is unknown which changes went through those" : nil
     }
 }

@@ -77,7 +77,7 @@ extension Invocation {
     /// Checks the operands such as `node-1` that are the number of one node, and the host name of another. The number
     /// counts, as in earlier releases, so the user may have meant the other node.
     ///
-    /// - Parameter deletes: whether the verb deletes the nodes' data. It then refuses, and other verbs only warn.
+    /// - Parameter deletes: whether the verb deletes data. Such an operand is then an error instead of a note.
     package func checkAmbiguousNames(deletes: Bool) throws(Failure) {
         for word in arguments.operands.flatMap({ $0.split(whereSeparator: Self.separators.contains) }).map(String.init)
         {

@@ -17,7 +17,7 @@ struct RequestSection {
         ("path", "The path of the WebSocket."),
         ("port", "A name from worker.ports, instead of the node's first port."),
         ("role", "The role whose nodes take the request; by default that of write."),
-        ("yes", "An expression that a successful answer matches, or the statuses of a successful HTTP write."),
+        ("yes", "An expression that successful answers match. For an HTTP write, it may be a list of statuses."),
         ("no", "An expression, or statuses, for answers after which the request certainly has no effect."),
         ("timeout", "How long to wait for the answer."),
     ]

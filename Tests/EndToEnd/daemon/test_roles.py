@@ -280,7 +280,7 @@ class TestHunt:
         story = example.directory / "a.story"
         story.write_text("nodes 4\n0ms write v1 at peer and wait\n10ms upgrade node-1\n")
         said = example.run("hunt", "again", story, "--times", 1, *typed, timeout=120).stdout
-        assert "node-1 (tracker)" in said and "old tracker localhost" in said
+        assert "tracker has logged: old tracker localhost" in said
 
     def test_a_leave_that_no_life_could_have_is_refused(self, example):
         assert "too few nodes in tracker" in refusal(example, "hunt", "--faults", "leave:tracker", "--seconds", 1)

@@ -62,7 +62,7 @@ def load(page: Tab, url: str, device: tuple[int, int, float] = DESKTOP) -> None:
 def show(found: Path, page: Tab, tmp_path: Path) -> Callable[..., None]:
     """Opens the page with another life in it. Times are milliseconds."""
 
-    def show(promise, text="it is broken", values=(), *, nodes=3, messages=(), logs=(), cited=(), device=DESKTOP, **members):
+    def show(promise, text="it is broken", values=(), *, nodes=3, messages=(), logs=(), cited=(), labels=(), device=DESKTOP, **members):
         breach = {"promise": promise, "text": text, "values": values, "messages": cited}
         history = {"keep": promise, "habits": [], "earlier": ["v0"], "initial": "v0", "healed": None, "breach": breach}
         history |= {"calls": [], "after": [], "faults": [], "crashes": []} | members
@@ -75,6 +75,8 @@ def show(found: Path, page: Tab, tmp_path: Path) -> Callable[..., None]:
             "steps": [*steps, {"time": date(60_000), "text": text}],
             "finding": {"start": date(0), "promise": "a promise", "story": f"nodes {nodes}", "history": history},
         }
+        for node, label in zip(run["status"]["nodes"], labels):
+            node["label"] = label
         file = tmp_path / "other.html"
         file.write_text(RUN.sub(lambda _: json.dumps(run).replace("<", "\\u003c"), found.read_text()))
         load(page, file.as_uri(), device)
@@ -278,6 +280,14 @@ class TestMembersAndVersions:
         calls = [WRITE, call("write", 1, 2, 3, "v2")]
         show("acknowledged", values=["v1"], excused=["v1", "v2"], calls=calls, after=[read(1, "v0", witness=True)])
         assert texts(page, ".told") == ["acknowledged", "acknowledged, need not survive", "got v0, but not v1"]
+
+
+def test_the_sentences_call_a_node_what_its_lane_is_called(show, page: Tab) -> None:
+    roles = {"node-1": "db", "node-2": "web", "node-3": "web"}
+    show("answers", "node-3 (web) and node-1 (db) lack node-3.txt", labels=["db", "web-1", "web-2"], roles=roles)
+    assert texts(page, "#heads b") == ["db", "web-1", "web-2"]
+    assert page.text("h1") == "web-2 and db lack node-3.txt"
+    assert "web-2 and db lack node-3.txt" in texts(page, "#steps li")[-1]
 
 
 def test_a_crash_loop_is_drawn_once(show, page: Tab) -> None:

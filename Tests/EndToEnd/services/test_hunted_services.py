@@ -41,8 +41,10 @@ def test_faults_of_all_nodes_pass_over_a_job(swarm):
 def test_a_finding_has_the_roles_and_the_files_of_the_directory(swarm):
     swarm.write("peer.py", PEER.replace("os.fsync(file.fileno())", "pass"))
     result = again(swarm, "100ms write v1 at peer and wait", "200ms power peer for 10ms")
-    assert "the power of node-3 (peer) and node-4 (peer) fails" in result.stdout, result.stderr
-    assert all("which node-4 (peer) had" in text for text in [result.stdout, swarm.path("hunt/1.html").read_text()])
+    assert "the power of peer-1 and peer-2 fails" in result.stdout, result.stderr
+    assert "which peer-2 had" in result.stdout
+    # The page's script puts the labels in when it is opened.
+    assert all(text in swarm.path("hunt/1.html").read_text() for text in ["which node-4 (peer) had", '"label":"peer-2"'])
     assert sorted(path.name for path in swarm.path("hunt/1.nodes/node-2.directory").iterdir()) == ["node-3.txt", "node-4.txt"]
 
 

@@ -2,7 +2,8 @@
 
 // Space and time: a lane for each node, time to the right, an arrow for each message. There are three canvases.
 // All messages are painted once on the lower one, as the film grows. The middle canvas has the messages with a label,
-// and the upper canvas those that the user has chosen. What lies right of the playhead is known but not shown yet, so it is veiled.
+// and the upper canvas those that the user has chosen. What lies right of the playhead is known but not shown yet, so it
+// is veiled.
 
 const NAMES = 68;                        // the usual room for the names of the lanes
 const RULER = 40;                        // room for times above them, and the playhead's handle

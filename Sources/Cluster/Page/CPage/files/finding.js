@@ -112,10 +112,13 @@ class Finding {
     /** @type {{promise: string, text: string, values: string[], messages?: {cursor: number}[], anomaly?: Anomaly}} */
     this.breach = history.breach;
     const labels = new Map(run.status.nodes.map((/** @type {any} */ node) => [node.name, nodeLabel(node, run.status.nodes)]));
+    /** @type {(text: string) => string} turns the hunt's "node-4 (peer)" into "node-4" if a label will tell the role */
+    const withoutRoles = (text) =>
+      text.replace(/\b(node-\d+) \(([\w-]+)\)/g, (whole, node, role) => (labels.get(node) && history.roles?.[node] === role ? node : whole));
     /** @type {(text: string) => string} replaces each node-N with the user's name for that node */
-    this.labelled = (text) => withLabels(text, (/** @type {string} */ node) => labels.get(node) ?? node);
+    this.labelled = (text) => withLabels(withoutRoles(text), (/** @type {string} */ node) => labels.get(node) ?? node);
     /** @type {string} the breach in words, with the nodes' labels */
-    this.headline = headline ?? this.labelled(this.breach.text);
+    this.headline = this.labelled(headline ?? this.breach.text);
     // An excuse does not cover a value of the breach, such as one that only some members have kept.
     const excused = new Set(this.history.excused?.filter((value) => !this.breach.values.includes(value)));
     /** @type {PastCall[]} */
@@ -158,7 +161,7 @@ class Finding {
     /** @type {NodePhase[][]} in the order of the nodes */
     this.phases = this.nodes.map((node) => phasesOf(node, this));
     this.hasKeys = this.history.lists || new Set(this.calls.map(({ key }) => key)).size > 1;
-    this.steps = this.#linkSteps(run.steps.map((/** @type {any} */ step) => ({ text: step.text, at: moment(step).began })));
+    this.steps = this.#linkSteps(run.steps.map((/** @type {any} */ step) => ({ text: this.labelled(step.text), at: moment(step).began })));
   }
 
   /**

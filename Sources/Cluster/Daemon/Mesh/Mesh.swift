@@ -20,7 +20,8 @@ struct Mesh {
     /// How the programs talk to each other, as far as the wire has seen.
     struct Traffic {
         var hasDatagrams = false
-        /// Whether some nodes connect on demand, as HTTP clients do. A missing link between them is no sign of a fault.
+        /// Whether some nodes open a connection only when they have a request to send, as HTTP clients do. Two such
+        /// nodes are often not connected, although both are healthy.
         var isOnDemand = false
     }
 

@@ -44,7 +44,8 @@ package final class WorkloadClient {
     package var enclosureOfCheck: Enclosure?
     /// Takes the syncs of commands; nil unless a power cut may follow.
     package var syncObserver: CommandCalls.SyncObserver?
-    /// Called with each path that a client command opens for writing. If this is nil, those calls are not intercepted.
+    /// Receives the path of each file that a client command opens for writing. Without an observer, the supervisor does
+    /// not intercept the command's `open` system calls.
     package var openObserver: ((String) -> Void)?
     package let processes: ClientPool
     private var exchanges: [UInt64: Exchange] = [:]

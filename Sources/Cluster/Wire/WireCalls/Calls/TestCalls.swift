@@ -43,7 +43,8 @@ package final class TestCalls {
     private var former: Client?
     private let signalGuard = newGuard()
     private let releaseGuard: (_ thread: Int32, _ directory: String) -> String?
-    /// Maps the path of each unguarded executable of the test to the reason why it has no signal guard.
+    /// The test's programs that need a ``SignalGuard`` but run without one. The key is the path of the executable, or nil
+    /// if that is unknown. The value says why the guard is missing.
     private var unguarded: [String?: String] = [:]
     private var latestCall: UInt64?
     /// The first evidence that we have made a call of the test fail.

@@ -31,8 +31,8 @@ package struct Outline {
         self.all = all
     }
 
-    /// Returns the steps that led to a breach. If they need more than `lines` lines, the less important ones are
-    /// summarised.
+    /// Returns the steps that led to a breach, in at most `lines` sentences. If there are more steps than that, each run
+    /// of less important ones is replaced by a count, such as "… 4 writes".
     package static func sentences(
         of history: History,
         upTo breach: Breach,

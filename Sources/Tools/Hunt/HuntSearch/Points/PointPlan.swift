@@ -11,8 +11,9 @@ struct PointPlan: Sendable {
     private static let shares = (named: 2.0, usual: 0.5, repeating: 0.2)
     /// How far each life in which a point did not come moves its trial back.
     private static let rankOfMiss = 2
-    /// The rank penalty for the crash points of ordinary writes, if the user has named operations. Those operations
-    /// come first, because random stories already crash nodes during ordinary writes.
+    /// How far the crash points of ordinary writes move back in the queue if the user has asked to test an operation,
+    /// such as a command or a join. The plan tries that operation's crash points earlier, because the random stories
+    /// of the search already crash nodes during ordinary writes.
     private static let rankOfOrdinaryWrites = 3
 
     private var credit = Duration.zero

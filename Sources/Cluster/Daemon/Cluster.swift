@@ -62,7 +62,6 @@ final class Cluster {
             layout: parts.layout,
             loopback: parts.network.book.loopback,
             events: parts.events,
-            changes: parts.changes,
             platform: platform,
             mayStart: gate.isOpen,
             allNodes: { [unowned self] in nodes.all },
@@ -89,7 +88,6 @@ final class Cluster {
             gate: gate,
             saver: saver,
             events: parts.events,
-            ledger: parts.changes,
             data: FolderData(layout: parts.layout)
         )
     }
@@ -218,7 +216,6 @@ final class Cluster {
             parts.network.remove(node.settings)
             platform.forget(node)
             faults.forget(node.name)
-            parts.changes.forget(node.number)
             queue.requestSettling()
             saver.changed()
         }
@@ -229,13 +226,12 @@ final class Cluster {
         case .wantsProcess(let id):
             // The last process may have written its data only as it stopped, after the update had looked.
             let obstacle = FolderData(layout: parts.layout).obstacle(toMoving: node, to: node.planned)
-            guard let failure = parts.changes[node.number].failure ?? obstacle else { return gate.admit(node, id) }
-            parts.changes[node.number].failure = nil
+            guard let failure = node.ledger.failure.take() ?? obstacle else { return gate.admit(node, id) }
             node.spawnFailed(id, .permanent(failure))
         case .launched:
             nodes.hasRunNodes = true
             nodes.agenda.launched(node.number)
-            parts.changes.launched(node.number)
+            node.ledger.launched()
             parts.mesh.change { $0.launched(node.name, at: parts.loop.now) }
         case .vacated: update.deliverFiles(to: node)
         case .settingsChanged(let old):

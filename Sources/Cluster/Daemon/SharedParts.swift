@@ -16,7 +16,6 @@ struct SharedParts {
     let mode: Mode
     let waiters: Waiters
     let nodes = NodeRegistry()
-    let changes = ChangeLedger()
     let network: Network
     let mesh: MeshWatch
     let syncs: Syncs

@@ -16,13 +16,13 @@ import Posix
 struct ChangeNews {
     static let option = CommandOption("update", "apply what has changed in cluster.yaml, the template and the program")
 
-    private typealias Group = (nodes: [String], items: [String])
+    private typealias Group = (nodes: [Comparison.Node], items: [String])
 
     let comparison: Comparison
 
     /// - Parameter doubt: what the search for changes could not find out.
     func noChange(doubt: String?) -> String {
-        let adopted = NodeName.text(of: comparison.nodes.filter { !$0.areVariablesKnown }.map(\.name))
+        let adopted = comparison.nodes.filter { !$0.areVariablesKnown }.names
         let variables = "cannot compare the variables of \(adopted), which an earlier daemon has started"
         let doubts = [doubt, adopted.isEmpty ? nil : variables].compactMap(\.self)
         if !comparison.unresolved.isEmpty {
@@ -32,17 +32,12 @@ struct ChangeNews {
         return "found no change" + (doubts.isEmpty ? "" : ", but " + doubts.joined(separator: ", and "))
     }
 
-    private subscript(names: [String]) -> [Comparison.Node] {
-        let wanted = Set(names)
-        return comparison.nodes.filter { wanted.contains($0.name) }
-    }
-
     /// Groups the named nodes by a list of theirs, and leaves out those whose list is empty.
     private func groups(of names: [String]?, by items: (Comparison.Node) -> [String]) -> [Group] {
         let wanted = names.map(Set.init)
         let nodes = comparison.nodes.filter { wanted?.contains($0.name) != false && !items($0).isEmpty }
-        return Dictionary(grouping: nodes, by: items).map { ($1.map(\.name), $0) }
-            .sorted { NodePair.isBefore($0.nodes[0], $1.nodes[0]) }
+        return Dictionary(grouping: nodes, by: items).map { ($1, $0) }
+            .sorted { NodePair.isBefore($0.nodes[0].name, $1.nodes[0].name) }
     }
 
     /// Why `up --update` has restarted these nodes.
@@ -50,14 +45,14 @@ struct ChangeNews {
         // A node that comes after a job stays down if that fails.
         let verb = comparison.nodes.contains(where: \.isJob) ? "restarting" : "restarted"
         return groups(of: names, by: \.changesOfServer).map { nodes, items in
-            "\(verb) \(NodeName.text(of: nodes)): \(ReadableText.few(items)) \(items.count == 1 ? "has" : "have") changed"
+            "\(verb) \(nodes.names): \(ReadableText.few(items)) \(items.count == 1 ? "has" : "have") changed"
         }
     }
 
     /// Which inherited variables these nodes have lost with their start, or got anew.
     func newVariables(of names: [String]) -> [String] {
         groups(of: names, by: \.changedVariables).map { nodes, items in
-            "\(NodeName.text(of: nodes)) now \(nodes.count == 1 ? "has" : "have") the variables of this shell, which \(Self.differences(in: items))"
+            "\(nodes.names) now \(nodes.count == 1 ? "has" : "have") the variables of this shell, which \(Self.differences(in: items))"
         }
     }
 
@@ -65,11 +60,9 @@ struct ChangeNews {
     var otherVariables: [String] {
         groups(of: nil, by: \.variables).map { nodes, items in
             let (keep, their) = nodes.count == 1 ? ("keeps", "its") : ("keep", "their")
-            return
-                "this shell \(Self.differences(in: items)); \(NodeName.text(of: nodes)) \(keep) the variables of \(their) start\n"
-                + Advice.restart(self[nodes], of: comparison.nodes.count, option: "update").offered(
-                    "To pass on those of this shell"
-                )
+            let restart = Advice.restart(nodes, of: comparison.nodes.count, option: "update")
+            return "this shell \(Self.differences(in: items)); \(nodes.names) \(keep) the variables of \(their) start\n"
+                + restart.offered("To pass on those of this shell")
         }
     }
 
@@ -85,9 +78,7 @@ struct ChangeNews {
 
     /// What these nodes have got with their start.
     func renewals(of names: [String]) -> [String] {
-        groups(of: names, by: \.changesOfServer).map {
-            "\(NodeName.text(of: $0)) took over the new \(ReadableText.few($1))"
-        }
+        groups(of: names, by: \.changesOfServer).map { "\($0.names) took over the new \(ReadableText.few($1))" }
     }
 
     /// The same as the end of a sentence that names these nodes.
@@ -103,7 +94,7 @@ struct ChangeNews {
     func keptFiles(of names: [String]?) -> [String] {
         groups(of: names, by: \.kept).map { nodes, items in
             let (keep, folder) = nodes.count == 1 ? ("keeps its", "its folder") : ("keep their", "their folders")
-            return "\(NodeName.text(of: nodes)) \(keep) own \(ReadableText.few(items)), changed in \(folder). "
+            return "\(nodes.names) \(keep) own \(ReadableText.few(items)), changed in \(folder). "
                 + "To give up those changes, delete the copy and any journal of it, then type: supervisor up --update"
         }
     }
@@ -113,13 +104,10 @@ struct ChangeNews {
     var oldLists: [String] {
         let nodes = comparison.nodes.filter { !$0.oldLists.isEmpty }
         if nodes.isEmpty { return [] }
-        return [
-            "\(NodeName.text(of: nodes.map(\.name))) still \(nodes.count == 1 ? "has" : "have") the earlier members in "
-                + ReadableText.few(nodes.flatMap(\.oldLists).distinct)
-                + Advice.restart(nodes, option: "update").offered(
-                    "\nUnless your program finds its members itself, renew the lists with"
-                )
-        ]
+        let lists = ReadableText.few(nodes.flatMap(\.oldLists).distinct)
+        let problem = "\(nodes.names) still \(nodes.count == 1 ? "has" : "have") the earlier members in \(lists)"
+        let purpose = "Unless your program finds its members itself, renew the lists with"
+        return ["\(problem)\n" + Advice.restart(nodes, option: "update").offered(purpose)]
     }
 
     /// Prints ``oldLists`` after a command has added or removed nodes.
@@ -144,11 +132,9 @@ struct ChangeNews {
         }
         return behind.map { nodes, items in
             let (are, them) = nodes.count == 1 ? ("is", "it") : ("are", "them")
-            let advice = Advice.update(
-                outOfDate: self[behind.flatMap(\.nodes)],
-                resuming: nodes.contains(where: paused.contains)
-            )
-            return "\(NodeName.text(of: nodes)) \(are) out of date: \(items.prefix(5).joined(separator: ", "))"
+            let isPaused = nodes.contains { paused.contains($0.name) }
+            let advice = Advice.update(outOfDate: behind.flatMap(\.nodes), resuming: isPaused)
+            return "\(nodes.names) \(are) out of date: \(items.prefix(5).joined(separator: ", "))"
                 + (items.count > 5 ? " and \(items.count - 5) more" : "")
                 + advice.offered(". To restart \(them)")
         }
@@ -157,23 +143,20 @@ struct ChangeNews {
     /// Names the nodes beyond a count, and those whose role is gone. `up` removes none of them.
     func surplus(over count: Int?) -> [String] {
         let roles = Dictionary(grouping: comparison.nodes, by: \.role).sorted { $0.key ?? "" < $1.key ?? "" }
-        return roles.compactMap { role, members in
-            let nodes = members.map(\.name)
-            guard
-                let configured = role == nil
-                    ? comparison.configuredNodes : comparison.roles.first(where: { $0.name == role })?.nodes
-            else {
-                return "\(comparison.file) no longer has the role \(role ?? "") of \(NodeName.text(of: nodes)); "
-                    + Advice.remove(members).offered(
+        return roles.compactMap { role, nodes in
+            let ofRole = comparison.roles.first { $0.name == role }?.nodes
+            guard let configured = role == nil ? comparison.configuredNodes : ofRole else {
+                return "\(comparison.file) no longer has the role \(role ?? "") of \(nodes.names); "
+                    + Advice.remove(nodes).offered(
                         "`up` removes no node\nPut the role back into the file, or remove its \(nodes.count == 1 ? "node" : "nodes")"
                     )
             }
             let wanted = count ?? configured
-            guard nodes.count > wanted, !members[0].isJob, count == nil || roles.count == 1 else { return nil }
+            guard nodes.count > wanted, !nodes[0].isJob, count == nil || roles.count == 1 else { return nil }
             let source = count == nil ? "and \(comparison.file) asks for" : "not"
             return
                 "the \(role.map { "role \($0)" } ?? "cluster") has \(ReadableText.count(nodes.count, "node")), \(source) \(wanted); "
-                + Advice.remove(Array(members.dropFirst(wanted))).offered("`up` removes none\nTo remove the others")
+                + Advice.remove(Array(nodes.dropFirst(wanted))).offered("`up` removes none\nTo remove the others")
         }
     }
 
@@ -188,6 +171,10 @@ struct ChangeNews {
 
 extension ClusterStatus {
     var pausedNodes: [String] { nodes.filter { $0.state == .paused }.map(\.name) }
+}
+
+extension [Comparison.Node] {
+    var names: String { NodeName.text(of: map(\.name)) }
 }
 
 extension Comparison.Node {

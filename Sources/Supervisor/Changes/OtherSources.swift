@@ -16,14 +16,14 @@ struct OtherSources {
         guard let start = comparison.nodes.compactMap(\.guessedSince).min() else { return (notesOnPatterns, nil) }
         let (project, record) = (ProjectSources(around: layout.directory), SourceRecord(layout))
         var doubt = record.exists ? nil : "cannot tell this time whether a source was deleted"
-        if !project.isComplete {
+        if project.tree.isCut {
             doubt = "\(project.root) is too large to be searched; name the nodes' files under `sources`"
         }
         do {
             let changes = try record.update(to: project, findingChangesAfter: Int64(start)).filter { path, time in
                 let isBuilt =
                     comparison.build != nil && time >= buildStart.milliseconds && !NameHint(path).isHandWritten
-                return project.tracked.contains(path) || !isBuilt && !comparison.written.contains(path)
+                return project.tracks(path) || !isBuilt && !comparison.written.contains(path)
             }
             let outputs = ReadableText.few(comparison.outputs.filter { changes[$0] != nil }.map(layout.name))
             if !outputs.isEmpty {
@@ -56,7 +56,7 @@ struct OtherSources {
         let names = others.keys.map { ReadableText.harmless(layout.name(of: $0)) }.sorted()
         let (have, them) = names.count == 1 ? ("has", "it") : ("have", "them")
         return [
-            "\(ReadableText.few(names)) \(have) changed; the supervisor cannot tell whether \(NodeName.text(of: nodes.map(\.name))) "
+            "\(ReadableText.few(names)) \(have) changed; the supervisor cannot tell whether \(nodes.names) "
                 + "\(nodes.count == 1 ? "uses" : "use") \(them)\n"
                 + "List the nodes' files under `sources` in \(comparison.file)" + advice.joined()
         ]
@@ -67,10 +67,9 @@ struct OtherSources {
         if comparison.problem != nil { return [] }
         return comparison.sources.flatMap { texts in
             let patterns = SourcePatterns(texts, in: layout.directory)
-            var tree = SourceTree()
-            tree.add(patterns)
-            if tree.isFull {
-                return ["`sources` names over \(ProjectSources.maxFiles) files; changes of the others are not noticed"]
+            let tree = SourceTree(patterns)
+            if tree.isCut {
+                return ["`sources` names over \(SourceTree.maxFiles) files; changes of the others are not noticed"]
             }
             return patterns.unmatched(among: tree.files.keys).map {
                 "\"\(ReadableText.harmless($0))\" in `sources` matches no file; paths begin at \(layout.directory)"

@@ -2,6 +2,7 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import CommandKit
+import ControlAPI
 import Posix
 
 /// Notices when files change from which the nodes are made.
@@ -9,17 +10,6 @@ import Posix
 /// Events of the kernel only make it look sooner. Each look watches the folders anew, and compares the files themselves, so
 /// a folder may be deleted and made again, and a file system may send no events.
 final class SourceWatch {
-    struct Scope: Equatable {
-        var file: String
-        var templates: [String]
-        /// Whether to watch all of the project's sources.
-        var hasProject: Bool
-        /// The values of the key `sources`.
-        var patterns: [[String]]
-        /// The files of the programs, as the daemon knows them.
-        var inputs: [String] = []
-    }
-
     private static let maxSourceBytes = 16 << 20
     /// The watch waits this long for further changes, because editors and git write several files in a row.
     private static let pause: Duration = .milliseconds(20)
@@ -29,13 +19,14 @@ final class SourceWatch {
 
     private let layout: Layout
     private let watch: FileWatch
-    private(set) var scope: Scope
-    private(set) var sources = SourceTree()
+    /// Names the files to watch.
+    private var scope: Comparison
+    private var sources = SourceTree()
     /// When to look although ``descriptor`` is not readable.
     private(set) var nextLook = Instant.origin
     private var lastLook = Instant.origin
 
-    init(_ layout: Layout, _ scope: Scope) throws(Failure) {
+    init(_ layout: Layout, _ scope: Comparison) throws(Failure) {
         self.layout = layout
         self.scope = scope
         watch = try reporting(FileWatch())
@@ -45,12 +36,26 @@ final class SourceWatch {
     var descriptor: Int32 { watch.rawValue }
 
     /// Watches other files. Those of a program count as changed at first: the user may have saved one since the daemon's look.
-    func follow(_ new: Scope) throws(Failure) {
+    func follow(_ new: Comparison) throws(Failure) {
         let old = exchange(&scope, with: new)
-        if old.hasProject != new.hasProject || old.patterns != new.patterns || old.file != new.file {
+        // While a file is wrong, the daemon names no programs.
+        if new.problem != nil { scope.paths = old.paths }
+        if old.guessesSources != new.guessesSources || old.sources != new.sources || old.file != new.file {
             sources = try look()
         }
-        if old != new { nextLook = .origin }
+        if old.paths != scope.paths || old.templates != new.templates { nextLook = .origin }
+    }
+
+    /// Names the watched folders, so that the user can tell when one is not among them.
+    var summary: String {
+        let directory = layout.directory
+        let root = scope.guessesSources ? ProjectSources.root(around: directory) : nil
+        let templates = scope.templates.map(layout.path).filter(sources.folders.contains)
+        let named = scope.sources.flatMap { SourcePatterns($0, in: directory).bases }
+        let paths = ([layout.path(of: scope.file)] + templates + named).map(File.normalised).distinct
+        let others = paths.filter { root.map($0.isWithin) != true }.map { $0 == directory ? $0 : layout.name(of: $0) }
+        return ReadableText.list([root].compactMap(\.self) + others)
+            + (sources.isCut ? " (only in part; name fewer files under `sources`)" : "")
     }
 
     /// Returns what has changed since the last call.
@@ -93,10 +98,10 @@ final class SourceWatch {
         for name in scope.templates {
             tree.addTemplate(at: layout.path(of: name), isNode: ClusterPlan.isOriginal(name), below: directory)
         }
-        if scope.hasProject { tree.add(ProjectSources(around: directory)) }
-        for patterns in scope.patterns { tree.add(SourcePatterns(patterns, in: directory)) }
+        if scope.guessesSources { tree.merge(ProjectSources(around: directory).tree) }
+        for patterns in scope.sources { tree.merge(SourceTree(SourcePatterns(patterns, in: directory))) }
         // A file of a program that is not among the sources, as in an ignored `dist`, comes from a build.
-        for path in scope.inputs where tree.files[path] == nil {
+        for path in scope.paths where tree.files[path] == nil {
             tree.add(path, below: directory)
             tree.evidence[path] = .madeByBuild
         }

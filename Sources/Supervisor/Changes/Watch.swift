@@ -16,28 +16,20 @@ final class Watch {
     private var usesOwnShell = true
     /// What has changed during the latest build, until the daemon has said which of it is the program.
     private var duringBuild: WatchState.Changes?
-    /// What was said at the last save, and need not be said again.
-    private var standingNotes: [String] = []
+    /// What was said by `up` or at the last save, and need not be said again.
+    var standingNotes: [String] = []
 
     /// - Parameter plan: nil if cluster.yaml has an error, or uses a variable that this shell lacks.
     init(_ layout: Layout, _ plan: ClusterPlan?, _ console: Console, _ interruption: SignalWatch) throws(Failure) {
         self.layout = layout
         self.console = console
         self.interruption = interruption
-        let plan = plan ?? ClusterPlan()
         state = WatchState(layout, written: ProcessFiles(of: CurrentProcess.pid).written)
-        sources = try SourceWatch(
-            layout,
-            SourceWatch.Scope(
-                file: layout.file ?? "cluster.yaml",
-                templates: plan.templates,
-                hasProject: plan.guessesSources,
-                patterns: plan.allRoles.compactMap(\.sources).distinct
-            )
-        )
+        sources = try SourceWatch(layout, Comparison(plan ?? ClusterPlan(), in: layout))
     }
 
     var descriptor: Int32 { sources.descriptor }
+    var summary: String { sources.summary }
 
     /// When to call ``applyChanges(with:)`` although ``descriptor`` is not readable.
     var nextLook: Instant { duringBuild == nil ? sources.nextLook : .origin }
@@ -45,33 +37,8 @@ final class Watch {
     /// Takes the files to watch from the daemon.
     func follow(_ comparison: Comparison) throws(Failure) {
         state.compared(comparison)
-        var scope = SourceWatch.Scope(
-            file: comparison.file,
-            templates: comparison.templates,
-            hasProject: comparison.guessesSources,
-            patterns: comparison.sources
-        )
-        // While a file is wrong, the daemon names no programs.
-        scope.inputs = comparison.problem == nil ? comparison.paths : sources.scope.inputs
-        try sources.follow(scope)
+        try sources.follow(comparison)
     }
-
-    /// Names the watched folders, so that the user can tell when one is not among them.
-    var summary: String {
-        let (scope, directory) = (sources.scope, layout.directory)
-        let root = scope.hasProject ? ProjectSources.root(around: directory) : nil
-        let templates = scope.templates.map(layout.path).filter { sources.sources.folders.contains($0) }
-        let paths =
-            [layout.path(of: scope.file)] + templates
-            + scope.patterns.flatMap { SourcePatterns($0, in: directory).bases }
-        let others = paths.map(File.normalised).filter { root.map($0.isWithin) != true }
-        let names = [root].compactMap(\.self) + others.distinct.map { $0 == directory ? $0 : layout.name(of: $0) }
-        return ReadableText.list(names)
-            + (sources.sources.isFull ? " (only in part; name fewer files under `sources`)" : "")
-    }
-
-    /// Notes what `up` has said already.
-    func hasSaid(_ notes: [String]) { standingNotes = notes }
 
     // MARK: Builds
 

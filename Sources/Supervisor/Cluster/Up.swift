@@ -211,7 +211,7 @@ enum Up {
             let hasCount = count != nil || (try? FileInfo(at: client.layout.path(of: after.file))) != nil
             for note in notes + remarks + standing + (hasCount ? news.surplus(over: count) : []) { console.note(note) }
             try watch?.follow(after)
-            watch?.hasSaid(standing)
+            watch?.standingNotes = standing
         }
         for note in DotEnv.notes(about: names, in: client.layout) { console.note(note) }
         defer { if before != nil, !updatesOnce, !names.isEmpty { ChangeNews.reportOldLists(client, console) } }

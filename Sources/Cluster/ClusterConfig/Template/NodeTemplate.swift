@@ -18,6 +18,8 @@ package struct NodeTemplate: Equatable, Sendable {
     package static let settingsFile = ".env"
 
     private let files: [TemplateFile]
+    /// The paths of the files in every node's folder.
+    package let outputPaths: Set<String>
 
     /// - Throws: if two files would get the same name in the node's folder, if a path leads out of it, or if the supervisor
     ///   writes to that path itself.
@@ -33,10 +35,8 @@ package struct NodeTemplate: Equatable, Sendable {
                 throw TemplateError(file: file.path, message: message)
             }
         }
+        outputPaths = Set(origins.keys)
     }
-
-    /// The paths of the files in every node's folder, sorted.
-    package var outputPaths: [String] { files.map(\.outputPath).sorted() }
 
     /// Returns the files of one node's folder, and sets `PORT` in its `.env` to the node's port.
     ///

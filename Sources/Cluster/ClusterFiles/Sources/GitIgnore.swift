@@ -3,37 +3,32 @@ import Glibc
 import Posix
 
 /// The patterns of the `.gitignore` files that hold in a folder (gitignore(5)). They serve where git cannot be asked.
-package struct GitIgnore {
+struct GitIgnore {
     private static let limitInBytes = 1 << 20
 
     private struct Pattern {
-        /// The folder of its file, with a slash at the end.
-        let base: String
-        let glob: String
+        /// The folder of its file. Nil if it has no slash before its end, and so describes a name at any depth.
+        let base: String?
+        let parts: [Substring]
         let isNegated: Bool
         let needsFolder: Bool
-        /// Whether it has a slash before its end, and so describes a path instead of a name.
-        let isAnchored: Bool
     }
 
     private var patterns: [Pattern] = []
 
     init() {}
 
-    /// Reads the patterns that come from above a folder: those of the user, and of the repository that it lies in.
-    package init(above folder: String) {
-        let chain = File.ancestry(of: folder)
-        let top = chain.firstIndex { (try? FileInfo(at: "\($0)/.git")) != nil } ?? 0
+    /// Reads the patterns that hold in a whole project: those of the user, and the private ones of its repository.
+    init(ofProject root: String) {
         let environment = CurrentProcess.environment()
         if let settings = environment["XDG_CONFIG_HOME"] ?? environment["HOME"].map({ "\($0)/.config" }) {
-            read("\(settings)/git/ignore", for: chain[top])
+            read("\(settings)/git/ignore", for: root)
         }
-        read("\(chain[top])/.git/info/exclude", for: chain[top])
-        for above in chain[...top].dropFirst().reversed() { enter(above) }
+        read("\(root)/.git/info/exclude", for: root)
     }
 
     /// Adds the patterns of a folder's own file.
-    package mutating func enter(_ folder: String) { read("\(folder)/.gitignore", for: folder) }
+    mutating func enter(_ folder: String) { read("\(folder)/.gitignore", for: folder) }
 
     private mutating func read(_ file: String, for folder: String) {
         // Git, too, goes on without a file that it cannot read.
@@ -43,26 +38,18 @@ package struct GitIgnore {
             while line.last == " ", !line.hasSuffix("\\ ") { line.removeLast() }
             let (isNegated, needsFolder) = (line.first == "!", line.last == "/")
             line = line.dropFirst(isNegated ? 1 : 0).dropLast(needsFolder ? 1 : 0)
-            patterns.append(
-                Pattern(
-                    base: folder == "/" ? "/" : folder + "/",
-                    glob: String(line.drop { $0 == "/" }),
-                    isNegated: isNegated,
-                    needsFolder: needsFolder,
-                    isAnchored: line.contains("/")
-                )
-            )
+            let (base, parts) = (line.contains("/") ? folder : nil, line.split(separator: "/"))
+            patterns.append(Pattern(base: base, parts: parts, isNegated: isNegated, needsFolder: needsFolder))
         }
     }
 
     /// Whether git ignores a path, given that it does not ignore the folders above.
-    package func ignores(_ path: String, isFolder: Bool) -> Bool {
-        let name = File.split(path).name
+    func ignores(_ path: String, isFolder: Bool) -> Bool {
+        if patterns.isEmpty { return false }
+        let name = [File.split(path).name[...]]
         let last = patterns.last { pattern in
-            guard isFolder || !pattern.needsFolder else { return false }
-            guard pattern.isAnchored else { return fnmatch(pattern.glob, name, 0) == 0 }
-            let parts = path.dropFirst(pattern.base.count).split(separator: "/")
-            return Self.matches(pattern.glob.split(separator: "/")[...], parts[...])
+            let parts = pattern.base.map { path.dropFirst($0.count).split(separator: "/") } ?? name
+            return (isFolder || !pattern.needsFolder) && Self.matches(pattern.parts[...], parts[...])
         }
         return last?.isNegated == false
     }

@@ -6,35 +6,20 @@ enum GitListing {
     /// The files of nodes and of package managers are no sources, and searching them would take most of the time.
     private static let arguments: [String] =
         [
-            "-c", "core.fsmonitor=false", "ls-files", "-z", "-t", "--stage", "--others", "--exclude-standard",
+            "-c", "core.fsmonitor=false", "ls-files", "-z", "-t", "--cached", "--others", "--exclude-standard",
             "--exclude=node-[1-9]/", "--exclude=node-[1-9][0-9]/", "--exclude=node-[1-9][0-9][0-9]/",
         ] + (["node-1000", Layout.failedRunsName] + NameHint.packageFolders).map { "--exclude=\($0)/" }
     /// Git sets these for its hooks, and they would lead to the wrong repository.
     private static let placeVariables: Set<String> = ["GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE"]
     private static let limitInBytes = 64 << 20
 
-    struct Entry {
-        let path: String
-        let isTracked: Bool
-        /// Whether it is a submodule or another repository, whose files are not listed.
-        let isRepository: Bool
-        /// Git tells that only of tracked files.
-        let mayBeLink: Bool
-    }
-
-    /// Returns nil if git is not installed, refuses the repository, or has not answered by the deadline.
-    static func entries(in top: String, until deadline: Instant) -> [Entry]? {
+    /// Returns the files of a repository, and the folders of the repositories in it. Returns nil if git is not
+    /// installed, refuses the repository, or has not answered by the deadline.
+    static func entries(in top: String, until deadline: Instant) -> [(path: String, isTracked: Bool)]? {
         (try? output(in: top, until: deadline))?.split(separator: 0).map { line in
-            // A line is `? PATH`, or `TAG MODE OBJECT STAGE<tab>PATH` for a tracked file.
-            let isTracked = line.first != UInt8(ascii: "?")
-            let name = isTracked ? line.drop { $0 != UInt8(ascii: "\t") }.dropFirst() : line.dropFirst(2)
-            let isFolder = name.last == UInt8(ascii: "/")
-            return Entry(
-                path: Directory.path(of: String(decoding: name.dropLast(isFolder ? 1 : 0), as: UTF8.self), in: top),
-                isTracked: isTracked,
-                isRepository: isFolder || isTracked && line.dropFirst(2).starts(with: "160000".utf8),
-                mayBeLink: !isTracked || line.dropFirst(2).starts(with: "120000".utf8)
-            )
+            // A line is `TAG PATH`. The tag of an untracked file is `?`, and the path of a repository may end in a slash.
+            let name = line.dropFirst(2).dropLast(line.last == UInt8(ascii: "/") ? 1 : 0)
+            return (Directory.path(of: String(decoding: name, as: UTF8.self), in: top), line.first != UInt8(ascii: "?"))
         }
     }
 

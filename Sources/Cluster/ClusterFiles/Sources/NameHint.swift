@@ -27,8 +27,6 @@ package enum NameHint: Sendable {
     )
     /// The folders that package managers and interpreters fill.
     package static let packageFolders: [String] = ["node_modules", "site-packages", "dist-packages", "__pycache__"]
-    /// The folders that often have other people's code or a compiler's output, but may also be the user's.
-    package static let doubtfulFolders: [String] = ["vendor", "target", "venv"]
 
     package init(_ path: String) {
         let name = File.split(path).name
@@ -59,6 +57,11 @@ package enum NameHint: Sendable {
     package static func isIgnoredByJobs(_ path: String) -> Bool { path.hasSuffix(".json") }
 
     package static func isLog(_ path: String) -> Bool { path.hasSuffix(".log") }
+
+    /// Whether a folder often has other people's code or a compiler's output. It may also be the user's.
+    package static func mayBeForeign(folder name: String) -> Bool {
+        packageFolders.contains(name) || ["vendor", "target", "venv"].contains(name)
+    }
 
     /// Whether a path leads into one of the ``packageFolders``.
     package static func isInPackage(_ path: String) -> Bool {

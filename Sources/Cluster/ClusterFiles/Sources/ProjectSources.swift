@@ -15,15 +15,9 @@ import Posix
 /// Lists the project's source files: all files that git tracks, plus the untracked ones that are neither ignored by git
 /// nor classified as data by ``FileKind``.
 package struct ProjectSources {
-    package static let maxFiles = 50_000
-    package static let timeout: Duration = .seconds(5)
-
     package let root: String
-    /// A tracked file may be missing on the disk.
-    package private(set) var paths: [String] = []
-    package private(set) var tracked: Set<String> = []
-    /// False if the project has too many files, or listing them took too long.
-    package private(set) var isComplete = true
+    /// A tracked file that is missing on the disk has only its evidence.
+    package private(set) var tree = SourceTree()
     private let deadline: Instant
     private var linkedFolders: [String] = []
 
@@ -31,66 +25,62 @@ package struct ProjectSources {
     package static func root(around directory: String) -> String {
         // A repository in the home folder holds the user's settings, and is not this project.
         let home = CurrentProcess.environment()["HOME"]
-        return File.ancestry(of: directory)
-            .prefix { $0 != home }.first(where: isRepository) ?? directory
+        return File.ancestry(of: directory).prefix { $0 != home }.first(where: isRepository) ?? directory
     }
 
-    package init(around directory: String, within timeout: Duration = timeout) {
+    package init(around directory: String, within timeout: Duration = .seconds(5)) {
         root = Self.root(around: directory)
         deadline = MonotonicClock.now() + timeout
         list(root)
         // The repository may ignore the cluster's directory as a whole.
-        if root != directory, !paths.contains(where: { $0.isBelow(directory) }) { walk(directory, GitIgnore()) }
+        let isIgnored = root != directory && !tree.files.keys.contains { $0.isBelow(directory) }
+        if isIgnored { walk(directory, GitIgnore()) }
     }
+
+    package func tracks(_ path: String) -> Bool { tree.evidence[path] == .tracked }
 
     private static func isRepository(_ folder: String) -> Bool { (try? FileInfo(at: "\(folder)/.git")) != nil }
 
+    private func isSearched(_ folder: String) -> Bool {
+        !File.split(folder).name.hasPrefix(".") && SourceTree.mayHoldSources(folder)
+    }
+
     private mutating func list(_ top: String) {
         guard Self.isRepository(top), let entries = GitListing.entries(in: top, until: deadline) else {
-            return walk(top, GitIgnore(above: top))
+            return walk(top, GitIgnore(ofProject: top))
         }
-        tracked.reserveCapacity(min(entries.count, Self.maxFiles))
         // Git lists the untracked files first, and they must not crowd out the others.
-        for entry in entries.reversed() where isComplete {
-            if entry.isRepository { list(entry.path) } else { add(entry.path, isTracked: entry.isTracked) }
-            if entry.mayBeLink { follow(entry.path) }
+        for (path, isTracked) in entries.reversed() where !tree.isCut {
+            let info = try? FileInfo(at: path)
+            if info?.kind == .folder { list(path) } else { add(path, info, isTracked: isTracked) }
         }
-    }
-
-    private mutating func add(_ path: String, isTracked: Bool) {
-        // During a merge, git lists a file once for each of its versions.
-        let isWanted = isTracked ? tracked.insert(path).inserted : FileKind(path) != .data
-        if isWanted { paths.append(path) }
-        if paths.count >= Self.maxFiles { isComplete = false }
-    }
-
-    /// Adds the files behind a link that leads out of the project. Any other link is one file, as for git.
-    private mutating func follow(_ link: String) {
-        let name = File.split(link).name
-        guard (try? Directory.linkTarget(link)) != nil, !name.hasPrefix("."), SourceTree.mayHoldSources(link),
-            let target = try? Directory.canonicalPath(link),
-            !([root] + linkedFolders).contains(where: { $0.isWithin(target) || target.isWithin($0) })
-        else { return }
-        linkedFolders.append(target)
-        walk(link, GitIgnore())
     }
 
     private mutating func walk(_ folder: String, _ inherited: GitIgnore) {
-        if MonotonicClock.now() > deadline { isComplete = false }
+        if MonotonicClock.now() > deadline { tree.wasAbandoned = true }
         // No node can use what cannot be read.
-        guard isComplete, let names = try? Directory.list(folder), folder == root || !SourceTree.isCache(names) else {
-            return
-        }
+        guard let names = try? Directory.list(folder), folder == root || !SourceTree.isCache(names) else { return }
         var ignore = inherited
         if names.contains(".gitignore") { ignore.enter(folder) }
-        for name in names where isComplete {
+        for name in names where !tree.isCut {
             let path = Directory.path(of: name, in: folder)
-            guard let kind = try? FileInfo(at: path).kind, !ignore.ignores(path, isFolder: kind == .folder) else {
+            guard let info = try? FileInfo(at: path), !ignore.ignores(path, isFolder: info.kind == .folder) else {
                 continue
             }
-            if kind == .regular || kind == .symbolicLink { add(path, isTracked: false) }
-            if kind == .symbolicLink { follow(path) }
-            if kind == .folder, !name.hasPrefix("."), SourceTree.mayHoldSources(path) { walk(path, ignore) }
+            if info.kind == .regular || info.kind == .symbolicLink { add(path, info, isTracked: false) }
+            if info.kind == .folder, isSearched(path) { walk(path, ignore) }
         }
+    }
+
+    /// Adds a file. A link is one file, as for git; if it leads out of the project, the files behind it count too.
+    private mutating func add(_ path: String, _ own: FileInfo?, isTracked: Bool) {
+        let target = own?.kind == .symbolicLink ? try? FileInfo(at: path, followingLinks: true) : own
+        if isTracked || FileKind(path) != .data { tree.add(path, target?.kind == .regular ? target : own, below: root) }
+        if isTracked { tree.evidence[path] = .tracked }
+        guard target?.kind == .folder, isSearched(path), let real = try? Directory.canonicalPath(path),
+            !([root] + linkedFolders).contains(where: { $0.isWithin(real) || real.isWithin($0) })
+        else { return }
+        linkedFolders.append(real)
+        walk(path, GitIgnore())
     }
 }

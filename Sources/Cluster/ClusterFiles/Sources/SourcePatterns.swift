@@ -61,8 +61,7 @@ package struct SourcePatterns {
 
     /// Returns the patterns that were meant to include files, and match none of these.
     package func unmatched(among files: some Collection<String>) -> [String] {
-        patterns.filter { pattern in !pattern.isExclusion && !files.contains { pattern.matches($0, below: "/") } }.map(
-            \.text
-        )
+        let inclusions = patterns.filter { !$0.isExclusion }
+        return inclusions.filter { pattern in !files.contains { pattern.matches($0, below: "/") } }.map(\.text)
     }
 }

@@ -3,6 +3,7 @@ import Posix
 
 /// The files that a user edits, as they are at one moment. What cannot be read is left out.
 package struct SourceTree {
+    package static let maxFiles = 50_000
     private static let maxDepth = 32
 
     package private(set) var files: [String: FileInfo] = [:]
@@ -10,12 +11,28 @@ package struct SourceTree {
     package private(set) var folders: Set<String> = []
     /// What the listing has shown about the files.
     package var evidence: [String: FileEvidence] = [:]
-    private var isProjectCut = false
+    /// Whether a listing was given up before its end.
+    var wasAbandoned = false
 
     package init() {}
 
-    /// Whether files were left out, because there are too many.
-    package var isFull: Bool { isProjectCut || files.count >= ProjectSources.maxFiles }
+    /// Lists the files that the key `sources` names.
+    package init(_ patterns: SourcePatterns) {
+        for base in patterns.bases {
+            if (try? FileInfo(at: base, followingLinks: true))?.kind == .folder {
+                walk(base) { path, info in
+                    info.kind == .folder
+                        ? !patterns.rulesOut(path, foundIn: base) : patterns.includes(path, foundIn: base) == true
+                }
+            } else if patterns.includes(base, foundIn: File.split(base).folder) == true {
+                add(base, below: base)
+            }
+        }
+        evidence = files.mapValues { _ in .declared }
+    }
+
+    /// Whether files were left out, because there are too many or the listing took too long.
+    package var isCut: Bool { wasAbandoned || files.count >= Self.maxFiles }
 
     /// Whether a folder with these entries is a compiler's cache or a virtual environment.
     static func isCache(_ names: [String]) -> Bool { names.contains("CACHEDIR.TAG") || names.contains("pyvenv.cfg") }
@@ -32,9 +49,8 @@ package struct SourceTree {
 
     /// Returns the paths that are new, changed or gone since an earlier moment.
     package func changes(since earlier: SourceTree) -> Set<String> {
-        Set(files.filter { earlier.files[$0.key] != $0.value }.keys).union(
-            earlier.files.keys.filter { files[$0] == nil }
-        )
+        let gone = earlier.files.keys.filter { files[$0] == nil }
+        return Set(gone + files.filter { earlier.files[$0] != $1 }.keys)
     }
 
     /// Whether any of these files differs on the disk from what it was at this moment.
@@ -46,12 +62,12 @@ package struct SourceTree {
     ///
     /// - Parameter directory: the top folder to watch. A build may replace any folder between it and the path.
     package mutating func add(_ path: String, below directory: String) {
-        files[path] = try? FileInfo(at: path, followingLinks: true)
-        addFolders(from: files[path]?.kind == .folder ? path : File.split(path).folder, upTo: directory)
+        add(path, try? FileInfo(at: path, followingLinks: true), below: directory)
     }
 
-    private mutating func addFolders(from lowest: String, upTo directory: String) {
-        var folder = lowest
+    mutating func add(_ path: String, _ info: FileInfo?, below directory: String) {
+        files[path] = info
+        var folder = info?.kind == .folder ? path : File.split(path).folder
         while folders.insert(folder).inserted, folder.isBelow(directory) { folder = File.split(folder).folder }
     }
 
@@ -66,32 +82,11 @@ package struct SourceTree {
         }
     }
 
-    package mutating func add(_ project: ProjectSources) {
-        files.reserveCapacity(project.paths.count)
-        for path in project.paths {
-            let info = try? FileInfo(at: path, followingLinks: true)
-            files[path] = info?.kind == .regular ? info : try? FileInfo(at: path)
-            addFolders(from: File.split(path).folder, upTo: project.root)
-        }
-        for path in project.tracked { evidence[path, default: []].insert(.tracked) }
-        isProjectCut = !project.isComplete
-    }
-
-    package mutating func add(_ patterns: SourcePatterns) {
-        var named = SourceTree()
-        for base in patterns.bases {
-            if (try? FileInfo(at: base, followingLinks: true))?.kind == .folder {
-                named.walk(base) { path, info in
-                    info.kind == .folder
-                        ? !patterns.rulesOut(path, foundIn: base) : patterns.includes(path, foundIn: base) == true
-                }
-            } else if patterns.includes(base, foundIn: File.split(base).folder) == true {
-                named.add(base, below: base)
-            }
-        }
-        files = named.files.merging(files) { new, _ in new }
-        folders.formUnion(named.folders)
-        for path in named.files.keys { evidence[path, default: []].insert(.declared) }
+    package mutating func merge(_ other: SourceTree) {
+        files.merge(other.files) { _, new in new }
+        folders.formUnion(other.folders)
+        evidence.merge(other.evidence) { $0.union($1) }
+        wasAbandoned = wasAbandoned || other.wasAbandoned
     }
 
     /// Follows symbolic links, except those that lead back to a folder above.
@@ -101,7 +96,7 @@ package struct SourceTree {
             above.isEmpty || !Self.isCache(names)
         else { return }
         folders.insert(folder)
-        for name in names where !isFull && NameHint(name) != .litter {
+        for name in names where !isCut && NameHint(name) != .litter {
             let path = Directory.path(of: name, in: folder)
             guard let info = try? FileInfo(at: path, followingLinks: true), isWanted(path, info) else { continue }
             if info.kind == .folder, Self.mayHoldSources(path) { walk(path, above: above + [real], isWanted: isWanted) }

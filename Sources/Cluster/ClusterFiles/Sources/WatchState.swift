@@ -178,7 +178,3 @@ package struct WatchState {
         )
     }
 }
-
-extension Comparison {
-    package var templates: [String] { roles.isEmpty ? [template] : Set(roles.map(\.template)).sorted() }
-}

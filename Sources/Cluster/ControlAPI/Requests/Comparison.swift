@@ -29,13 +29,13 @@ package struct Comparison: Equatable, Sendable {
         package var isJob = false
         package var keepsData = false
         /// What has changed since the node was started.
-        package var outOfDate: [String]
+        package var outOfDate: [String] = []
         /// What its latest requested start has brought up to date.
-        package var changed: [String]
+        package var changed: [String] = []
         /// The files of the template that it does not get, because its copies were changed.
-        package var kept: [String]
+        package var kept: [String] = []
         /// The keys, and the files in its folder, whose lists were made before nodes were added or removed.
-        package var oldLists: [String]
+        package var oldLists: [String] = []
         /// The inherited variables that a restart with `--update` would take away or change.
         package var variables: [String] = []
         /// Those that its latest requested start has taken away or changed.
@@ -45,20 +45,8 @@ package struct Comparison: Equatable, Sendable {
         /// When its process started, in milliseconds since 1970, if it may depend on files that ``Comparison/paths`` lacks.
         package var guessedSince: Int?
 
-        package init(
-            name: String,
-            role: String? = nil,
-            outOfDate: [String],
-            changed: [String],
-            kept: [String],
-            oldLists: [String] = []
-        ) {
+        package init(name: String) {
             self.name = name
-            self.role = role
-            self.outOfDate = outOfDate
-            self.changed = changed
-            self.kept = kept
-            self.oldLists = oldLists
         }
     }
 
@@ -131,14 +119,12 @@ package struct Comparison: Equatable, Sendable {
             Role(name: try role.string("name"), nodes: try role.integer("nodes"), template: try role.string("template"))
         }
         nodes = try fields.objects("nodes").map { node throws(DocumentError) in
-            var compared = Node(
-                name: try node.string("name"),
-                role: try node.optional("role", node.string),
-                outOfDate: try node.strings("out_of_date"),
-                changed: try node.strings("changed"),
-                kept: try node.strings("kept"),
-                oldLists: try node.optional("old_lists", node.strings) ?? []
-            )
+            var compared = Node(name: try node.string("name"))
+            compared.role = try node.optional("role", node.string)
+            compared.outOfDate = try node.strings("out_of_date")
+            compared.changed = try node.strings("changed")
+            compared.kept = try node.strings("kept")
+            compared.oldLists = try node.optional("old_lists", node.strings) ?? []
             compared.variables = try node.optional("variables", node.strings) ?? []
             compared.changedVariables = try node.optional("changed_variables", node.strings) ?? []
             compared.areVariablesKnown = try node.optional("variables_known", node.bool) ?? true

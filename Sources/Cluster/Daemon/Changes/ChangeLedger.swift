@@ -1,5 +1,5 @@
-/// Records for each node which changes it lacks, and which it has got. Nodes are named by their numbers.
-final class ChangeLedger {
+/// Records which changes a node lacks, and which it has got.
+struct ChangeLedger {
     /// What the latest requested start has done about changes.
     struct Renewal {
         /// The keys, programs and files that it has brought up to date.
@@ -19,28 +19,17 @@ final class ChangeLedger {
         let expected: [String]
     }
 
-    struct Entry {
-        /// What has changed since the node's start, according to the latest comparison.
-        var outOfDate: [String] = []
-        var renewal = Renewal()
-        var mapped = MappedFiles()
-        var delivery: Delivery?
-        /// Why the delivery has failed. The node must not start with half of it.
-        var failure: String?
+    /// What has changed since the node's start, according to the latest comparison.
+    var outOfDate: [String] = []
+    var renewal = Renewal()
+    var mapped = MappedFiles()
+    var delivery: Delivery?
+    /// Why the delivery has failed. The node must not start with half of it.
+    var failure: String?
+
+    /// Drops what was known of the node's earlier process.
+    mutating func launched() {
+        outOfDate = []
+        mapped.forgetProcesses()
     }
-
-    private var entries: [Int: Entry] = [:]
-
-    subscript(node: Int) -> Entry {
-        get { entries[node] ?? Entry() }
-        set { entries[node] = newValue }
-    }
-
-    /// Drops what was known of a node's earlier process.
-    func launched(_ node: Int) {
-        entries[node]?.outOfDate = []
-        entries[node]?.mapped.forgetProcesses()
-    }
-
-    func forget(_ node: Int) { entries[node] = nil }
 }

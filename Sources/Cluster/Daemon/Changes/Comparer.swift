@@ -25,6 +25,8 @@ struct Drift {
     /// The inherited variables that a restart would change. The program may not read them, so they cause none.
     var variables: [String] = []
 
+    var stored: StoredNode { StoredNode(settings: wanted, folder: node.folder) }
+
     /// Lists the changes for a message. After a change of port, it omits the files that are filled from the roster.
     var reasons: [String] {
         let edited = files.edited.filter { $0.roster == nil || !keys.contains("port") }.map(\.path)
@@ -38,7 +40,6 @@ final class Comparer {
     private let applied: AppliedConfiguration
     private let layout: Layout
     private let nodes: NodeRegistry
-    private let ledger: ChangeLedger
     private let store: any NodeStore
     private let platform: any Platform
     private let isCopy: Bool
@@ -50,7 +51,6 @@ final class Comparer {
         applied = parts.applied
         layout = parts.layout
         nodes = parts.nodes
-        ledger = parts.changes
         isCopy = parts.copy != nil
         hasLives = parts.hasLives
         self.store = store
@@ -97,20 +97,12 @@ final class Comparer {
             !numbers.contains($0.number) && $0.wanted(by: latest).leavesPorts(of: $0.planned)
         }
         if left.isEmpty { return }
-        let paused = left.contains { $0.state == .paused } ? "supervisor resume all; " : ""
-        throw APIError(
-            .conflict,
-            "\(file) has other ports for \(NodeName.text(of: left.map(\.name))), and all nodes have to move together\n"
-                + "Move them with: \(paused)supervisor up --update"
-        )
+        let problem = "\(file) has other ports for \(NodeName.text(of: left.map(\.name)))"
+        let advice = Advice.update(outOfDate: [], resuming: left.contains { $0.state == .paused })
+        throw APIError(.conflict, advice.offered("\(problem), and all nodes have to move together\nMove them with"))
     }
 
     // MARK: Comparing
-
-    /// Finds the files that these nodes have mapped. That takes too long for every status.
-    func observe(_ some: [Node]) {
-        for node in some { platform.observe(&ledger[node.number].mapped, of: node) }
-    }
 
     /// Compares nodes with a configuration, and with the template as it was last read.
     ///
@@ -135,9 +127,8 @@ final class Comparer {
         return try some.map { node throws(APIError) in
             var drift = Drift(node: node, wanted: node.wanted(by: latest))
             guard latest.plan.describes(drift.wanted) else { return drift }
-            let stored = StoredNode(settings: drift.wanted, folder: node.folder)
             drift.files = try store.changedFiles(
-                of: stored,
+                of: drift.stored,
                 among: members(by: latest),
                 in: latest.plan,
                 inDetail: inDetail
@@ -147,9 +138,8 @@ final class Comparer {
                 drift.keys = try withAPIError(.configuration, layout.configFile) {
                     let new = try drift.wanted.filled(among: members(by: latest))
                     let old = try start.settings.filled(among: members(by: start.configuration))
-                    return (new.isJob ? latest.renames.undone(in: new, towards: old) : new).keys(
-                        needingRestartAfter: old
-                    )
+                    let comparable = new.isJob ? latest.renames.undone(in: new, towards: old) : new
+                    return comparable.keys(needingRestartAfter: old)
                 }
             }
             compareInputs(of: &drift, with: start, in: latest)
@@ -159,7 +149,7 @@ final class Comparer {
     }
 
     private func compareInputs(of drift: inout Drift, with start: Node.Start, in latest: Configuration) {
-        let (wanted, mapped) = (drift.wanted, ledger[drift.node.number].mapped)
+        let (wanted, mapped) = (drift.wanted, drift.node.ledger.mapped)
         var now = platform.inputs(of: wanted, environment: latest.environment)
         var before = wanted.isJob ? drift.node.inputsOfLastRun(asOf: wanted, now, latest.renames) : start.inputs
         for (name, input) in now.all where name != .dotEnv && input.mayBeData {
@@ -176,11 +166,10 @@ final class Comparer {
         let named = Set(now.all.values.compactMap(\.path))
         drift.paths = Array(named.union(now.watched)) + (followsMappings ? mapped.paths : [])
         drift.unresolved = Array(now.unresolved)
-        drift.variables = NodeEnvironment(inherited: drift.node.environment).names(
-            differingIn: latest.environment,
-            for: (try? wanted.withVariablesOfFiles(in: layout, inheriting: latest.environment)) ?? wanted
-        )
-        .filter { now.all[.variable($0)] == nil && before?[.variable($0)] == nil }
+        let complete = (try? wanted.withVariablesOfFiles(in: layout, inheriting: latest.environment)) ?? wanted
+        let inherited = NodeEnvironment(inherited: drift.node.environment)
+        drift.variables = inherited.names(differingIn: latest.environment, for: complete)
+            .filter { now.all[.variable($0)] == nil && before?[.variable($0)] == nil }
         drift.missing = now.all.filter { name, input in
             input.state == .missing && (name.text == wanted.worker.command.first || before?[name]?.exists == true)
         }.keys.map(\.text).sorted()
@@ -215,7 +204,7 @@ final class Comparer {
             try check(latest, for: nodes.all)
             try data.check(latest, for: nodes.all, among: nodes.all)
             // A build may follow and write the same libraries again, so their present content has to be known.
-            if isExact, withNodes || latest.plan.hooks.build != nil { observe(nodes.all) }
+            if isExact, withNodes || latest.plan.hooks.build != nil { platform.observe(nodes.all) }
             if withNodes {
                 try store.reloadTemplates(of: latest.plan, for: .sources)
                 drifts = try compare(nodes.all, with: latest, inDetail: withLists)
@@ -223,19 +212,9 @@ final class Comparer {
         } catch {
             problem = error.message
         }
-        let hooks = latest.plan.hooks
-        var comparison = Comparison(
-            file: file,
-            configuredNodes: latest.plan.nodes,
-            template: latest.plan.template,
-            build: hooks.build,
-            buildSeconds: hooks.buildTimeout.seconds
-        )
-        comparison.roles = latest.plan.roles.map { .init(name: $0.name ?? "", nodes: $0.nodes, template: $0.template) }
+        var comparison = Comparison(latest.plan, in: layout)
         comparison.problem = problem
-        comparison.sources = latest.plan.allRoles.compactMap(\.sources).distinct
-        comparison.guessesSources = latest.plan.guessesSources
-        comparison.written = Set(nodes.all.flatMap { ledger[$0.number].mapped.written }).sorted()
+        comparison.written = Set(nodes.all.flatMap { $0.ledger.mapped.written }).sorted()
         comparison.settings = unappliedKeys(of: latest)
         comparison.paths = Set(drifts.flatMap(\.paths)).sorted()
         comparison.outputs = Set(drifts.flatMap(\.outputs)).subtracting(comparison.paths).sorted()
@@ -252,33 +231,30 @@ final class Comparer {
             lacking.inputs = []
             if node.planned == drift.wanted { lacking.keys = [] }
         }
-        if let delivery = ledger[node.number].delivery {
+        if let delivery = node.ledger.delivery {
             lacking.files.edited.removeAll { delivery.isComplete || $0.roster != nil }
             lacking.files.incidental = []
             if delivery.isComplete { lacking.files.deleted = [] }
         }
-        let reasons = lacking.reasons
-        ledger[node.number].outOfDate = reasons
-        var compared = Comparison.Node(
-            name: node.name,
-            role: drift.wanted.role?.name,
-            outOfDate: reasons,
-            changed: ledger[node.number].renewal.reasons,
-            kept: drift.files.kept,
-            oldLists: withLists && !node.isJob && !node.planned.traits.discoversPeers
-                ? keysWithOldLists(of: node) + lacking.files.rendered.incidental.map(\.path) : []
-        )
+        node.ledger.outOfDate = lacking.reasons
+        var compared = Comparison.Node(name: node.name)
+        compared.role = drift.wanted.role?.name
+        compared.outOfDate = node.ledger.outOfDate
+        compared.changed = node.ledger.renewal.reasons
+        compared.kept = drift.files.kept
+        if withLists, !node.isJob, !node.planned.traits.discoversPeers {
+            compared.oldLists = keysWithOldLists(of: node) + lacking.files.rendered.incidental.map(\.path)
+        }
         compared.isJob = node.planned.isJob
         compared.keepsData = node.keepsData
-        compared.changedVariables = ledger[node.number].renewal.variables
+        compared.changedVariables = node.ledger.renewal.variables
         guard keepsProcess(node) || node.state == .failed || node.hasFinished, !node.planned.traits.comesWithSupervisor
         else { return compared }
         compared.variables = node.isJob ? [] : drift.variables
         compared.areVariablesKnown = !node.hasProcess || node.started?.isOfEarlierDaemon == false
         if drift.wanted.sources == nil, !drift.wanted.runsOnRequest {
-            compared.guessedSince = (node.started?.time ?? (node.isDone ? node.history.exitedAt : nil)).map {
-                Int($0.milliseconds)
-            }
+            let since = node.started?.time ?? (node.isDone ? node.history.exitedAt : nil)
+            compared.guessedSince = since.map { Int($0.milliseconds) }
         }
         return compared
     }

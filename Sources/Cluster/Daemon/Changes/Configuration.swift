@@ -6,7 +6,7 @@ import ClusterConfig
 //     Comparer        reads the files again, and finds each node's Drift: keys of cluster.yaml, ProgramInputs (in Programs/)
 //                     and FileChanges (in Store/)
 //     Update          gives nodes the new settings and files; the Reconciler decides which of them restart
-//     ChangeLedger    keeps the results of both, for the status
+//     ChangeLedger    keeps the results of both in each node, for the status
 
 /// cluster.yaml as one command has read it, and the variables of that command, which the nodes inherit.
 final class Configuration {

@@ -16,7 +16,6 @@ struct Update {
     let gate: StartGate
     let saver: StateSaver
     let events: EventLog
-    let ledger: ChangeLedger
     let data: FolderData
 
     /// Prepares a `start` or a `restart`. Without `--update`, the nodes keep their settings.
@@ -26,13 +25,11 @@ struct Update {
         try comparer.check(latest, for: chosen)
         try data.check(latest, for: chosen, among: nodes.all)
         try store.reloadTemplates(of: latest.plan, for: .edits)
-        comparer.observe(chosen)
+        platform.observe(chosen)
         let own = try comparer.compare(chosen, with: latest)
         // `restart all` may send a request for each node, and only the first has to look at the others.
-        let others = try comparer.compare(
-            latest === applied.current ? [] : nodes.all.filter { node in !chosen.contains { $0 === node } },
-            with: latest
-        )
+        let rest = latest === applied.current ? [] : nodes.all.filter { node in !chosen.contains { $0 === node } }
+        let others = try comparer.compare(rest, with: latest)
         try requirePrograms(of: own)
         var changes = Changes(existing: own.map(\.wanted), all: nodes.all.map { $0.wanted(by: latest) })
         changes.replace(own.map { ($0.node.settings, $0.wanted) })
@@ -47,10 +44,7 @@ struct Update {
             do throws(APIError) {
                 try store.reloadTemplate(node.planned.template, for: .edits)
                 let drift = Drift(node: node, wanted: node.planned)
-                try deliver(
-                    try withAllFiles([drift], among: nodes.planned, in: node.configuration.plan),
-                    isRequested: false
-                )
+                try deliver([drift], among: nodes.planned, in: node.configuration.plan, isRequested: false)
             } catch {
                 if applied.current.plan.original != nil { throw error }
                 // A node that keeps its files starts without the template.
@@ -61,16 +55,12 @@ struct Update {
 
     /// Throws if a program is gone, as in the middle of a clean build. The old processes are better than none.
     func requirePrograms(of drifts: [Drift]) throws(APIError) {
-        guard let drift = drifts.first(where: { !$0.missing.isEmpty }) else { return }
-        throw APIError(
-            .configuration,
-            "the command needs \(drift.missing[0]), which is not there; nothing was restarted. "
-                + (drift.keys.contains("command")
-                    ? "Make it, or correct the command"
-                    : Advice.restart(drifts.filter { !$0.missing.isEmpty }.map(\.node), of: nodes.all.count).offered(
-                        "If it is not needed"
-                    ))
-        )
+        let lacking = drifts.filter { !$0.missing.isEmpty }
+        guard let first = lacking.first else { return }
+        let problem = "the command needs \(first.missing[0]), which is not there; nothing was restarted"
+        let restart = Advice.restart(lacking.map(\.node), of: nodes.all.count).offered("If it is not needed")
+        let advice = first.keys.contains("command") ? "Make it, or correct the command" : restart
+        throw APIError(.configuration, "\(problem). \(advice)")
     }
 
     /// Gives nodes that are about to start the settings of a configuration, and their files.
@@ -80,7 +70,7 @@ struct Update {
         if drifts.isEmpty { return }
         let members = nodes.all.map { $0.wanted(by: latest) }
         let described = drifts.filter { latest.plan.describes($0.wanted) }
-        try deliver(try withAllFiles(described, among: members, in: latest.plan), isRequested: isRequested)
+        try deliver(described, among: members, in: latest.plan, isRequested: isRequested)
         gate.awaitMoves(of: drifts.filter { $0.wanted.leavesPorts(of: $0.node.settings) }.map(\.node))
         for drift in drifts { drift.node.plan(drift.wanted, from: latest) }
         saver.changed()
@@ -97,34 +87,26 @@ struct Update {
 
     // MARK: Files
 
-    /// Adds the files that are no reason for a restart, such as lists that have to name new members.
-    private func withAllFiles(_ drifts: [Drift], among members: @autoclosure () -> [NodeSettings], in plan: ClusterPlan)
-        throws(APIError) -> [Drift]
-    {
-        var drifts = drifts
-        for (index, drift) in drifts.enumerated() {
-            let stored = StoredNode(settings: drift.wanted, folder: drift.node.folder)
-            drifts[index].files = try store.changedFiles(of: stored, among: members(), in: plan, inDetail: true)
-        }
-        return drifts
-    }
-
     /// Copies the template's changes into the folders of stopped nodes. For a running node it only records a pending
     /// delivery, which ``deliverFiles(to:)`` carries out after the node's processes have exited.
-    private func deliver(_ drifts: [Drift], isRequested: Bool) throws(APIError) {
+    private func deliver(_ drifts: [Drift], among members: [NodeSettings], in plan: ClusterPlan, isRequested: Bool)
+        throws(APIError)
+    {
         // Two kinds of node get the template's changes even without --update. Clones of the user's node-1 must run the
         // same code as node-1. A job that ran with old files would be out of date at once, and run a second time.
         let takesAll = isRequested || applied.current.plan.original != nil
         let haveMoved = drifts.contains { $0.wanted.leavesPorts(of: $0.node.settings) }
         for var drift in drifts {
+            // A delivery includes the files that are no reason for a restart, such as lists of the present members.
+            drift.files = try store.changedFiles(of: drift.stored, among: members, in: plan, inDetail: true)
             let (node, differing) = (drift.node, drift.files.paths)
-            let isComplete = takesAll || node.isJob || ledger[node.number].delivery?.isComplete == true
+            let isComplete = takesAll || node.isJob || node.ledger.delivery?.isComplete == true
             let takesAny = isComplete || haveMoved || drift.files.hasOtherPort
             if !isComplete { drift.files = takesAny ? drift.files.rendered : FileChanges() }
             if !node.hasProcesses {
                 try install(drift.files, in: node)
             } else if takesAny {
-                ledger[node.number].delivery = .init(isComplete: isComplete, expected: drift.files.paths)
+                node.ledger.delivery = .init(isComplete: isComplete, expected: drift.files.paths)
             }
             noteRenewal(drift, leavingOut: differing.filter { !drift.files.paths.contains($0) })
         }
@@ -132,8 +114,7 @@ struct Update {
 
     /// Compares the folder of a node whose processes have just ended, and installs the files that it is waiting for.
     func deliverFiles(to node: Node) {
-        guard let delivery = ledger[node.number].delivery else { return }
-        ledger[node.number].delivery = nil
+        guard let delivery = node.ledger.delivery.take() else { return }
         store.forgetComparison(of: node.stored)
         do throws(APIError) {
             let files = try store.changedFiles(
@@ -145,56 +126,43 @@ struct Update {
             try install(delivery.isComplete ? files : files.rendered, in: node)
             let written = files.kept.filter(delivery.expected.contains)
             warn(node, keeps: written, "changed in its folder while it stopped")
-            ledger[node.number].renewal.updated.removeAll(where: written.contains)
-            ledger[node.number].renewal.reasons.removeAll(where: written.contains)
+            node.ledger.renewal.updated.removeAll(where: written.contains)
+            node.ledger.renewal.reasons.removeAll(where: written.contains)
         } catch {
             node.warn(error.message, advice: "Remove the cause, then type: supervisor up --update")
-            if node.isWanted { ledger[node.number].failure = error.message }
+            if node.isWanted { node.ledger.failure = error.message }
         }
     }
 
     private func install(_ files: FileChanges, in node: Node) throws(APIError) {
         try store.install(files, in: node.stored)
-        warn(node, keeps: files.spared, Self.reasonToSpare)
+        warn(node, keeps: files.spared, "gone from the template, but changed or in use in the node")
         warn(node, keeps: files.keptWithOldPeers, "changed in its folder, so without the present peers")
     }
 
     private func noteRenewal(_ drift: Drift, leavingOut outdated: [String]) {
         let (node, files) = (drift.node, drift.files)
-        var renewal = ledger[node.number].renewal
-        renewal.reasons +=
+        node.ledger.renewal.reasons +=
             drift.reasons + files.incidental.filter { $0.kind == .regular && $0.roster == nil }.map(\.path)
-        renewal.updated += files.written.filter { $0.kind == .regular }.map(\.path)
-        renewal.outdated = outdated
-        renewal.variables = drift.variables
-        ledger[node.number].renewal = renewal
-        ledger[node.number].outOfDate = []
-        if renewal.reasons.isEmpty { return }
+        node.ledger.renewal.updated += files.written.filter { $0.kind == .regular }.map(\.path)
+        node.ledger.renewal.outdated = outdated
+        node.ledger.renewal.variables = drift.variables
+        node.ledger.outOfDate = []
+        let reasons = ReadableText.few(node.ledger.renewal.reasons)
+        if reasons.isEmpty { return }
         // The advice on the last crash is about what is being replaced.
         node.explainExit(nil)
-        events.record(
-            .nodeState,
-            node: node.name,
-            message: "\(node.name): gets the new \(ReadableText.few(renewal.reasons))"
-        )
+        events.record(.nodeState, node: node.name, message: "\(node.name): gets the new \(reasons)")
     }
 
     /// Says once which files stay in nodes that are not restarted, although they have left the template.
     func spareFiles(of drifts: [Drift]) throws(APIError) {
-        for drift in drifts where !drift.files.spared.isEmpty {
-            try store.install(FileChanges(spared: drift.files.spared), in: drift.node.stored)
-            warn(drift.node, keeps: drift.files.spared, Self.reasonToSpare)
-        }
+        for drift in drifts { try install(FileChanges(spared: drift.files.spared), in: drift.node) }
     }
-
-    private static let reasonToSpare = "gone from the template, but changed or in use in the node"
 
     private func warn(_ node: Node, keeps paths: [String], _ reason: String) {
         if paths.isEmpty { return }
-        events.record(
-            .warning,
-            node: node.name,
-            message: "\(node.name) keeps its own \(ReadableText.few(paths)): \(reason)"
-        )
+        let message = "\(node.name) keeps its own \(ReadableText.few(paths)): \(reason)"
+        events.record(.warning, node: node.name, message: message)
     }
 }

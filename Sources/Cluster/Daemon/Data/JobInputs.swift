@@ -7,8 +7,8 @@ extension ProgramInputs {
     /// Returns the inputs whose change runs a job again: its sources, and the values of its variables.
     ///
     /// - Parameter job: its settings, with the variables of `env_file`.
-    func narrowed(toJob job: NodeSettings, _ inherited: [String: String], in layout: Layout, _ facts: FileFacts) -> Self
-    {
+    func narrowed(toJob job: NodeSettings, _ inherited: [String: String], _ facts: FileFacts) -> Self {
+        let layout = facts.layout
         var narrow = self
         let variableFiles = job.worker.environmentFiles.map(layout.path).map(File.normalised)
         let ofCommand = ScriptWords(command: job.worker.command).variables.map(InputName.variable)
@@ -21,7 +21,7 @@ extension ProgramInputs {
             if job.sources != nil { return input.evidence.contains(.declared) }
             // Ignore interpreters and other installed tools, because a new version of one gives the job no new work.
             let isFromSearchPath = !name.text.contains("/") && !layout.isInNodeFolder(path)
-            return !isFromSearchPath && !facts.isTool(path, besides: layout.directory) && input.kind != .unknown
+            return !isFromSearchPath && !facts.isTool(path) && input.kind != .unknown
                 && !NameHint.isIgnoredByJobs(path)
         }
         // The program may read a `.env` itself, in which only the values count too.

@@ -53,10 +53,9 @@ extension Node {
         }
         status.restarts = lifecycle.restarts
         status.lastExit = lastExit
-        let changes = services.changes[number]
-        status.updated = changes.renewal.updated
-        status.outdated = changes.renewal.outdated
-        status.outOfDate = changes.outOfDate
+        status.updated = ledger.renewal.updated
+        status.outdated = ledger.renewal.outdated
+        status.outOfDate = ledger.outOfDate
         if let remark = spawner.hangWatch?.remark(after: status.reason) {
             status.isSlowToStart = state == .starting && status.reason == nil
             status.reason = remark

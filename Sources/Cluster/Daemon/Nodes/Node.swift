@@ -37,7 +37,6 @@ final class Node {
         let layout: Layout
         let loopback: Loopback
         let events: EventLog
-        let changes: ChangeLedger
         unowned let platform: any Platform
         /// False if the daemon only stops nodes. Its configuration is then not worth recording.
         let mayStart: Bool
@@ -103,6 +102,8 @@ final class Node {
     private(set) var keepsFolder = false
     /// Whether the node has the mark of `keep_data`; see ``DataMarks``.
     private(set) var isMarked: Bool
+    /// Kept by the ``Comparer`` and by ``Update``.
+    var ledger = ChangeLedger()
 
     init(
         _ settings: NodeSettings,
@@ -196,6 +197,7 @@ final class Node {
         let past = LifecycleRecord(lastSpawn: lifecycle.record.lastSpawn)
         lifecycle = NodeLifecycle(policy: options.policy(of: settings), record: past)
         history = ExitHistory()
+        ledger = ChangeLedger()
         hasRun = false
         isDone = false
         membership = .new

@@ -25,8 +25,9 @@ protocol Platform: AnyObject {
     func check(_ program: NodeProgram, in node: NodeSettings) throws(APIError)
     /// Returns what a process with these settings would be made of now.
     func inputs(of node: NodeSettings, environment: [String: String]) -> ProgramInputs
-    /// Adds the files that the node's processes have mapped or are writing, and compares the mapped ones with the disk.
-    func observe(_ files: inout MappedFiles, of node: Node)
+    /// Notes in each node's ledger which files its processes have mapped or are writing, and which of those have
+    /// changed. That takes too long for every status.
+    func observe(_ nodes: [Node])
     /// Takes the settings of the cluster as a whole from a new plan.
     func follow(_ plan: ClusterPlan)
     /// Kills the hooks of an earlier daemon, and the processes of nodes that have lost their folders.

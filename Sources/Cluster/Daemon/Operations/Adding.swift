@@ -166,7 +166,7 @@ final class Adding {
         let founders = additions.create.map(\.settings).filter {
             $0.role.map { nodes.members(ofRole: $0.name).isEmpty } == true
         }
-        if updates { comparer.observe(compared) }
+        if updates { update.platform.observe(compared) }
         let drifts = try comparer.compare(compared, with: latest, joinedBy: founders)
         if updates { try update.requirePrograms(of: drifts) }
         // An edited job runs again even without --update, because the starting nodes may need its migration.
@@ -235,7 +235,7 @@ final class Adding {
         let (changes, latest) = (decision.changes, decision.configuration)
         let renewed =
             decision.drifts?.filter { changes.starts($0.node.number) || !$0.reasons.isEmpty && !$0.node.isDone } ?? []
-        for node in starting + renewed.map(\.node) { update.ledger[node.number].renewal = .init() }
+        for node in starting + renewed.map(\.node) { node.ledger.renewal = .init() }
         guard let drifts = decision.drifts else { return try update.keepSettings(of: starting) }
         let others = drifts.filter { !changes.starts($0.node.number) }
         if updates { try update.spareFiles(of: others.filter(\.reasons.isEmpty)) }
@@ -262,7 +262,7 @@ final class Adding {
             try store.create(changes, by: configuration.plan) { folders throws(SystemCallError) in
                 for (stored, added) in folders {
                     let node = nodes.add(stored, from: configuration)
-                    update.ledger[node.number].renewal = .init(reasons: added, updated: added)
+                    node.ledger.renewal = .init(reasons: added, updated: added)
                     if node.isJob, changes.jobs[node.number] == nil { node.assumeDone() }
                     new.append(node)
                 }

@@ -34,7 +34,7 @@ struct NodeRequests {
     ) throws(APIError) {
         if operation == .start || operation == .restart {
             hooks.retry()
-            for node in chosen { update.ledger[node.number].renewal = .init() }
+            for node in chosen { node.ledger.renewal = .init() }
             // `start` does nothing to a running program.
             let spawning = chosen.filter { operation == .restart || !$0.hasProcess }
             try update.prepareStart(of: spawning, isRequested: updates, shell: shell)

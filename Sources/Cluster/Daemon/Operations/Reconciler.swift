@@ -80,10 +80,10 @@ struct Reconciler {
         var actions: [Int: NodeStep.Action] = [:]
         for number in changes.start + new.map(\.number) { actions[number] = .start }
         for number in changes.restart { actions[number] = .restart }
-        let existing = nodes.map { NodeStep.Subject($0.earlier, next: $0.settings, $0.activity) }
+        let existing = nodes.map { NodeStep.Subject(present: $0.earlier, next: $0.settings, activity: $0.activity) }
         changes.steps = NodeStep.plan(
             actions,
-            among: existing + new.map { .init($0, next: $0, .idle) },
+            among: existing + new.map { .init(present: $0, next: $0, activity: .idle) },
             sparingJobs: true
         )
         return changes

@@ -161,7 +161,6 @@ struct Reset: Operation {
         for node in nodes {
             platform.forgetLog(of: node)
             try store.renew(node.stored, among: all)
-            parts.changes.forget(node.number)
             node.forgetPast(continuingWith: parts.nodes.options)
             parts.network.disk(of: node.name)?.reset()
         }

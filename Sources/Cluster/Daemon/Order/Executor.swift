@@ -19,10 +19,13 @@ final class Executor {
 
     func plan(_ action: NodeStep.Action, for chosen: [Node]) -> [NodeStep] {
         let actions = Dictionary(uniqueKeysWithValues: chosen.map { ($0.number, action) })
-        let subjects = (chosen.count == 1 ? chosen : nodes.all).map { node in
-            var subject = NodeStep.Subject(node.settings, next: node.planned, nodes.activity(of: node))
-            subject.isReturning = node.returnDeadline != nil
-            return subject
+        let subjects = (chosen.count == 1 ? chosen : nodes.all).map {
+            NodeStep.Subject(
+                present: $0.settings,
+                next: $0.planned,
+                activity: nodes.activity(of: $0),
+                isReturning: $0.returnDeadline != nil
+            )
         }
         return NodeStep.plan(actions, among: subjects)
     }

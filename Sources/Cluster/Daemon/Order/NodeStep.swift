@@ -42,16 +42,14 @@ extension NodeStep {
             case restarting
         }
 
-        let number: Int
-        let role: String?
+        /// The settings of its present process, and those of its next one. A request may rename its role.
+        let present: NodeSettings
+        let next: NodeSettings
         let activity: Activity
-        /// The roles that its present process comes after, and those that its next one will.
-        let prerequisites: (present: Set<String>, next: Set<String>)
         /// Whether an earlier request has restarted it, and it is not ready yet.
         var isReturning = false
-        var isJob = false
-        /// The role of its present process, if the request renames that.
-        var earlierRole: String?
+
+        var number: Int { next.number }
     }
 
     /// Returns the steps of a request, with the earlier roles first. Nodes stop before the roles that they come after, and
@@ -62,31 +60,31 @@ extension NodeStep {
     ///     an earlier request is still stopping.
     ///   - sparingJobs: whether running jobs finish first. Only a request that names its nodes cuts one short.
     static func plan(_ requested: [Int: Action], among nodes: [Subject], sparingJobs: Bool = false) -> [NodeStep] {
-        let jobs = Set(nodes.filter { $0.isJob && $0.activity != .idle }.map(\.number))
+        let jobs = Set(nodes.filter { $0.present.isJob && $0.activity != .idle }.map(\.number))
         var actions = requested
         var users: [String: Set<Int>] = [:]
         var members: [String: Set<Int>] = [:]
         var startingMembers: [String: Set<Int>] = [:]
         for node in nodes {
             if node.activity == .restarting, actions[node.number] == nil { actions[node.number] = .start }
-            for role in node.prerequisites.present where node.activity != .idle {
+            for role in node.present.prerequisites where node.activity != .idle {
                 users[role, default: []].insert(node.number)
             }
-            guard let role = node.role else { continue }
+            guard let role = node.next.role?.name else { continue }
             members[role, default: []].insert(node.number)
             let action = actions[node.number]
             if action == .restart || action == .start && node.activity != .running
-                || node.isJob && node.activity == .running
+                || node.present.isJob && node.activity == .running
             {
                 startingMembers[role, default: []].insert(node.number)
             }
         }
-        return nodes.sorted(on: \.prerequisites.next.count).compactMap { node in
+        return nodes.sorted(on: \.next.prerequisites.count).compactMap { node in
             guard let action = actions[node.number] else { return nil }
             var step = NodeStep(node: node.number, action: action)
             if node.activity == .running, action == .start { return step }
             // A store in the middle of a restart has to come back for its users, so its stop waits too.
-            if let role = node.earlierRole ?? node.role,
+            if let role = (node.present.role ?? node.next.role)?.name,
                 node.activity == .running || node.isReturning && !action.startsProcess
             {
                 step.awaitedExits = users[role] ?? []
@@ -94,27 +92,13 @@ extension NodeStep {
             if sparingJobs, action == .restart {
                 step.awaitedJobs = jobs.intersection(step.awaitedExits + [node.number])
             }
-            for earlier in node.prerequisites.present where node.activity == .running {
+            for earlier in node.present.prerequisites where node.activity == .running {
                 step.awaitedReturns.formUnion(members[earlier] ?? [])
             }
-            for role in node.prerequisites.next where action.startsProcess {
+            for role in node.next.prerequisites where action.startsProcess {
                 step.awaitedStarts.formUnion(startingMembers[role] ?? [])
             }
             return requested[node.number] == nil && step.awaitedStarts.isEmpty ? nil : step
         }
-    }
-}
-
-extension NodeStep.Subject {
-    /// - Parameter next: the settings of the node's next process.
-    init(_ present: NodeSettings, next: NodeSettings, _ activity: Activity) {
-        self.init(
-            number: next.number,
-            role: next.role?.name,
-            activity: activity,
-            prerequisites: (present.prerequisites, next.prerequisites),
-            isJob: present.isJob,
-            earlierRole: present.role?.name
-        )
     }
 }

@@ -30,7 +30,7 @@ final class LinuxPlatform: Platform {
     {
         layout = parts.layout
         applied = parts.applied
-        scan = parts.copy == nil ? ProgramScan(layout, templates, parts.loop, original: parts.plan.original) : nil
+        scan = parts.copy == nil ? ProgramScan(layout, templates, parts.loop) : nil
         launcher = Launcher(parts, templates)
         census = ProcessCensus(layout, parts.nodes)
         drivers = try Drivers(parts, transport)
@@ -87,14 +87,11 @@ final class LinuxPlatform: Platform {
         scan?.inputs(of: node, environment: environment) ?? ProgramInputs()
     }
 
-    func observe(_ files: inout MappedFiles, of node: Node) {
-        guard !node.settings.traits.comesWithSupervisor, let start = node.started?.time else { return }
-        scan?.observe(
-            &files,
-            of: node,
-            pids: node.lifecycle.process == nil ? [] : census.processes(of: node),
-            since: start
-        )
+    func observe(_ nodes: [Node]) {
+        for node in nodes where !node.settings.traits.comesWithSupervisor {
+            guard let start = node.started?.time else { continue }
+            scan?.observe(node, pids: node.lifecycle.process == nil ? [] : census.processes(of: node), since: start)
+        }
     }
 
     func follow(_ plan: ClusterPlan) { logRotator.policy = plan.logs }

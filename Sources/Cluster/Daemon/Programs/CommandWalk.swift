@@ -7,13 +7,16 @@ import Posix
 
 /// Follows the names in one node's command to its programs, files and variables.
 struct CommandWalk {
+    /// A tool that finds its sources itself: the file that marks a project, and the ending of its sources.
+    private typealias Compiler = (manifest: String, ending: String)
+
     private static let maxInputs = 5_000
     private static let maxBases = 8
     /// The longest chain of files that name each other, since each takes room on the stack.
     private static let maxDepth = 500
-    /// The tools that find their sources themselves, with the file that marks a project and the ending of its sources.
-    private static let compilers = ["go": ("go.mod", ".go"), "cargo": ("Cargo.toml", ".rs")]
+    private static let compilers: [String: Compiler] = ["go": ("go.mod", ".go"), "cargo": ("Cargo.toml", ".rs")]
     private static let packageManagers: Set<String> = ["npm", "yarn", "pnpm"]
+    private static let workspaceOptions: Set<String> = ["-w", "--workspace", "workspace", "--filter"]
     /// A new version of the supervisor restarts no node.
     static let ours: Set<String> = ["supervisor", NodeProgram.builtInName]
     private static let kernelFolders = ["/proc", "/sys", "/dev"]
@@ -31,25 +34,22 @@ struct CommandWalk {
     private var depth = 0
     private let node: NodeSettings
     private let environment: [String: String]
-    private let directory: String
     private let templatePaths: Set<String>
     private let facts: FileFacts
 
-    init(
-        _ node: NodeSettings,
-        _ environment: [String: String],
-        directory: String,
-        templatePaths: Set<String>,
-        _ facts: FileFacts
-    ) {
+    init(_ node: NodeSettings, _ environment: [String: String], templatePaths: Set<String>, _ facts: FileFacts) {
         self.node = node
         self.environment = environment
-        self.directory = directory
         self.templatePaths = templatePaths
         self.facts = facts
-        folder = "\(directory)/\(node.name)"
-        start = node.workingPath(in: Layout(directory: directory))
+        folder = facts.layout.nodePath(node.name)
+        start = node.workingPath(in: facts.layout)
     }
+
+    /// Whether the node runs in its template's folder, as the user's own node-1 does.
+    var isOriginal: Bool { node.number == 1 && ClusterPlan.isOriginal(node.template) }
+    private var layout: Layout { facts.layout }
+    private var directory: String { layout.directory }
 
     // MARK: Words
 
@@ -72,7 +72,7 @@ struct CommandWalk {
             if tool == "cd" {
                 // The script is most likely in the last base.
                 let word = call.operands.first ?? ""
-                let places = paths(of: word, in: bases)
+                let places = paths(of: [word], in: bases)
                 // A folder that the script makes first has to count already, or the next scan would find other files.
                 guard let next = places.last(where: facts.isFolder) ?? (word.contains("$") ? nil : places.last) else {
                     continue
@@ -85,13 +85,14 @@ struct CommandWalk {
             if ["[", "[[", "test"].contains(tool) { optional.formUnion(call.operands) }
             read(program: call.program, in: bases)
             for operand in call.operands { read(operand: operand, in: bases) }
-            if call.operands.contains("run"), let (manifest, ending) = Self.compilers[tool] {
-                addProject(of: call, in: bases, marked: manifest, ending: ending)
+            if call.operands.contains("run"), let compiler = Self.compilers[tool] {
+                addProject(of: call, in: bases, for: compiler)
             } else if Self.packageManagers.contains(tool) {
                 readPackage(of: call, in: bases)
             } else if tool == "node" {
-                let named = call.operands.flatMap { paths(of: $0, in: bases) }
-                for path in named.compactMap({ Imports.file(at: $0, facts) }) { add(path) }
+                for path in paths(of: call.operands, in: bases).compactMap({ Imports.file(at: $0, facts) }) {
+                    add(path)
+                }
             } else {
                 addModules(of: call, in: bases)
             }
@@ -100,7 +101,7 @@ struct CommandWalk {
 
     /// Adds the modules of Python that a call names, as in `-m server`, `-A jobs`, `main:app` or `shop.wsgi`.
     private mutating func addModules(of call: ScriptWords.Call, in bases: [String]) {
-        let words = call.operands.flatMap { $0.split(separator: "=") }.map(String.init)
+        let words = call.optionsAndValues
         let modules = zip([""] + words, words).compactMap { option, word -> Substring? in
             let name = word.prefix { $0 != ":" }
             guard name.first?.isLetter == true, name.allSatisfy({ $0.isLetter || $0.isNumber || "_.".contains($0) })
@@ -109,10 +110,8 @@ struct CommandWalk {
         }
         if modules.isEmpty { return }
         // An option such as `--app-dir ..` names a further root.
-        let search = (node.environment["PYTHONPATH"] ?? environment["PYTHONPATH"] ?? "").split(separator: ":").map(
-            String.init
-        )
-        let roots = bases + (search + words).flatMap { paths(of: $0, in: bases) }.filter(facts.isFolder)
+        let search = value(of: "PYTHONPATH")?.split(separator: ":").map(String.init) ?? []
+        let roots = bases + paths(of: search + words, in: bases).filter(facts.isFolder)
         // For a package, Python runs its `__main__`, and Celery its `celery`.
         let main = File.split(call.program).name == "celery" ? "celery" : "__main__"
         for module in modules {
@@ -127,17 +126,17 @@ struct CommandWalk {
     mutating func replaceGuesses(by sources: [String]) {
         let patterns = SourcePatterns(sources, in: directory)
         let (program, hasBuild, top) = (node.worker.command.first, node.hooks.build != nil, directory)
-        let executable = paths(of: program ?? "", in: [start]).first
+        let executable = paths(of: [program ?? ""], in: [start]).first
         let kept = inputs.all.filter { name, input in
             guard let path = input.path, name != program.map(InputName.file), path != executable else { return true }
             let base = path.isWithin(top) ? top : File.split(path).folder
             return hasBuild && !sources.isEmpty && input.kind != .unknown
                 && patterns.includes(path, foundIn: base) != false
         }
-        let named = facts.files(matching: sources, in: directory)
+        let named = facts.files(matching: sources)
         inputs = ProgramInputs(all: named.inputs.merging(kept) { declared, _ in declared })
         for path in named.pathsInNodes {
-            if let name = name(of: path) { inputs.all[name] = facts.input(at: path, byContent: true, .declared) }
+            if let name = name(of: path) { inputs.all[name] = facts.input(at: path, .declared) }
         }
     }
 
@@ -148,7 +147,7 @@ struct CommandWalk {
             let input = facts.input(at: path, byContent: false, .executable)
         else { return }
         inputs.all[.file(program)] = input
-        follow(path, isInProject: path.isWithin(directory) && !facts.isTool(path, besides: directory))
+        follow(path, isInProject: path.isWithin(directory) && !facts.isTool(path))
     }
 
     /// Reads a word that may be a path, or contain some, as `--config=../a.toml` and `../lib:../classes` do.
@@ -158,13 +157,13 @@ struct CommandWalk {
     private mutating func read(operand: String, in bases: [String], isProgram: Bool = false, isValue: Bool = false) {
         let evidence: FileEvidence = [.named, isProgram ? .executable : [], ownWords.contains(operand) ? .perNode : []]
         for part in operand.split(whereSeparator: { "=:,".contains($0) }).map(String.init) {
-            let places = paths(of: part, in: bases).filter { !Self.kernelFolders.contains(where: $0.isWithin) }
+            let places = paths(of: [part], in: bases).filter { !Self.kernelFolders.contains(where: $0.isWithin) }
             var isFound = false
             for path in places where addNamed(path, evidence, mayHaveWildcard: part.contains("/")) { isFound = true }
             if isFound { continue }
             if part.contains(where: "$*?~@".contains) {
                 let isPath = part.contains("/") && !operand.contains("://") || part.hasPrefix("@")
-                let isUnknownProgram = isProgram && part != "$@" && !hasValue(String(part.dropFirst()))
+                let isUnknownProgram = isProgram && part != "$@" && value(of: String(part.dropFirst())) == nil
                 if operand == "$" { inputs.unresolved.insert("$(…)") }
                 if !isValue, operand != "$", isPath || isUnknownProgram { inputs.unresolved.insert(part) }
             } else if ["./", "../", directory].contains(where: part.hasPrefix)
@@ -175,7 +174,7 @@ struct CommandWalk {
         }
     }
 
-    private func hasValue(_ variable: String) -> Bool { node.environment[variable] ?? environment[variable] != nil }
+    private func value(of variable: String) -> String? { node.environment[variable] ?? environment[variable] }
 
     /// Adds a file, the program in a folder such as a class path, or the matches of `lib/*`. Returns false if nothing
     /// is there.
@@ -183,7 +182,7 @@ struct CommandWalk {
         if let info = facts.info(of: path) {
             if info.kind == .regular { add(path, evidence.union(info.mode & 0o111 != 0 ? .executable : [])) }
             // The cluster's own folder is more likely meant as a place for data.
-            if info.kind == .folder, path.isBelow(directory), !isInANode(path) {
+            if info.kind == .folder, path.isBelow(directory), !layout.isInNodeFolder(path) {
                 addFiles(in: path) { NameHint($0).isProgram }
             }
             return true
@@ -194,27 +193,25 @@ struct CommandWalk {
         }
         let matches = names.filter { fnmatch(pattern, $0, FNM_PERIOD) == 0 }
         for name in matches where FileKind(name) != .unknown { add("\(parent)/\(name)", evidence) }
-        if !isInANode(parent) { inputs.watched.insert(parent) }
+        if !layout.isInNodeFolder(parent) { inputs.watched.insert(parent) }
         return matches.allSatisfy { FileKind($0) != .unknown }
     }
 
     private mutating func addAbsent(_ path: String, typedAs word: String, _ evidence: FileEvidence) {
         guard let name = name(of: path), FileKind(path, evidence) != .data else { return }
         let isPlainPath = word.hasPrefix("../") || start != folder && word.hasPrefix("./")
-        let isNeeded = isPlainPath && (evidence.contains(.executable) || NameHint(path).isProgram)
-        inputs.all[name] = .init(
-            state: isNeeded && !optional.contains(word) ? .missing : .absent,
-            path: path,
-            evidence: evidence
-        )
+        let isNeeded =
+            isPlainPath && !optional.contains(word) && (evidence.contains(.executable) || NameHint(path).isProgram)
+        inputs.all[name] = .init(state: isNeeded ? .missing : .absent, path: path, evidence: evidence)
     }
 
-    /// Returns the paths that a word may mean. In `$DIR/server.py`, the variable may be any of the bases.
-    private func paths(of word: String, in bases: [String]) -> [String] {
-        if word.hasPrefix("/") { return [File.normalised(word)] }
-        let rest = word.hasPrefix("$") ? word.drop { $0 != "/" } : word[...]
-        if rest.isEmpty || word.hasPrefix("-") { return [] }
-        return bases.map { File.normalised("\($0)/\(rest)") }
+    /// Returns the paths that words may mean. In `$DIR/server.py`, the variable may be any of the bases.
+    private func paths(of words: [String], in bases: [String]) -> [String] {
+        words.flatMap { word -> [String] in
+            if word.hasPrefix("/") { return [File.normalised(word)] }
+            let rest = word.hasPrefix("$") ? word.drop { $0 != "/" } : word[...]
+            return rest.isEmpty || word.hasPrefix("-") ? [] : bases.map { File.normalised("\($0)/\(rest)") }
+        }
     }
 
     // MARK: Tools
@@ -223,14 +220,9 @@ struct CommandWalk {
         File.ancestry(of: start).first { facts.info(of: "\($0)/\(name)") != nil }
     }
 
-    private mutating func addProject(
-        of call: ScriptWords.Call,
-        in bases: [String],
-        marked manifest: String,
-        ending: String
-    ) {
-        let named = call.operands.flatMap { paths(of: $0, in: bases) }.filter { facts.info(of: $0) != nil }
-        let start = named.first ?? bases.last ?? folder
+    private mutating func addProject(of call: ScriptWords.Call, in bases: [String], for compiler: Compiler) {
+        let (manifest, ending) = compiler
+        let start = paths(of: call.operands, in: bases).first { facts.info(of: $0) != nil } ?? bases.last ?? folder
         guard let root = nearest(manifest, above: start) ?? (facts.isFolder(start) ? start : nil) else { return }
         // Go's `replace … => ../lib` and Cargo's `path = "../lib"` name further projects.
         let words = facts.text(of: "\(root)/\(manifest)")?.split { $0.isWhitespace || $0 == "\"" } ?? []
@@ -242,26 +234,18 @@ struct CommandWalk {
 
     /// Follows `npm start` and its like to the script in package.json.
     private mutating func readPackage(of call: ScriptWords.Call, in bases: [String]) {
-        let words = call.operands.flatMap { $0.split(separator: "=") }.map(String.init)
-        let named = words.flatMap { paths(of: $0, in: bases) }.filter(facts.isFolder)
-        let home = nearest("package.json", above: named.first ?? bases.last ?? folder)
-        let workspace = words.drop { !["-w", "--workspace", "workspace", "--filter"].contains($0) }.dropFirst().first
-            .flatMap { name in
-                home.flatMap {
-                    Imports.folder(ofPackage: name, from: $0, facts)
-                        ?? paths(of: name, in: [$0]).first(where: facts.isFolder)
-                }
-            }
-        guard let root = workspace ?? home,
-            add("\(root)/package.json"),
-            let scripts = Imports.manifest(in: root, facts)?["scripts"]
-        else { return }
+        let words = call.optionsAndValues
+        let start = paths(of: words, in: bases).first(where: facts.isFolder) ?? bases.last ?? folder
+        guard var root = nearest("package.json", above: start) else { return }
+        if let name = words.drop(while: { !Self.workspaceOptions.contains($0) }).dropFirst().first {
+            let byPath = paths(of: [name], in: [root]).first(where: facts.isFolder)
+            root = Imports.folder(ofPackage: name, from: root, facts) ?? byPath ?? root
+        }
+        guard add("\(root)/package.json"), let scripts = Imports.manifest(in: root, facts)?["scripts"] else { return }
         for script in call.operands.compactMap({ scripts[$0]?.string }) { read(ScriptWords(script), in: [root]) }
     }
 
     // MARK: Files
-
-    private func isInANode(_ path: String) -> Bool { Layout(directory: directory).isInNodeFolder(path) }
 
     /// Returns the name of a file among the inputs; nil for one that a node has made, which is data.
     private func name(of path: String) -> InputName? {
@@ -271,18 +255,16 @@ struct CommandWalk {
             let isProgram = NameHint(name).isProgram || (facts.info(of: path)?.mode ?? 0) & 0o111 != 0
             return templatePaths.contains(name) && (isProgram || isOriginal) ? .file(name) : nil
         }
-        if isInANode(path) { return nil }
-        return InputName(ofFile: path, in: directory)
+        if layout.isInNodeFolder(path) { return nil }
+        return InputName(ofFile: path, in: layout)
     }
-
-    private var isOriginal: Bool { File.normalised("\(directory)/\(node.template)") == folder }
 
     /// Adds a file and those that it names. Returns false if it was known already, or is no input.
     ///
     /// - Parameter root: where Python looks for modules, besides the file's own folder.
     @discardableResult
     mutating func add(_ path: String, _ evidence: FileEvidence = .imported, root: [String] = []) -> Bool {
-        let isInProject = !facts.isTool(path, besides: directory)
+        let isInProject = !facts.isTool(path)
         guard let name = name(of: path) else { return false }
         inputs.all[name]?.evidence.formUnion(evidence)
         if inputs.all.count >= Self.maxInputs { inputs.unresolved.insert("more than \(Self.maxInputs) files") }
@@ -305,12 +287,14 @@ struct CommandWalk {
         guard isInProject else { return }
         if let script = source.script { read(script, in: [home, start]) }
         let roots = root.isEmpty ? [home] : root
-        for file in source.imports.files(besides: home, roots: roots, facts) { add(file, root: roots) }
+        for file in source.imports?.files(besides: home, roots: roots, facts) ?? [] { add(file, root: roots) }
     }
 
     private mutating func addFiles(in root: String, where isWanted: (String) -> Bool) {
-        let files = facts.files(below: root).filter { isWanted(File.split($0).name) }
+        let listing = facts.files(below: root)
+        if !listing.isComplete { inputs.unresolved.insert(layout.name(of: root)) }
+        let files = listing.paths.filter { isWanted(File.split($0).name) }
         for path in files { add(path) }
-        inputs.watched.formUnion(files.map { File.split($0).folder }.filter { !isInANode($0) })
+        inputs.watched.formUnion(files.map { File.split($0).folder }.filter { !layout.isInNodeFolder($0) })
     }
 }

@@ -8,39 +8,45 @@ import Posix
 ///
 /// A file that cannot be read counts as absent: starting the node reports the error.
 final class FileFacts {
+    typealias Listing = (paths: [String], isComplete: Bool)
+
     /// What a file names.
     struct Source {
         /// The program that `#!/usr/bin/env` looks up.
         var interpreter: String?
         var script: ScriptWords?
-        var imports = Imports()
+        var imports: Imports?
     }
 
     /// A larger file is known by its size and time, because hashing it would delay the start.
     private static let maxHashedBytes = 64 << 20
     private static let maxSourceBytes = 1 << 20
     private static let maxTreeEntries = 10_000
-    private static let maxCachedFiles = 2 * ProjectSources.maxFiles
+    private static let maxCachedFiles = 2 * SourceTree.maxFiles
     private static let maxCachedPatterns = 64
     private static let toolFolders = ["/usr", "/bin", "/sbin", "/opt", "/nix", "/snap"]
 
+    /// The cluster's paths as of the latest scan. Its directory may be moved between scans.
+    private(set) var layout: Layout
     private let loop: EventLoop
     private var nodeFolder = ""
     /// The turn of the loop in which `infos`, `programs` and `trees` were filled.
     private var turn: Instant?
     private var infos: [String: FileInfo?] = [:]
     private var programs: [[String]: String?] = [:]
-    private var trees: [String: [String]] = [:]
+    private var trees: [String: Listing] = [:]
     private var named: [[String]: NamedSources] = [:]
-    private var fingerprints: [String: (FileInfo, Fingerprint)] = [:]
+    private var fingerprints: [String: (info: FileInfo, Fingerprint)] = [:]
     private var sources: [String: (FileInfo, Source)] = [:]
 
-    init(_ loop: EventLoop) {
+    init(_ layout: Layout, _ loop: EventLoop) {
+        self.layout = layout
         self.loop = loop
     }
 
-    func beginScan(ofNodeIn folder: String) {
-        nodeFolder = folder
+    func beginScan(of node: String, in directory: String) {
+        layout = Layout(directory: directory)
+        nodeFolder = layout.nodePath(node)
         guard exchange(&turn, with: loop.now) != loop.now else { return }
         infos = [:]
         programs = [:]
@@ -62,12 +68,11 @@ final class FileFacts {
     func isFolder(_ path: String) -> Bool { info(of: path)?.kind == .folder }
 
     /// Whether a file was installed with the system or into a virtual environment, and is not the user's own work.
-    ///
-    /// - Parameter project: the cluster's directory, which containers often have below /usr/src or /opt.
-    func isTool(_ path: String, besides project: String) -> Bool {
+    /// Containers often have the cluster's directory below /usr/src or /opt.
+    func isTool(_ path: String) -> Bool {
         let folder = File.split(path).folder
         guard folder.hasSuffix("bin") else { return false }
-        return !path.isWithin(project) && Self.toolFolders.contains(where: path.isWithin)
+        return !path.isWithin(layout.directory) && Self.toolFolders.contains(where: path.isWithin)
             || info(of: "\(folder)/../pyvenv.cfg") != nil
     }
 
@@ -82,19 +87,16 @@ final class FileFacts {
     }
 
     /// - Parameter byContent: whether a file that was written again with the same bytes counts as unchanged.
-    func input(at path: String, byContent: Bool, _ evidence: FileEvidence = []) -> ProgramInputs.Input? {
+    func input(at path: String, byContent: Bool = true, _ evidence: FileEvidence = []) -> ProgramInputs.Input? {
         guard let info = info(of: path), info.kind == .regular else { return nil }
-        var fingerprint = fingerprints[path].flatMap { $0.0 == info ? $0.1 : nil }
-        if fingerprint == nil {
+        if fingerprints[path]?.info != info {
             let isHashed = byContent && info.sizeInBytes <= Self.maxHashedBytes
             let content = isHashed ? try? File.read(path, limitInBytes: Self.maxHashedBytes) : nil
-            fingerprint = Fingerprint(
-                of: content ?? Array("\(path) \(info.sizeInBytes) \(info.modifiedMilliseconds)".utf8)
-            )
-            fingerprints[path] = fingerprint.map { (info, $0) }
+            let bytes = content ?? Array("\(path) \(info.sizeInBytes) \(info.modifiedMilliseconds)".utf8)
+            fingerprints[path] = (info, Fingerprint(of: bytes))
         }
-        return fingerprint.map {
-            .init(state: .content($0), path: path, modifiedMilliseconds: info.modifiedMilliseconds, evidence: evidence)
+        return fingerprints[path].map {
+            .init(state: .content($1), path: path, modifiedMilliseconds: $0.modifiedMilliseconds, evidence: evidence)
         }
     }
 
@@ -119,49 +121,42 @@ final class FileFacts {
             let language = File.split(runner).name
             if path.hasSuffix(".sh") || ShellScript.shells.contains(language[...]) {
                 source.script = ScriptWords(text)
-            } else if path.hasSuffix(".go") {
-                source.imports = Imports(inGo: text)
             } else {
-                source.imports = Imports(in: text, isPython: path.hasSuffix(".py") || language.hasPrefix("python"))
+                let isPython = path.hasSuffix(".py") || language.hasPrefix("python")
+                source.imports = Imports(in: text, isPython ? .python : path.hasSuffix(".go") ? .go : .other)
             }
         }
         sources[path] = (info, source)
         return source
     }
 
-    /// Returns the files that the key `sources` names.
-    func files(matching patterns: [String], in directory: String) -> NamedSources {
-        var found = named.removeValue(forKey: patterns + [directory]) ?? NamedSources()
-        found.refresh(patterns, in: Layout(directory: directory), at: loop.now) { path in
+    /// Returns the files that patterns such as those of `sources` name.
+    func files(matching patterns: [String]) -> NamedSources {
+        let key = patterns + [layout.directory]
+        var found = named.removeValue(forKey: key) ?? NamedSources()
+        found.refresh(patterns, in: layout, at: loop.now) { path in
             infos[path] = nil
-            return input(at: path, byContent: true, .declared)
+            return input(at: path, .declared)
         }
-        named[patterns + [directory]] = found
+        named[key] = found
         return found
     }
 
     /// Returns the paths of the files below a folder, without hidden ones and those of nodes.
-    func files(below root: String) -> [String] {
+    func files(below root: String) -> Listing {
         if let known = trees[root] { return known }
         var (files, folders, count) = ([String](), [root], 0)
-        while let folder = folders.popLast(), count < Self.maxTreeEntries {
-            for name in (try? Directory.list(folder)) ?? [] where !name.hasPrefix(".") {
-                count += 1
-                if NameHint.isInPackage(name) || NameHint.doubtfulFolders.contains(name)
-                    || NodeName.number(ofName: name) != nil
-                {
-                    continue
-                }
+        while count < Self.maxTreeEntries, let folder = folders.popLast() {
+            let names = ((try? Directory.list(folder)) ?? []).filter { !$0.hasPrefix(".") }
+            count += names.count
+            for name in names where !NameHint.mayBeForeign(folder: name) && NodeName.number(ofName: name) == nil {
                 let path = "\(folder)/\(name)"
                 // A name with an ending is taken for a file, which saves a call for each.
-                if !name.contains("."), (try? FileInfo(at: path))?.kind == .folder {
-                    folders.append(path)
-                } else {
-                    files.append(path)
-                }
+                let isFolder = !name.contains(".") && (try? FileInfo(at: path))?.kind == .folder
+                if isFolder { folders.append(path) } else { files.append(path) }
             }
         }
-        trees[root] = files
-        return files
+        trees[root] = (files, folders.isEmpty)
+        return (files, folders.isEmpty)
     }
 }

@@ -5,6 +5,8 @@ import Posix
 /// The modules that a source file of Python, JavaScript, TypeScript, Ruby or PHP names. Those that are no files beside it,
 /// such as libraries, are left out when they are resolved. For Go, these are the embedded files.
 struct Imports {
+    enum Language { case python, go, other }
+
     private static let endings = ["js", "mjs", "cjs", "ts", "mts", "cts", "jsx", "tsx", "rb", "php", "json"]
 
     /// Python's dotted names; leading dots make one relative.
@@ -19,32 +21,24 @@ struct Imports {
             || !path.hasSuffix(".json") && endings.contains { path.hasSuffix(".\($0)") }
     }
 
-    init() {}
-
-    init(inGo text: String) {
-        for line in text.utf8.split(separator: UInt8(ascii: "\n")) {
-            let start = line.drop { $0 == UInt8(ascii: " ") || $0 == UInt8(ascii: "\t") }
-            guard start.starts(with: "//go:embed ".utf8) else { continue }
-            let words = Substring(start).split { $0.isWhitespace || "\"`".contains($0) }
-            embedded += words.dropFirst().map { String($0.trimmingPrefix("all:")) }
-        }
-    }
-
-    init(in text: String, isPython: Bool) {
+    init(in text: String, _ language: Language) {
         // The lines of an import whose parenthesis is still open.
         var open = ""
         for bytes in text.utf8.split(separator: UInt8(ascii: "\n")) {
             // Most lines are no imports, and comparing bytes is much faster than splitting characters.
             let start = bytes.drop { $0 == UInt8(ascii: " ") || $0 == UInt8(ascii: "\t") }
-            if !isPython {
-                if start.contains(where: { $0 == UInt8(ascii: "\"") || $0 == UInt8(ascii: "'") }) {
-                    read(line: Substring(start))
-                }
-            } else if !open.isEmpty || start.starts(with: "import ".utf8) || start.starts(with: "from ".utf8) {
+            switch language {
+            case .go where start.starts(with: "//go:embed ".utf8):
+                let words = Substring(start).split { $0.isWhitespace || "\"`".contains($0) }
+                embedded += words.dropFirst().map { String($0.trimmingPrefix("all:")) }
+            case .python where !open.isEmpty || start.starts(with: "import ".utf8) || start.starts(with: "from ".utf8):
                 let line = Substring(start).prefix { $0 != "#" }
                 let goesOn = (!open.isEmpty || line.contains("(")) && !line.contains(")")
                 open += line + " "
                 if !goesOn { read(python: exchange(&open, with: "")[...]) }
+            case .other where start.contains(UInt8(ascii: "\"")) || start.contains(UInt8(ascii: "'")):
+                read(line: Substring(start))
+            default: break
             }
         }
     }
@@ -77,8 +71,8 @@ struct Imports {
             Self.file(at: File.normalised("\(home)/\(name)"), facts).map { [$0] }
                 ?? Self.files(ofPackage: name, from: home, facts)
         }
-        let matched: [String] =
-            embedded.isEmpty ? [] : facts.files(matching: embedded.map { "\(home)/\($0)" }, in: home).paths
+        let patterns = embedded.map { "\(home)/\($0)" }
+        let matched = patterns.isEmpty ? [] : facts.files(matching: patterns).tree.files.keys.sorted()
         let imported = modules.flatMap { module -> [String] in
             let dots = module.prefix { $0 == "." }.count
             let above = File.normalised(home + String(repeating: "/..", count: max(0, dots - 1)))
@@ -91,11 +85,8 @@ struct Imports {
     /// workspace package by a symbolic link in node_modules whose target lies outside node_modules.
     static func folder(ofPackage name: String, from home: String, _ facts: FileFacts) -> String? {
         guard name.first?.isLetter == true || name.first == "@" else { return nil }
-        let places = File.ancestry(of: home)
-        let folder = places.lazy.map { "\($0)/node_modules/\(name)" }.first(where: facts.isFolder).map(
-            Directory.resolved
-        )
-        return folder.map(NameHint.isInPackage) == false ? folder : nil
+        let link = File.ancestry(of: home).lazy.map { "\($0)/node_modules/\(name)" }.first(where: facts.isFolder)
+        return link.map(Directory.resolved).flatMap { NameHint.isInPackage($0) ? nil : $0 }
     }
 
     /// Returns the file that an import such as `@shop/shared` or `shared/prices` leads to in a workspace, and the
@@ -117,26 +108,19 @@ struct Imports {
         while let conditions = target?.object {
             target = conditions.members.first { ["node", "import", "require", "default"].contains($0.key) }?.value
         }
-        let path = target?.string?.split(separator: "*", omittingEmptySubsequences: false).joined(
-            separator: String(star)
-        )
+        let path = target?.string?.replacing("*", with: star)
         return file(at: File.normalised("\(root)/\(path ?? inner)"), facts).map { [$0, "\(root)/package.json"] } ?? []
     }
 
     /// Returns the file that a path without its ending stands for, or the main file of a folder.
     static func file(at path: String, _ facts: FileFacts) -> String? {
-        let isNamed = NameHint(path).isProgram || path.hasSuffix(".json")
+        let isFile = { (path: String) in facts.info(of: path)?.kind == .regular }
         // TypeScript names a module by the file that it is compiled to.
-        let candidates =
-            isNamed
-            ? [path] + (path.hasSuffix(".js") ? [path.dropLast(2) + "ts"] : [])
-            : endings.map { "\(path).\($0)" } + mainFiles(in: path, facts) + ["\(path)/index.js", "\(path)/index.ts"]
-        return candidates.first { facts.info(of: $0)?.kind == .regular }
-    }
-
-    private static func mainFiles(in folder: String, _ facts: FileFacts) -> [String] {
-        guard let main = manifest(in: folder, facts)?["main"]?.string else { return [] }
-        return [main, "\(main).js"].map { File.normalised("\(folder)/\($0)") }
+        if path.hasSuffix(".js") { return [path, path.dropLast(2) + "ts"].first(where: isFile) }
+        if NameHint(path).isProgram || path.hasSuffix(".json") { return isFile(path) ? path : nil }
+        let main = manifest(in: path, facts)?["main"]?.string.map { [$0, "\($0).js"] } ?? []
+        let inside = (main + ["index.js", "index.ts"]).map { File.normalised("\(path)/\($0)") }
+        return (endings.map { "\(path).\($0)" } + inside).first(where: isFile)
     }
 
     /// Returns nil for a package.json with an error, which Node.js reports itself.

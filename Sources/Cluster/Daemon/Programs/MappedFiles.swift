@@ -12,40 +12,31 @@ struct MappedFiles {
     private var onDisk: [String: InputState] = [:]
     /// The files outside the nodes' folders that the processes were seen to have open for writing.
     private(set) var written: Set<String> = []
-    /// The mapped files that had another content on the disk at the latest observation.
-    private(set) var changed: [String] = []
 
     var paths: [String] { Array(loaded.keys) }
+    /// The mapped files that had another content on the disk at the latest observation.
+    var changed: [String] { loaded.filter { onDisk[$0] ?? $1 != $1 }.map(\.key) }
 
     mutating func forgetProcesses() {
         onDisk = onDisk.filter { loaded.isEmpty || loaded[$0.key] != nil }
         loaded = [:]
-        changed = []
     }
 
     /// Adds the files that the processes use now, and compares all with the disk.
     ///
-    /// - Parameters:
-    ///   - start: when the first process started, in milliseconds since 1970.
-    ///   - directory: the cluster's. Outside of it, only mapped code counts.
-    mutating func observe(
-        _ processes: [ProcessFiles],
-        since start: Int64,
-        besides directory: String,
-        _ facts: FileFacts
-    ) {
-        let layout = Layout(directory: directory)
+    /// - Parameter start: when the first process started, in milliseconds since 1970.
+    mutating func observe(_ processes: [ProcessFiles], since start: Int64, _ facts: FileFacts) {
         // Outside the project, only a file that was written since the start is hashed. An interpreter with all its libraries
         // would block the daemon.
-        let project = File.split(directory).folder
+        let project = File.split(facts.layout.directory).folder
         let input = { (path: String) in
             let isNew = facts.info(of: path)?.modifiedMilliseconds ?? 0 > start
             return facts.input(at: path, byContent: isNew || path.isBelow(project) && !path.contains("/."))
         }
-        written.formUnion(processes.flatMap(\.written).filter { !layout.isInNodeFolder($0) })
+        written.formUnion(processes.flatMap(\.written).filter { !facts.layout.isInNodeFolder($0) })
         written = written.filter { facts.info(of: $0)?.kind == .regular }
         for mapping in processes.flatMap(\.mapped) where loaded[mapping.path] == nil {
-            guard Self.counts(mapping, in: layout), let present = input(mapping.path) else { continue }
+            guard Self.counts(mapping, in: facts.layout), let present = input(mapping.path) else { continue }
             // A file that is younger than the process is one that the program has made for itself, as `go run` does.
             let isOverwritten =
                 present.modifiedMilliseconds > start && FileInfo.changeMilliseconds(of: mapping.path) ?? 0 > start
@@ -57,9 +48,9 @@ struct MappedFiles {
         for path in written { loaded[path] = nil }
         // A file that is gone, as during a clean build, is no reason to end a process that works.
         for path in loaded.keys { onDisk[path] = input(path)?.state }
-        changed = loaded.filter { onDisk[$0] ?? $1 != $1 }.map(\.key)
     }
 
+    /// Whether a mapped file is an input. Outside the cluster's directory, only code is.
     private static func counts(_ mapping: ProcessFiles.Mapping, in layout: Layout) -> Bool {
         let path = mapping.path
         let isOwn = path.isBelow(layout.directory)

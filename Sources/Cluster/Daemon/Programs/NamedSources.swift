@@ -14,13 +14,11 @@ struct NamedSources {
     /// The files outside the nodes' folders.
     private(set) var inputs: [InputName: ProgramInputs.Input] = [:]
     /// The others, whose names as inputs depend on the node.
-    private(set) var pathsInNodes: Set<String> = []
-    private var files: [String: FileInfo] = [:]
+    private(set) var pathsInNodes: [String] = []
+    private(set) var tree = SourceTree()
     private var folders: [(path: String, info: FileInfo?)] = []
     private var listedAt: Instant?
     private var checkedAt: Instant?
-
-    var paths: [String] { Array(files.keys) }
 
     /// Brings the inputs up to date, once in a turn of the loop.
     mutating func refresh(
@@ -31,27 +29,18 @@ struct NamedSources {
     ) {
         guard exchange(&checkedAt, with: now) != now, !isUnchanged(at: now) else { return }
         let settled = Timestamp.now().milliseconds - Self.clockGrainMilliseconds
-        var tree = SourceTree()
-        tree.add(SourcePatterns(patterns, in: layout.directory))
+        let earlier = exchange(&tree, with: SourceTree(SourcePatterns(patterns, in: layout.directory)))
         folders = tree.folders.map { ($0, Self.info(of: $0)) }
         listedAt = folders.allSatisfy { $0.info?.modifiedMilliseconds ?? 0 < settled } ? now : nil
-        let gone = files.keys.filter { tree.files[$0] == nil }
-        for path in gone + tree.files.filter({ files[$0] != $1 }).keys {
-            let exists = tree.files[path] != nil
-            if !layout.isInNodeFolder(path) {
-                inputs[InputName(ofFile: path, in: layout.directory)] = exists ? read(path) : nil
-            } else if exists {
-                pathsInNodes.insert(path)
-            } else {
-                pathsInNodes.remove(path)
-            }
+        pathsInNodes = tree.files.keys.filter(layout.isInNodeFolder)
+        for path in tree.changes(since: earlier) where !layout.isInNodeFolder(path) {
+            inputs[InputName(ofFile: path, in: layout)] = tree.files[path] == nil ? nil : read(path)
         }
-        files = tree.files
     }
 
     private func isUnchanged(at now: Instant) -> Bool {
         guard let listedAt, now - listedAt < Self.maxAgeOfListing else { return false }
-        return folders.allSatisfy { Self.info(of: $0) == $1 } && files.allSatisfy { Self.info(of: $0) == $1 }
+        return folders.allSatisfy { Self.info(of: $0) == $1 } && tree.files.allSatisfy { Self.info(of: $0) == $1 }
     }
 
     private static func info(of path: String) -> FileInfo? { try? FileInfo(at: path, followingLinks: true) }

@@ -16,7 +16,8 @@ import Posix
 
 extension InputName {
     /// Names a file outside the nodes' folders.
-    init(ofFile path: String, in directory: String) {
+    init(ofFile path: String, in layout: Layout) {
+        let directory = layout.directory
         self = .file(path.isWithin(directory) ? ".." + Substring(path.utf8.dropFirst(directory.utf8.count)) : path)
     }
 }
@@ -26,59 +27,48 @@ final class ProgramScan {
     private let layout: Layout
     private let templates: Templates
     private let facts: FileFacts
-    private let original: Int?
-    /// The files of each template, as of a reading.
-    private var known: [String: (revision: Int, paths: Set<String>)] = [:]
 
-    init(_ layout: Layout, _ templates: Templates, _ loop: EventLoop, original: Int?) {
+    init(_ layout: Layout, _ templates: Templates, _ loop: EventLoop) {
         self.layout = layout
         self.templates = templates
-        self.original = original
-        facts = FileFacts(loop)
+        facts = FileFacts(layout, loop)
     }
 
     func inputs(of node: NodeSettings, environment: [String: String]) -> ProgramInputs {
-        let paths =
-            known[node.template].flatMap { $0.revision == templates.revision ? $0.paths : nil }
-            ?? Set((try? templates.named(node.template))?.template.outputPaths ?? [])
-        known[node.template] = (templates.revision, paths)
+        facts.beginScan(of: node.name, in: layout.directory)
+        let paths = (try? templates.named(node.template))?.template.outputPaths ?? []
         // Without the other nodes, `add` and `remove` cannot change what the command names.
         let filled = (try? node.filled(among: [node])) ?? node
         // If a file of `env_file` cannot be read, the node's start reports that.
         let complete = (try? filled.withVariablesOfFiles(in: layout, inheriting: environment)) ?? filled
-        var walk = CommandWalk(complete, environment, directory: layout.directory, templatePaths: paths, facts)
-        facts.beginScan(ofNodeIn: walk.folder)
+        var walk = CommandWalk(complete, environment, templatePaths: paths, facts)
         if !node.traits.comesWithSupervisor {
             if filled.worker != node.worker { walk.ownWords = Self.words(of: filled).subtracting(Self.words(of: node)) }
             walk.readCommand()
         }
         // The user's own node-1 has no copies to compare, so its code and settings count as inputs.
-        for path in node.number == original ? paths : [] where !NameHint.isInPackage(path) {
+        for path in walk.isOriginal ? paths : [] where !NameHint.isInPackage(path) {
             if NameHint(path).isProgramOrSettings { walk.add("\(walk.folder)/\(path)", .named) }
         }
         if let sources = node.sources { walk.replaceGuesses(by: sources) }
         var inputs = walk.inputs
-        if node.isJob { return inputs.narrowed(toJob: complete, environment, in: layout, facts) }
+        if node.isJob { return inputs.narrowed(toJob: complete, environment, facts) }
         if let directory = node.worker.directory.map({ _ in node.workingPath(in: layout) }),
             !layout.directory.isWithin(directory), let inode = facts.info(of: directory)?.identity.inode
         {
             inputs.all[.workingFolder(node.workingDirectory)] = .init(state: .content(Fingerprint(text: "\(inode)")))
         }
         for path in node.worker.environmentFiles.map(layout.path).map(File.normalised) {
-            inputs.all[InputName(ofFile: path, in: layout.directory)] = facts.input(
-                at: path,
-                byContent: true,
-                .imported
-            )
+            inputs.all[InputName(ofFile: path, in: layout)] = facts.input(at: path, .imported)
         }
-        inputs.all[.dotEnv] = facts.input(at: "\(walk.folder)/\(NodeTemplate.settingsFile)", byContent: true)
+        inputs.all[.dotEnv] = facts.input(at: "\(walk.folder)/\(NodeTemplate.settingsFile)")
         return inputs
     }
 
-    /// See ``MappedFiles/observe(_:since:besides:_:)``.
-    func observe(_ files: inout MappedFiles, of node: Node, pids: Set<Int32>, since start: Timestamp) {
-        facts.beginScan(ofNodeIn: node.folderPath)
-        files.observe(pids.map(ProcessFiles.init), since: start.milliseconds, besides: layout.directory, facts)
+    /// See ``MappedFiles/observe(_:since:_:)``.
+    func observe(_ node: Node, pids: Set<Int32>, since start: Timestamp) {
+        facts.beginScan(of: node.name, in: layout.directory)
+        node.ledger.mapped.observe(pids.map(ProcessFiles.init), since: start.milliseconds, facts)
     }
 
     private static func words(of node: NodeSettings) -> Set<String> {

@@ -8,13 +8,15 @@ struct ScriptWords {
     struct Call: Equatable {
         let program: String
         var operands: [String] = []
+
+        /// The operands, with `--name=value` as two words.
+        var optionsAndValues: [String] { operands.flatMap { $0.split(separator: "=") }.map(String.init) }
     }
 
     /// The words after which the name of a program follows.
     private static let prefixes: Set<String> = [
         "exec", "env", "nice", "nohup", "setsid", "stdbuf", "time", "timeout", "command", "!", "if", "then", "elif",
-        "else",
-        "while", "until", "do",
+        "else", "while", "until", "do",
     ]
 
     private(set) var calls: [Call] = []

@@ -67,9 +67,8 @@ package struct Build {
 
     private func sources(writtenSince start: Timestamp, in layout: Layout) -> [String] {
         let time = start.milliseconds...max(start.milliseconds, Timestamp.now().milliseconds)
-        var tree = SourceTree()
-        for patterns in sources { tree.add(SourcePatterns(patterns, in: layout.directory)) }
-        return tree.files.filter { time.contains($0.value.modifiedMilliseconds) }.keys.map(layout.name).sorted()
+        let files = sources.flatMap { SourceTree(SourcePatterns($0, in: layout.directory)).files }
+        return Set(files.filter { time.contains($0.value.modifiedMilliseconds) }.map(\.key)).map(layout.name).sorted()
     }
 
     /// Only runs the command, for a caller that watches the sources itself.

@@ -38,7 +38,7 @@ struct NodeTemplateTests {
         #expect(template.outputPaths == [".env", "known-peers.json", "transactions.json"])
         for number in 1...3 {
             let folder = try template.render(plan.node(number).values(among: (1...3).map(plan.node)))
-            #expect(folder.map(\.path) == template.outputPaths)
+            #expect(folder.map(\.path) == template.outputPaths.sorted())
             let settings = DotEnv(folder[0].contents)
             #expect(settings["PORT"] == "400\(number)")
             #expect(settings["MY_PUBLIC_KEY"] == "node-\(number)")

@@ -20,8 +20,7 @@ import Testing
                 try Directory.createParents(of: layout.path(of: path))
                 try File.create(layout.path(of: path), with: Array((rules[path] ?? "").utf8))
             }
-            var tree = SourceTree()
-            tree.add(ProjectSources(around: layout.directory, within: .seconds(600)))
+            let tree = ProjectSources(around: layout.directory, within: .seconds(600)).tree
             #expect(Set(tree.files.keys) == Set((kept + rules.keys).map(layout.path)))
         }
     }
@@ -44,8 +43,7 @@ import Testing
                 try File.create(path, with: [])
             }
             try Directory.createLink(layout.path(of: "src/deep/circle"), to: "../..")
-            var tree = SourceTree()
-            tree.add(SourcePatterns(patterns, in: layout.directory))
+            let tree = SourceTree(SourcePatterns(patterns, in: layout.directory))
             #expect(tree.files.keys.map(layout.name).sorted() == expected)
         }
     }

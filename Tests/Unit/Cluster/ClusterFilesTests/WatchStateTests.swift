@@ -50,7 +50,8 @@ import Testing
 
     @Test func aSourceIsBuiltAndAnArtefactOnlyRestarts() {
         _ = build()
-        comparison.nodes = [.init(name: "node-1", outOfDate: ["app.jar"], changed: [], kept: [])]
+        comparison.nodes = [.init(name: "node-1")]
+        comparison.nodes[0].outOfDate = ["app.jar"]
         #expect(["app.jar", "main.c"].map { state.looked(at: change($0), comparison) } == [.update, .build])
         _ = build(succeeds: false)
         #expect(["app.jar", "main.c"].map { state.looked(at: change($0), comparison) } == [.wait, .build])

@@ -1,23 +1,24 @@
+import ClusterConfig
 import Testing
 
 @testable import Daemon
 
 /// Node 1 is a store, node 2 an app that comes after it, and node 3 a proxy that comes after both.
 @Suite struct NodeStepTests {
+    private let cluster: ClusterPlan
+
+    init() throws {
+        let yaml = "roles: {store: {}, app: {after: [store]}, proxy: {after: [store, app]}}"
+        cluster = try ClusterPlan.parse(yaml, file: "cluster.yaml", variables: [:])
+    }
+
     private func plan(
         _ action: NodeStep.Action,
         for chosen: [Int],
         _ activities: [Int: NodeStep.Subject.Activity] = [:]
     ) -> [NodeStep] {
-        let roles = ["store", "app", "proxy"]
-        let nodes = (1...3).map { number in
-            let earlier = Set(roles.prefix(number - 1))
-            return NodeStep.Subject(
-                number: number,
-                role: roles[number - 1],
-                activity: activities[number] ?? .running,
-                prerequisites: (earlier, earlier)
-            )
+        let nodes = (1...3).map(cluster.node).map {
+            NodeStep.Subject(present: $0, next: $0, activity: activities[$0.number] ?? .running)
         }
         return NodeStep.plan(Dictionary(uniqueKeysWithValues: chosen.map { ($0, action) }), among: nodes)
     }

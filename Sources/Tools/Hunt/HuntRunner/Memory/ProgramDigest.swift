@@ -51,11 +51,13 @@ struct ProgramDigest {
         for template in cluster.templates {
             tree.addTemplate(at: layout.path(of: template), isNode: cluster.original != nil, below: layout.directory)
         }
-        for texts in cluster.allRoles.compactMap(\.sources) { tree.add(SourcePatterns(texts, in: layout.directory)) }
+        for texts in cluster.allRoles.compactMap(\.sources) {
+            tree.merge(SourceTree(SourcePatterns(texts, in: layout.directory)))
+        }
         var files = Array(tree.files.keys)
         if cluster.guessesSources {
             let project = ProjectSources(around: layout.directory)
-            files += project.paths.filter { project.tracked.contains($0) || NameHint($0) == .code }
+            files += project.tree.files.keys.filter { project.tracks($0) || NameHint($0) == .code }
         }
         let named = NamedPaths(of: cluster, in: layout)
         files += named.absolute.union(named.relative).filter { !$0.isWithin("/proc") && !$0.isWithin("/dev") }

@@ -36,7 +36,7 @@ final class SimulatedPlatform: Platform {
     func forget(_ node: Node) {}
     func forgetLog(of node: Node) {}
     func check(_ changes: Changes, in configuration: Configuration, isInUse: Bool) {}
-    func observe(_ files: inout MappedFiles, of node: Node) {}
+    func observe(_ nodes: [Node]) {}
     func follow(_ plan: ClusterPlan) {}
     func check(_ program: NodeProgram, in node: NodeSettings) {}
     func killRemains(of record: ClusterRecord, withoutFolder: [String]) {}

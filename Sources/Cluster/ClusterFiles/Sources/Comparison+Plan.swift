@@ -1,0 +1,21 @@
+import Basics
+import ClusterConfig
+import ControlAPI
+
+extension Comparison {
+    /// Takes from a plan what the nodes are made of, and how they are built. It compares no node yet.
+    package init(_ plan: ClusterPlan, in layout: Layout) {
+        self.init(
+            file: layout.file ?? "cluster.yaml",
+            configuredNodes: plan.nodes,
+            template: plan.template,
+            build: plan.hooks.build,
+            buildSeconds: plan.hooks.buildTimeout.seconds
+        )
+        roles = plan.roles.map { Role(name: $0.name ?? "", nodes: $0.nodes, template: $0.template) }
+        sources = plan.allRoles.compactMap(\.sources).distinct
+        guessesSources = plan.guessesSources
+    }
+
+    package var templates: [String] { roles.isEmpty ? [template] : Set(roles.map(\.template)).sorted() }
+}

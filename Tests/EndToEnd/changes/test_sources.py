@@ -36,6 +36,37 @@ def test_a_tracked_file_is_a_source_whatever_its_name_and_the_ignores(project):
     assert "seed/first.db has changed" in project.say("up", "--update")
 
 
+def test_the_ignores_of_a_repository_in_the_home_folder_hide_no_source(project):
+    home = project.cluster.directory.parent
+    subprocess.run(["git", "init", "-q", home], check=True)
+    project.write("../.gitignore", "*\n")
+    project.write("page.txt", "")
+    project.say("up", HOME=str(home))
+    project.write("page.txt", "edited")
+    assert "page.txt has changed" in project.say("up", "--update", HOME=str(home))
+
+
+def test_a_submodule_counts_with_the_files_that_it_tracks(project):
+    project.git("init")
+    project.write("lib/seed.db", "")
+    for words in ["init"], ["add", "."], ["commit", "-m", "a seed"]:
+        project.git("-C", "lib", *words)
+    project.git("add", "lib")
+    project.say("up")
+    project.write("lib/seed.db", "edited")
+    assert "lib/seed.db has changed" in project.say("up", "--update")
+
+
+def test_a_folder_of_the_command_that_is_too_large_to_search_is_named(project):
+    project.write("classes/deep/App.class", "")
+    for number in range(10_000):
+        project.path(f"classes/{number}.txt").touch()
+    project.worker(command=["python3", "../server.py", "../classes"])
+    project.say("up", 1)
+    said = project.say("up", 1, "--update")
+    assert "cannot follow classes" in said and "no change" not in said
+
+
 def test_sources_replace_the_guess_for_the_cluster_or_a_role(project):
     project.write("../lib/table.csv", "")
     project.configure(sources=["../lib", "!*.md", "typo"], roles={"app": {}, "store": {"sources": []}})

@@ -44,7 +44,9 @@ package struct Layout: Equatable, Sendable {
         fixedDirectory ?? (try? CurrentProcess.workingDirectory()) ?? "/proc/self/cwd"
     }
 
-    package var configFile: String { path(of: file ?? "cluster.yaml") }
+    /// The configuration file as the user has named it, and its path.
+    package var configName: String { file ?? "cluster.yaml" }
+    package var configFile: String { path(of: configName) }
 
     /// The daemon's folder.
     package var stateFolder: String { "\(directory)/.supervisor" }

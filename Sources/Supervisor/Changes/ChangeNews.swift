@@ -22,7 +22,7 @@ struct ChangeNews {
 
     /// - Parameter doubt: what the search for changes could not find out.
     func noChange(doubt: String?) -> String {
-        let adopted = comparison.nodes.filter { !$0.areVariablesKnown }.names
+        let adopted = comparison.nodes.filter { !$0.areVariablesKnown }.text
         let variables = "cannot compare the variables of \(adopted), which an earlier daemon has started"
         let doubts = [doubt, adopted.isEmpty ? nil : variables].compactMap(\.self)
         if !comparison.unresolved.isEmpty {
@@ -45,14 +45,14 @@ struct ChangeNews {
         // A node that comes after a job stays down if that fails.
         let verb = comparison.nodes.contains(where: \.isJob) ? "restarting" : "restarted"
         return groups(of: names, by: \.changesOfServer).map { nodes, items in
-            "\(verb) \(nodes.names): \(ReadableText.few(items)) \(items.count == 1 ? "has" : "have") changed"
+            "\(verb) \(nodes.text): \(ReadableText.few(items)) \(items.count == 1 ? "has" : "have") changed"
         }
     }
 
     /// Which inherited variables these nodes have lost with their start, or got anew.
     func newVariables(of names: [String]) -> [String] {
         groups(of: names, by: \.changedVariables).map { nodes, items in
-            "\(nodes.names) now \(nodes.count == 1 ? "has" : "have") the variables of this shell, which \(Self.differences(in: items))"
+            "\(nodes.text) now \(nodes.count == 1 ? "has" : "have") the variables of this shell, which \(Self.differences(in: items))"
         }
     }
 
@@ -61,7 +61,7 @@ struct ChangeNews {
         groups(of: nil, by: \.variables).map { nodes, items in
             let (keep, their) = nodes.count == 1 ? ("keeps", "its") : ("keep", "their")
             let restart = Advice.restart(nodes, of: comparison.nodes.count, option: "update")
-            return "this shell \(Self.differences(in: items)); \(nodes.names) \(keep) the variables of \(their) start\n"
+            return "this shell \(Self.differences(in: items)); \(nodes.text) \(keep) the variables of \(their) start\n"
                 + restart.offered("To pass on those of this shell")
         }
     }
@@ -78,7 +78,7 @@ struct ChangeNews {
 
     /// What these nodes have got with their start.
     func renewals(of names: [String]) -> [String] {
-        groups(of: names, by: \.changesOfServer).map { "\($0.names) took over the new \(ReadableText.few($1))" }
+        groups(of: names, by: \.changesOfServer).map { "\($0.text) took over the new \(ReadableText.few($1))" }
     }
 
     /// The same as the end of a sentence that names these nodes.
@@ -94,7 +94,7 @@ struct ChangeNews {
     func keptFiles(of names: [String]?) -> [String] {
         groups(of: names, by: \.kept).map { nodes, items in
             let (keep, folder) = nodes.count == 1 ? ("keeps its", "its folder") : ("keep their", "their folders")
-            return "\(nodes.names) \(keep) own \(ReadableText.few(items)), changed in \(folder). "
+            return "\(nodes.text) \(keep) own \(ReadableText.few(items)), changed in \(folder). "
                 + "To give up those changes, delete the copy and any journal of it, then type: supervisor up --update"
         }
     }
@@ -105,7 +105,7 @@ struct ChangeNews {
         let nodes = comparison.nodes.filter { !$0.oldLists.isEmpty }
         if nodes.isEmpty { return [] }
         let lists = ReadableText.few(nodes.flatMap(\.oldLists).distinct)
-        let problem = "\(nodes.names) still \(nodes.count == 1 ? "has" : "have") the earlier members in \(lists)"
+        let problem = "\(nodes.text) still \(nodes.count == 1 ? "has" : "have") the earlier members in \(lists)"
         let purpose = "Unless your program finds its members itself, renew the lists with"
         return ["\(problem)\n" + Advice.restart(nodes, option: "update").offered(purpose)]
     }
@@ -133,8 +133,8 @@ struct ChangeNews {
         return behind.map { nodes, items in
             let (are, them) = nodes.count == 1 ? ("is", "it") : ("are", "them")
             let isPaused = nodes.contains { paused.contains($0.name) }
-            let advice = Advice.update(outOfDate: behind.flatMap(\.nodes), resuming: isPaused)
-            return "\(nodes.names) \(are) out of date: \(items.prefix(5).joined(separator: ", "))"
+            let advice = Advice.update(outOfDate: comparison.nodes.filter { !$0.outOfDate.isEmpty }, resuming: isPaused)
+            return "\(nodes.text) \(are) out of date: \(items.prefix(5).joined(separator: ", "))"
                 + (items.count > 5 ? " and \(items.count - 5) more" : "")
                 + advice.offered(". To restart \(them)")
         }
@@ -146,7 +146,7 @@ struct ChangeNews {
         return roles.compactMap { role, nodes in
             let ofRole = comparison.roles.first { $0.name == role }?.nodes
             guard let configured = role == nil ? comparison.configuredNodes : ofRole else {
-                return "\(comparison.file) no longer has the role \(role ?? "") of \(nodes.names); "
+                return "\(comparison.file) no longer has the role \(role ?? "") of \(nodes.text); "
                     + Advice.remove(nodes).offered(
                         "`up` removes no node\nPut the role back into the file, or remove its \(nodes.count == 1 ? "node" : "nodes")"
                     )
@@ -174,7 +174,8 @@ extension ClusterStatus {
 }
 
 extension [Comparison.Node] {
-    var names: String { NodeName.text(of: map(\.name)) }
+    /// Their names for a sentence, such as `node-1 to node-3`.
+    var text: String { NodeName.text(of: map(\.name)) }
 }
 
 extension Comparison.Node {

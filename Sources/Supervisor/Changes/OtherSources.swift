@@ -23,7 +23,7 @@ struct OtherSources {
             let changes = try record.update(to: project, findingChangesAfter: Int64(start)).filter { path, time in
                 let isBuilt =
                     comparison.build != nil && time >= buildStart.milliseconds && !NameHint(path).isHandWritten
-                return project.tracks(path) || !isBuilt && !comparison.written.contains(path)
+                return project.tracked.contains(path) || !isBuilt && !comparison.written.contains(path)
             }
             let outputs = ReadableText.few(comparison.outputs.filter { changes[$0] != nil }.map(layout.name))
             if !outputs.isEmpty {
@@ -56,7 +56,7 @@ struct OtherSources {
         let names = others.keys.map { ReadableText.harmless(layout.name(of: $0)) }.sorted()
         let (have, them) = names.count == 1 ? ("has", "it") : ("have", "them")
         return [
-            "\(ReadableText.few(names)) \(have) changed; the supervisor cannot tell whether \(nodes.names) "
+            "\(ReadableText.few(names)) \(have) changed; the supervisor cannot tell whether \(nodes.text) "
                 + "\(nodes.count == 1 ? "uses" : "use") \(them)\n"
                 + "List the nodes' files under `sources` in \(comparison.file)" + advice.joined()
         ]

@@ -33,7 +33,7 @@ enum Config {
         // There may be no file; any other problem with it was reported above.
         if let text = try? File.read(layout.configFile, limitInBytes: .max - 1), TextEncoding(of: text).isUTF16 {
             invocation.console.note(
-                "\(layout.file ?? "cluster.yaml") was read as UTF-16; save it as UTF-8, so that git and grep can read it, too"
+                "\(layout.configName) was read as UTF-16; save it as UTF-8, so that git and grep can read it, too"
             )
         }
         for warning in plan.warnings + problemsOfTemplates(plan, layout) { invocation.console.note(warning) }

@@ -47,7 +47,7 @@ package enum UI {
                 .failed,
                 "this cluster has no page: \(address.note ?? "")",
                 advice:
-                    "Set `ui` in \(layout.file ?? "cluster.yaml"), then: supervisor up --update"
+                    "Set `ui` in \(layout.configName), then: supervisor up --update"
             )
         }
         return url

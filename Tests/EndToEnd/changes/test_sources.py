@@ -57,6 +57,17 @@ def test_a_submodule_counts_with_the_files_that_it_tracks(project):
     assert "lib/seed.db has changed" in project.say("up", "--update")
 
 
+def test_a_tracked_file_that_has_become_a_folder_is_no_submodule(project):
+    project.git("init")
+    project.write("out", "")
+    project.write(".gitignore", "ignored.txt\n")
+    project.git("add", "out")
+    project.say("up")
+    project.path("out").unlink()
+    project.write("out/ignored.txt", "")
+    assert "out has changed" in project.say("up", "--update")
+
+
 def test_a_folder_of_the_command_that_is_too_large_to_search_is_named(project):
     project.write("classes/deep/App.class", "")
     for number in range(10_000):
@@ -64,7 +75,7 @@ def test_a_folder_of_the_command_that_is_too_large_to_search_is_named(project):
     project.worker(command=["python3", "../server.py", "../classes"])
     project.say("up", 1)
     said = project.say("up", 1, "--update")
-    assert "cannot follow classes" in said and "no change" not in said
+    assert f"cannot follow the large folder {project.path('classes')}" in said and "no change" not in said
 
 
 def test_sources_replace_the_guess_for_the_cluster_or_a_role(project):

@@ -213,6 +213,7 @@ package struct FileInfo: Equatable, Sendable {
     /// The last change of the content or the metadata. No program can set it back, so two values of this type also differ
     /// after an edit that has kept the size and the time, as `cp -p` may.
     private let changedNanoseconds: Int64
+    package var changedMilliseconds: Int64 { changedNanoseconds / 1_000_000 }
 
     /// Whether the file has no name any more, and is only open.
     package let isDeleted: Bool

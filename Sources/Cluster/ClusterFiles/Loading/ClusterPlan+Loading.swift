@@ -17,7 +17,7 @@ extension ClusterPlan {
         guard let bytes = try read(layout) else {
             return OriginalNode(layout).flatMap { $0.command == nil ? nil : $0.plan } ?? ClusterPlan()
         }
-        let file = layout.file ?? "cluster.yaml"
+        let file = layout.configName
         let plan = try parse(bytes, layout, variables, ClusterPlan())
         guard plan.roles.isEmpty, let node = OriginalNode(layout) else { return plan }
         // A file that only sets something else, such as `ui`, does not turn the user's node off.
@@ -51,7 +51,7 @@ extension ClusterPlan {
         do {
             return try ClusterPlan.parse(
                 bytes.span,
-                file: layout.file ?? "cluster.yaml",
+                file: layout.configName,
                 variables: variables,
                 defaults: defaults
             ) { path in

@@ -6,7 +6,7 @@ extension Comparison {
     /// Takes from a plan what the nodes are made of, and how they are built. It compares no node yet.
     package init(_ plan: ClusterPlan, in layout: Layout) {
         self.init(
-            file: layout.file ?? "cluster.yaml",
+            file: layout.configName,
             configuredNodes: plan.nodes,
             template: plan.template,
             build: plan.hooks.build,

@@ -7,9 +7,9 @@ struct GitIgnore {
     private static let limitInBytes = 1 << 20
 
     private struct Pattern {
-        /// The folder of its file. Nil if it has no slash before its end, and so describes a name at any depth.
+        /// The folder at which the pattern begins; nil for a bare name, which matches at any depth.
         let base: String?
-        let parts: [Substring]
+        let glob: String
         let isNegated: Bool
         let needsFolder: Bool
     }
@@ -38,18 +38,19 @@ struct GitIgnore {
             while line.last == " ", !line.hasSuffix("\\ ") { line.removeLast() }
             let (isNegated, needsFolder) = (line.first == "!", line.last == "/")
             line = line.dropFirst(isNegated ? 1 : 0).dropLast(needsFolder ? 1 : 0)
-            let (base, parts) = (line.contains("/") ? folder : nil, line.split(separator: "/"))
-            patterns.append(Pattern(base: base, parts: parts, isNegated: isNegated, needsFolder: needsFolder))
+            let base = line.contains("/") ? folder : nil
+            patterns.append(Pattern(base: base, glob: String(line), isNegated: isNegated, needsFolder: needsFolder))
         }
     }
 
     /// Whether git ignores a path, given that it does not ignore the folders above.
     func ignores(_ path: String, isFolder: Bool) -> Bool {
-        if patterns.isEmpty { return false }
-        let name = [File.split(path).name[...]]
+        let name = File.split(path).name
         let last = patterns.last { pattern in
-            let parts = pattern.base.map { path.dropFirst($0.count).split(separator: "/") } ?? name
-            return (isFolder || !pattern.needsFolder) && Self.matches(pattern.parts[...], parts[...])
+            guard isFolder || !pattern.needsFolder else { return false }
+            guard let base = pattern.base else { return fnmatch(pattern.glob, name, 0) == 0 }
+            let parts = path.dropFirst(base.count).split(separator: "/")
+            return Self.matches(pattern.glob.split(separator: "/")[...], parts[...])
         }
         return last?.isNegated == false
     }

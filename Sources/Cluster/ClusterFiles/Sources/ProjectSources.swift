@@ -16,7 +16,6 @@ import Posix
 /// nor classified as data by ``FileKind``.
 package struct ProjectSources {
     package let root: String
-    /// A tracked file that is missing on the disk has only its evidence.
     package private(set) var tree = SourceTree()
     private let deadline: Instant
     private var linkedFolders: [String] = []
@@ -37,7 +36,8 @@ package struct ProjectSources {
         if isIgnored { walk(directory, GitIgnore()) }
     }
 
-    package func tracks(_ path: String) -> Bool { tree.evidence[path] == .tracked }
+    /// The files that git tracks, also those that are missing on the disk. This listing gathers no other evidence.
+    package var tracked: [String: FileEvidence].Keys { tree.evidence.keys }
 
     private static func isRepository(_ folder: String) -> Bool { (try? FileInfo(at: "\(folder)/.git")) != nil }
 
@@ -52,7 +52,9 @@ package struct ProjectSources {
         // Git lists the untracked files first, and they must not crowd out the others.
         for (path, isTracked) in entries.reversed() where !tree.isCut {
             let info = try? FileInfo(at: path)
-            if info?.kind == .folder { list(path) } else { add(path, info, isTracked: isTracked) }
+            // Git leaves out the files of a submodule, and of any other repository in this one.
+            let isNested = info?.kind == .folder && Self.isRepository(path)
+            if isNested { list(path) } else { add(path, info, isTracked: isTracked) }
         }
     }
 
@@ -72,15 +74,19 @@ package struct ProjectSources {
         }
     }
 
-    /// Adds a file. A link is one file, as for git; if it leads out of the project, the files behind it count too.
     private mutating func add(_ path: String, _ own: FileInfo?, isTracked: Bool) {
         let target = own?.kind == .symbolicLink ? try? FileInfo(at: path, followingLinks: true) : own
         if isTracked || FileKind(path) != .data { tree.add(path, target?.kind == .regular ? target : own, below: root) }
         if isTracked { tree.evidence[path] = .tracked }
-        guard target?.kind == .folder, isSearched(path), let real = try? Directory.canonicalPath(path),
-            !([root] + linkedFolders).contains(where: { $0.isWithin(real) || real.isWithin($0) })
+        if own?.kind == .symbolicLink, target?.kind == .folder { follow(path) }
+    }
+
+    /// Adds the files behind a link that leads out of the project. Any other link is one file, as for git.
+    private mutating func follow(_ link: String) {
+        guard isSearched(link), let target = try? Directory.canonicalPath(link),
+            !([root] + linkedFolders).contains(where: { $0.isWithin(target) || target.isWithin($0) })
         else { return }
-        linkedFolders.append(real)
-        walk(path, GitIgnore())
+        linkedFolders.append(target)
+        walk(link, GitIgnore())
     }
 }

@@ -31,32 +31,27 @@ package struct SourceRecord {
         var changes: [String: Int64] = [:]
         var entries: [String: Entry] = [:]
         let knownFolders = Set(Set(earlier.keys.map { File.split($0).folder }).flatMap(File.ancestry))
-        for path in project.tree.files.keys {
+        for (path, info) in project.tree.files {
             // A file keeps its times when its folder is moved into the project.
             let isNew = earlier[path] == nil && !earlier.isEmpty
             let moved = isNew ? Array(File.ancestry(of: path).dropFirst().prefix { !knownFolders.contains($0) }) : []
-            let time = ([path] + moved).compactMap(Self.timeOfChange).max() ?? 0
+            // A link changes when it is pointed elsewhere, and with the file that it leads to.
+            let ownTimes = ([path] + moved).compactMap { FileInfo.changeMilliseconds(of: $0, followingLinks: false) }
+            let time = ownTimes.reduce(info.changedMilliseconds, max)
             if time > start { changes[path] = time }
             // A moved file has to count as new again at the next update.
             if time <= start || moved.isEmpty { entries[path] = Entry() }
         }
-        let unlisted = Set(earlier.keys).union(project.tree.evidence.keys).subtracting(project.tree.files.keys)
+        let unlisted = Set(earlier.keys).union(project.tracked).subtracting(project.tree.files.keys)
         for path in unlisted where (try? FileInfo(at: path)) == nil {
             // A deletion changes the nearest folder that is left.
             let folderTimes = File.ancestry(of: path).lazy.compactMap { FileInfo.changeMilliseconds(of: $0) }
             let time = earlier[path]?.deletedAt ?? folderTimes.first ?? 0
             if time > start { changes[path] = time }
-            if time > start || project.tracks(path) { entries[path] = Entry(deletedAt: time) }
+            if time > start || project.tracked.contains(path) { entries[path] = Entry(deletedAt: time) }
         }
         try write(entries, below: project.root)
         return changes
-    }
-
-    /// A link changes when it is pointed elsewhere, and with the file that it leads to.
-    private static func timeOfChange(of path: String) -> Int64? {
-        let own = FileInfo.changeMilliseconds(of: path, followingLinks: false)
-        guard (try? FileInfo(at: path, followingLinks: true))?.kind == .regular else { return own }
-        return [own, FileInfo.changeMilliseconds(of: path)].compactMap(\.self).max()
     }
 
     /// Each entry is the time of the deletion, if any, then the path below the root with its leading slash, and a null byte.

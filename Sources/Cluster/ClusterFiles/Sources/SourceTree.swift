@@ -32,7 +32,7 @@ package struct SourceTree {
     }
 
     /// Whether files were left out, because there are too many or the listing took too long.
-    package var isCut: Bool { wasAbandoned || files.count >= Self.maxFiles }
+    package var isCut: Bool { wasAbandoned || max(files.count, evidence.count) >= Self.maxFiles }
 
     /// Whether a folder with these entries is a compiler's cache or a virtual environment.
     static func isCache(_ names: [String]) -> Bool { names.contains("CACHEDIR.TAG") || names.contains("pyvenv.cfg") }

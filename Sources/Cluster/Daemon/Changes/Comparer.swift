@@ -59,7 +59,6 @@ final class Comparer {
     }
 
     private var data: FolderData { FolderData(layout: layout) }
-    private var file: String { layout.file ?? "cluster.yaml" }
 
     // MARK: Reading
 
@@ -87,7 +86,7 @@ final class Comparer {
         if let setting = latest.plan.fixedSetting(differingFrom: applied.current.plan) {
             throw APIError(
                 .conflict,
-                "\(file) has changed in what a running cluster cannot follow: \(setting)\n"
+                "\(layout.configName) has changed in what a running cluster cannot follow: \(setting)\n"
                     + "Apply the change with: supervisor down --keep && supervisor up\(option)"
             )
         }
@@ -97,7 +96,7 @@ final class Comparer {
             !numbers.contains($0.number) && $0.wanted(by: latest).leavesPorts(of: $0.planned)
         }
         if left.isEmpty { return }
-        let problem = "\(file) has other ports for \(NodeName.text(of: left.map(\.name)))"
+        let problem = "\(layout.configName) has other ports for \(NodeName.text(of: left.map(\.name)))"
         let advice = Advice.update(outOfDate: [], resuming: left.contains { $0.state == .paused })
         throw APIError(.conflict, advice.offered("\(problem), and all nodes have to move together\nMove them with"))
     }
@@ -189,7 +188,6 @@ final class Comparer {
     /// - Parameters:
     ///   - withNodes: false to compare only the settings.
     ///   - withLists: whether to find the files and keys that list earlier members.
-    @discardableResult
     func compareAll(
         in shell: [String: String]? = nil,
         isExact: Bool = false,
@@ -302,7 +300,7 @@ final class Comparer {
             seen = (present, applied.current, try? read(in: nil, isExact: false))
         }
         guard let latest = seen.latest, latest.plan.allRoles.map(\.nodes) == applied.current.plan.allRoles.map(\.nodes)
-        else { return file }
-        return unappliedKeys(of: latest).isEmpty ? nil : file
+        else { return layout.configName }
+        return unappliedKeys(of: latest).isEmpty ? nil : layout.configName
     }
 }

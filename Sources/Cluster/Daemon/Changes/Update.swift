@@ -40,11 +40,12 @@ struct Update {
 
     /// Prepares starts with the nodes' present settings. Clones still get the changes of node-1.
     func keepSettings(of starting: [Node]) throws(APIError) {
+        let members = nodes.planned
         for node in starting {
             do throws(APIError) {
                 try store.reloadTemplate(node.planned.template, for: .edits)
                 let drift = Drift(node: node, wanted: node.planned)
-                try deliver([drift], among: nodes.planned, in: node.configuration.plan, isRequested: false)
+                try deliver([drift], among: members, in: node.configuration.plan, isRequested: false)
             } catch {
                 if applied.current.plan.original != nil { throw error }
                 // A node that keeps its files starts without the template.
@@ -96,19 +97,22 @@ struct Update {
         // same code as node-1. A job that ran with old files would be out of date at once, and run a second time.
         let takesAll = isRequested || applied.current.plan.original != nil
         let haveMoved = drifts.contains { $0.wanted.leavesPorts(of: $0.node.settings) }
-        for var drift in drifts {
-            // A delivery includes the files that are no reason for a restart, such as lists of the present members.
-            drift.files = try store.changedFiles(of: drift.stored, among: members, in: plan, inDetail: true)
-            let (node, differing) = (drift.node, drift.files.paths)
+        // A delivery includes the files that are no reason for a restart, such as lists of the present members.
+        let changes = try drifts.map { drift throws(APIError) in
+            try store.changedFiles(of: drift.stored, among: members, in: plan, inDetail: true)
+        }
+        for (var drift, files) in zip(drifts, changes) {
+            let node = drift.node
             let isComplete = takesAll || node.isJob || node.ledger.delivery?.isComplete == true
-            let takesAny = isComplete || haveMoved || drift.files.hasOtherPort
-            if !isComplete { drift.files = takesAny ? drift.files.rendered : FileChanges() }
+            let takesAny = isComplete || haveMoved || files.hasOtherPort
+            let required = takesAny ? files.rendered : FileChanges()
+            drift.files = isComplete ? files : required
             if !node.hasProcesses {
                 try install(drift.files, in: node)
             } else if takesAny {
                 node.ledger.delivery = .init(isComplete: isComplete, expected: drift.files.paths)
             }
-            noteRenewal(drift, leavingOut: differing.filter { !drift.files.paths.contains($0) })
+            noteRenewal(drift, leavingOut: files.paths.filter { !drift.files.paths.contains($0) })
         }
     }
 

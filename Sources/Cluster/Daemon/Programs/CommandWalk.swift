@@ -292,7 +292,7 @@ struct CommandWalk {
 
     private mutating func addFiles(in root: String, where isWanted: (String) -> Bool) {
         let listing = facts.files(below: root)
-        if !listing.isComplete { inputs.unresolved.insert(layout.name(of: root)) }
+        if !listing.isComplete { inputs.unresolved.insert("the large folder \(root)") }
         let files = listing.paths.filter { isWanted(File.split($0).name) }
         for path in files { add(path) }
         inputs.watched.formUnion(files.map { File.split($0).folder }.filter { !layout.isInNodeFolder($0) })

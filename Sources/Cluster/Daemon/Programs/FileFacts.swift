@@ -36,7 +36,7 @@ final class FileFacts {
     private var programs: [[String]: String?] = [:]
     private var trees: [String: Listing] = [:]
     private var named: [[String]: NamedSources] = [:]
-    private var fingerprints: [String: (info: FileInfo, Fingerprint)] = [:]
+    private var fingerprints: [String: (info: FileInfo, value: Fingerprint)] = [:]
     private var sources: [String: (FileInfo, Source)] = [:]
 
     init(_ layout: Layout, _ loop: EventLoop) {
@@ -65,10 +65,12 @@ final class FileFacts {
         return info
     }
 
+    func forgetInfo(of path: String) { infos[path] = nil }
+
     func isFolder(_ path: String) -> Bool { info(of: path)?.kind == .folder }
 
     /// Whether a file was installed with the system or into a virtual environment, and is not the user's own work.
-    /// Containers often have the cluster's directory below /usr/src or /opt.
+    /// The cluster's directory is excepted, because containers often have it below /usr/src or /opt.
     func isTool(_ path: String) -> Bool {
         let folder = File.split(path).folder
         guard folder.hasSuffix("bin") else { return false }
@@ -101,12 +103,10 @@ final class FileFacts {
     }
 
     func text(of path: String) -> String? {
-        guard let info = info(of: path), info.kind == .regular, info.sizeInBytes <= Self.maxSourceBytes else {
-            return nil
-        }
-        return (try? File.read(path, limitInBytes: Self.maxSourceBytes)).flatMap {
-            String(validating: $0, as: UTF8.self)
-        }
+        guard let info = info(of: path), info.kind == .regular, info.sizeInBytes <= Self.maxSourceBytes,
+            let bytes = try? File.read(path, limitInBytes: Self.maxSourceBytes)
+        else { return nil }
+        return String(validating: bytes, as: UTF8.self)
     }
 
     func source(at path: String) -> Source {
@@ -122,8 +122,7 @@ final class FileFacts {
             if path.hasSuffix(".sh") || ShellScript.shells.contains(language[...]) {
                 source.script = ScriptWords(text)
             } else {
-                let isPython = path.hasSuffix(".py") || language.hasPrefix("python")
-                source.imports = Imports(in: text, isPython ? .python : path.hasSuffix(".go") ? .go : .other)
+                source.imports = Imports(in: text, of: path, runBy: language)
             }
         }
         sources[path] = (info, source)
@@ -134,15 +133,12 @@ final class FileFacts {
     func files(matching patterns: [String]) -> NamedSources {
         let key = patterns + [layout.directory]
         var found = named.removeValue(forKey: key) ?? NamedSources()
-        found.refresh(patterns, in: layout, at: loop.now) { path in
-            infos[path] = nil
-            return input(at: path, .declared)
-        }
+        found.refresh(patterns, at: loop.now, self)
         named[key] = found
         return found
     }
 
-    /// Returns the paths of the files below a folder, without hidden ones and those of nodes.
+    /// Lists the files below a folder, without hidden ones and those of nodes. Gives up after ``maxTreeEntries``.
     func files(below root: String) -> Listing {
         if let known = trees[root] { return known }
         var (files, folders, count) = ([String](), [root], 0)
@@ -156,7 +152,8 @@ final class FileFacts {
                 if isFolder { folders.append(path) } else { files.append(path) }
             }
         }
-        trees[root] = (files, folders.isEmpty)
-        return (files, folders.isEmpty)
+        let listing = (paths: files, isComplete: folders.isEmpty)
+        trees[root] = listing
+        return listing
     }
 }

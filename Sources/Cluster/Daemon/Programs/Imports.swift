@@ -5,8 +5,6 @@ import Posix
 /// The modules that a source file of Python, JavaScript, TypeScript, Ruby or PHP names. Those that are no files beside it,
 /// such as libraries, are left out when they are resolved. For Go, these are the embedded files.
 struct Imports {
-    enum Language { case python, go, other }
-
     private static let endings = ["js", "mjs", "cjs", "ts", "mts", "cts", "jsx", "tsx", "rb", "php", "json"]
 
     /// Python's dotted names; leading dots make one relative.
@@ -21,24 +19,26 @@ struct Imports {
             || !path.hasSuffix(".json") && endings.contains { path.hasSuffix(".\($0)") }
     }
 
-    init(in text: String, _ language: Language) {
+    init(in text: String, of path: String, runBy interpreter: String) {
+        let isGo = path.hasSuffix(".go")
+        let isPython = path.hasSuffix(".py") || interpreter.hasPrefix("python")
         // The lines of an import whose parenthesis is still open.
         var open = ""
         for bytes in text.utf8.split(separator: UInt8(ascii: "\n")) {
             // Most lines are no imports, and comparing bytes is much faster than splitting characters.
             let start = bytes.drop { $0 == UInt8(ascii: " ") || $0 == UInt8(ascii: "\t") }
-            switch language {
-            case .go where start.starts(with: "//go:embed ".utf8):
+            if isGo {
+                guard start.starts(with: "//go:embed ".utf8) else { continue }
                 let words = Substring(start).split { $0.isWhitespace || "\"`".contains($0) }
                 embedded += words.dropFirst().map { String($0.trimmingPrefix("all:")) }
-            case .python where !open.isEmpty || start.starts(with: "import ".utf8) || start.starts(with: "from ".utf8):
+            } else if isPython {
+                if open.isEmpty, !start.starts(with: "import ".utf8), !start.starts(with: "from ".utf8) { continue }
                 let line = Substring(start).prefix { $0 != "#" }
                 let goesOn = (!open.isEmpty || line.contains("(")) && !line.contains(")")
                 open += line + " "
                 if !goesOn { read(python: exchange(&open, with: "")[...]) }
-            case .other where start.contains(UInt8(ascii: "\"")) || start.contains(UInt8(ascii: "'")):
+            } else if start.contains(UInt8(ascii: "\"")) || start.contains(UInt8(ascii: "'")) {
                 read(line: Substring(start))
-            default: break
             }
         }
     }

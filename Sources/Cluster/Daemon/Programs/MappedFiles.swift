@@ -15,7 +15,7 @@ struct MappedFiles {
 
     var paths: [String] { Array(loaded.keys) }
     /// The mapped files that had another content on the disk at the latest observation.
-    var changed: [String] { loaded.filter { onDisk[$0] ?? $1 != $1 }.map(\.key) }
+    var changed: [String] { loaded.keys.filter { onDisk[$0] != nil && onDisk[$0] != loaded[$0] } }
 
     mutating func forgetProcesses() {
         onDisk = onDisk.filter { loaded.isEmpty || loaded[$0.key] != nil }

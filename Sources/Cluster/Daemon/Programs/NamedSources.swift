@@ -21,20 +21,18 @@ struct NamedSources {
     private var checkedAt: Instant?
 
     /// Brings the inputs up to date, once in a turn of the loop.
-    mutating func refresh(
-        _ patterns: [String],
-        in layout: Layout,
-        at now: Instant,
-        read: (String) -> ProgramInputs.Input?
-    ) {
+    mutating func refresh(_ patterns: [String], at now: Instant, _ facts: FileFacts) {
         guard exchange(&checkedAt, with: now) != now, !isUnchanged(at: now) else { return }
+        let layout = facts.layout
         let settled = Timestamp.now().milliseconds - Self.clockGrainMilliseconds
         let earlier = exchange(&tree, with: SourceTree(SourcePatterns(patterns, in: layout.directory)))
         folders = tree.folders.map { ($0, Self.info(of: $0)) }
         listedAt = folders.allSatisfy { $0.info?.modifiedMilliseconds ?? 0 < settled } ? now : nil
         pathsInNodes = tree.files.keys.filter(layout.isInNodeFolder)
         for path in tree.changes(since: earlier) where !layout.isInNodeFolder(path) {
-            inputs[InputName(ofFile: path, in: layout)] = tree.files[path] == nil ? nil : read(path)
+            facts.forgetInfo(of: path)
+            let name = InputName(ofFile: path, in: layout)
+            inputs[name] = tree.files[path] == nil ? nil : facts.input(at: path, .declared)
         }
     }
 

@@ -57,7 +57,7 @@ struct ProgramDigest {
         var files = Array(tree.files.keys)
         if cluster.guessesSources {
             let project = ProjectSources(around: layout.directory)
-            files += project.tree.files.keys.filter { project.tracks($0) || NameHint($0) == .code }
+            files += project.tree.files.keys.filter { project.tracked.contains($0) || NameHint($0) == .code }
         }
         let named = NamedPaths(of: cluster, in: layout)
         files += named.absolute.union(named.relative).filter { !$0.isWithin("/proc") && !$0.isWithin("/dev") }

@@ -1,5 +1,5 @@
 /// Records which changes a node lacks, and which it has got.
-struct ChangeLedger {
+final class ChangeLedger {
     /// What the latest requested start has done about changes.
     struct Renewal {
         /// The keys, programs and files that it has brought up to date.
@@ -28,7 +28,7 @@ struct ChangeLedger {
     var failure: String?
 
     /// Drops what was known of the node's earlier process.
-    mutating func launched() {
+    func launched() {
         outOfDate = []
         mapped.forgetProcesses()
     }

@@ -102,8 +102,8 @@ final class Node {
     private(set) var keepsFolder = false
     /// Whether the node has the mark of `keep_data`; see ``DataMarks``.
     private(set) var isMarked: Bool
-    /// Kept by the ``Comparer`` and by ``Update``.
-    var ledger = ChangeLedger()
+    /// The ``Comparer`` and ``Update`` write their results here. The node only reads them for its status.
+    private(set) var ledger = ChangeLedger()
 
     init(
         _ settings: NodeSettings,

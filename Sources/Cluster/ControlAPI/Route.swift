@@ -47,14 +47,12 @@ package struct Route: Equatable, Sendable {
     /// `{name}` matches one segment.
     package var pattern: String
     package var summary: String
-    private let segments: [Substring]
 
     private init(_ operation: Operation, _ method: String, _ pattern: String, _ summary: String) {
         self.operation = operation
         self.method = method
         self.pattern = pattern
         self.summary = summary
-        segments = Self.segments(of: pattern)
     }
 
     package static let all: [Route] = [
@@ -116,6 +114,9 @@ package struct Route: Equatable, Sendable {
         Route(.link, "GET", "/v1/link", "The WebSocket link of a worker."),
     ]
 
+    /// The routes with their split patterns. Only a server needs all of these, so a client does not pay for them.
+    private static let table: [(route: Route, segments: [Substring])] = all.map { ($0, segments(of: $0.pattern)) }
+
     /// The result of ``match(method:path:)``.
     package enum Match: Equatable, Sendable {
         /// The operation, and the segment that matched `{name}`.
@@ -128,7 +129,7 @@ package struct Route: Equatable, Sendable {
     /// Returns the operation for a method and a path without query.
     package static func match(method: String, path: String) -> Match {
         let segments = segments(of: path)
-        let candidates = all.compactMap { route in route.name(in: segments).map { (route, $0) } }
+        let candidates = table.compactMap { route, own in Self.name(in: segments, matching: own).map { (route, $0) } }
         if let (route, name) = candidates.first(where: { $0.0.method == method }) {
             return .operation(route.operation, name: name.isEmpty ? nil : name)
         }
@@ -137,6 +138,7 @@ package struct Route: Equatable, Sendable {
 
     /// Returns the path with a name in the place of `{name}`.
     func path(naming name: String?) -> String {
+        let segments = Self.segments(of: pattern)
         precondition(
             segments.contains("{name}") == (name != nil),
             "only the operations on a node or a trap take a name"
@@ -147,7 +149,7 @@ package struct Route: Equatable, Sendable {
     }
 
     /// Returns the segment that matches `{name}`, empty if the pattern has none, or nil if the path does not match.
-    private func name(in path: [Substring]) -> String? {
+    private static func name(in path: [Substring], matching segments: [Substring]) -> String? {
         guard segments.count == path.count else { return nil }
         var name = ""
         for (want, have) in zip(segments, path) {

@@ -44,7 +44,7 @@ package struct Layout: Equatable, Sendable {
         fixedDirectory ?? (try? CurrentProcess.workingDirectory()) ?? "/proc/self/cwd"
     }
 
-    /// The configuration file as the user has named it, and its path.
+    /// The name of the configuration file, as the user has typed it.
     package var configName: String { file ?? "cluster.yaml" }
     package var configFile: String { path(of: configName) }
 

@@ -19,7 +19,7 @@ final class SourceWatch {
 
     private let layout: Layout
     private let watch: FileWatch
-    /// Names the files to watch.
+    /// The latest comparison, whose `file`, `templates`, `sources` and `paths` say which files to watch.
     private var scope: Comparison
     private var sources = SourceTree()
     /// When to look although ``descriptor`` is not readable.
@@ -38,7 +38,7 @@ final class SourceWatch {
     /// Watches other files. Those of a program count as changed at first: the user may have saved one since the daemon's look.
     func follow(_ new: Comparison) throws(Failure) {
         let old = exchange(&scope, with: new)
-        // While a file is wrong, the daemon names no programs.
+        // While cluster.yaml or a template has an error, the daemon reports no paths, so keep the earlier ones.
         if new.problem != nil { scope.paths = old.paths }
         if old.guessesSources != new.guessesSources || old.sources != new.sources || old.file != new.file {
             sources = try look()
@@ -55,7 +55,7 @@ final class SourceWatch {
         let paths = ([layout.path(of: scope.file)] + templates + named).map(File.normalised).distinct
         let others = paths.filter { root.map($0.isWithin) != true }.map { $0 == directory ? $0 : layout.name(of: $0) }
         return ReadableText.list([root].compactMap(\.self) + others)
-            + (sources.isCut ? " (only in part; name fewer files under `sources`)" : "")
+            + (sources.isCut ? " (too many files to watch them all; list only the nodes' files under `sources`)" : "")
     }
 
     /// Returns what has changed since the last call.

@@ -16,7 +16,7 @@ final class Watch {
     private var usesOwnShell = true
     /// What has changed during the latest build, until the daemon has said which of it is the program.
     private var duringBuild: WatchState.Changes?
-    /// What was said by `up` or at the last save, and need not be said again.
+    /// The notes that `up` or the latest update has printed. The watch does not repeat them at the next save.
     var standingNotes: [String] = []
 
     /// - Parameter plan: nil if cluster.yaml has an error, or uses a variable that this shell lacks.

@@ -3,7 +3,7 @@ import ClusterConfig
 import ControlAPI
 
 extension Comparison {
-    /// Takes from a plan what the nodes are made of, and how they are built. It compares no node yet.
+    /// Creates a comparison without any nodes, which has the plan's roles, templates, `sources` and build hook.
     package init(_ plan: ClusterPlan, in layout: Layout) {
         self.init(
             file: layout.configName,

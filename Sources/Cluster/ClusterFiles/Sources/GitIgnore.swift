@@ -18,7 +18,7 @@ struct GitIgnore {
 
     init() {}
 
-    /// Reads the patterns that hold in a whole project: those of the user, and the private ones of its repository.
+    /// Reads the user's global ignore file and the repository's `.git/info/exclude`. Both apply to the whole project.
     init(ofProject root: String) {
         let environment = CurrentProcess.environment()
         if let settings = environment["XDG_CONFIG_HOME"] ?? environment["HOME"].map({ "\($0)/.config" }) {

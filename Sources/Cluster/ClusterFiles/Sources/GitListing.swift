@@ -13,8 +13,8 @@ enum GitListing {
     private static let placeVariables: Set<String> = ["GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE"]
     private static let limitInBytes = 64 << 20
 
-    /// Returns the files of a repository, and the folders of the repositories in it. Returns nil if git is not
-    /// installed, refuses the repository, or has not answered by the deadline.
+    /// Lists a repository's files. A submodule or nested repository appears as one entry, without its files.
+    /// Returns nil if git is not installed, exits with an error, or times out.
     static func entries(in top: String, until deadline: Instant) -> [(path: String, isTracked: Bool)]? {
         (try? output(in: top, until: deadline))?.split(separator: 0).map { line in
             // A line is `TAG PATH`. The tag of an untracked file is `?`, and the path of a repository may end in a slash.

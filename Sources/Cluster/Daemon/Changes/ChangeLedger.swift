@@ -1,4 +1,4 @@
-/// Records which changes a node lacks, and which it has got.
+/// Records for one node which edits have been applied to it, and which are still pending.
 final class ChangeLedger {
     /// What the latest requested start has done about changes.
     struct Renewal {
@@ -24,7 +24,7 @@ final class ChangeLedger {
     var renewal = Renewal()
     var mapped = MappedFiles()
     var delivery: Delivery?
-    /// Why the delivery has failed. The node must not start with half of it.
+    /// The error from copying the template's files. It fails the node's next start, as the copy may be incomplete.
     var failure: String?
 
     /// Drops what was known of the node's earlier process.

@@ -25,8 +25,8 @@ protocol Platform: AnyObject {
     func check(_ program: NodeProgram, in node: NodeSettings) throws(APIError)
     /// Returns what a process with these settings would be made of now.
     func inputs(of node: NodeSettings, environment: [String: String]) -> ProgramInputs
-    /// Notes in each node's ledger which files its processes have mapped or are writing, and which mapped files
-    /// have changed. That takes too long for every status.
+    /// Records in each node's ledger which files its processes have mapped or opened for writing, and compares the
+    /// mapped files with the disk. This reads /proc for every process, which is too slow to do for each status request.
     func observe(_ nodes: [Node])
     /// Takes the settings of the cluster as a whole from a new plan.
     func follow(_ plan: ClusterPlan)

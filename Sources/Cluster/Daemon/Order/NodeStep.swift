@@ -42,8 +42,9 @@ extension NodeStep {
             case restarting
         }
 
-        /// The settings of its present process, and those of its next one. A request may rename its role.
+        /// The settings that the node's current process was started with.
         let present: NodeSettings
+        /// The settings for the node's next process. The role differs from that in ``present`` after a rename.
         let next: NodeSettings
         let activity: Activity
         /// Whether an earlier request has restarted it, and it is not ready yet.

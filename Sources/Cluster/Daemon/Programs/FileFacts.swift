@@ -65,6 +65,7 @@ final class FileFacts {
         return info
     }
 
+    /// Drops the cached metadata of a file, because a listing later in this turn may have seen a newer version.
     func forgetInfo(of path: String) { infos[path] = nil }
 
     func isFolder(_ path: String) -> Bool { info(of: path)?.kind == .folder }

@@ -110,8 +110,8 @@ struct FileImage {
         var result = self
         let end = max(size, newSize)
         let appended = end > size ? size / Self.sectorBytes..<(end - 1) / Self.sectorBytes + 1 : 0..<0
-        // Visit only the appended sectors that hold data. A sparse file may have grown by terabytes of holes, and a loop
-        // over all of its new sectors would take too long.
+        // A sparse file can grow by terabytes without any data being written, so iterating over every appended sector
+        // would be too slow. Iterate over the written blocks instead, and keep their sectors in the appended range.
         let withData = new.blocks.keys.flatMap { $0 / Self.sectorBytes..<($0 + Self.blockBytes) / Self.sectorBytes }
         for sector in Array(sectors) + appended.prefix(1) + withData.filter(appended.contains) {
             let place = sector * Self.sectorBytes % Self.blockBytes

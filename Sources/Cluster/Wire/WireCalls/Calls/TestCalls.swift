@@ -43,8 +43,8 @@ package final class TestCalls {
     private var former: Client?
     private let signalGuard = newGuard()
     private let releaseGuard: (_ thread: Int32, _ directory: String) -> String?
-    /// The test's programs that need a ``SignalGuard`` but run without one. The key is the path of the executable, or nil
-    /// if that is unknown. The value says why the guard is missing.
+    /// Maps each program of the test that needs a ``SignalGuard`` but runs without one to the reason why it has none.
+    /// A program is identified by the path of its executable; the key is nil if that path is unknown.
     private var unguarded: [String?: String] = [:]
     private var latestCall: UInt64?
     /// The first evidence that we have made a call of the test fail.

@@ -111,10 +111,16 @@ def test_a_held_dial_is_mentioned_once(lab: Cluster) -> None:
     assert lab.do("events").count("supervisor check --only 16") == 1
 
 
-def test_a_program_that_does_not_dial_again_is_told_what_it_lost(lab: Cluster) -> None:
+def up_without_redialling(lab: Cluster, quirk: tuple[str, str]) -> None:
     sends_only_where_it_dialled = ("callers.set(connection, message.data.pop());", "")
-    up(lab, changed(("links.delete(address);", ""), sends_only_where_it_dialled))
-    eventually(lambda: len(lab.do("messages", "--type", "HANDSHAKE").splitlines()) == 6, "all have dialled all")
+    up(lab, changed(("links.delete(address);", ""), sends_only_where_it_dialled, quirk))
+    eventually(lambda: lab.do("logs").count("linked with") == 6, "all have dialled all")
+
+
+def test_a_program_that_does_not_dial_again_is_told_what_it_lost(lab: Cluster) -> None:
+    # A pending upgrade must not count as HTTP, because no link is expected back between nodes that speak HTTP.
+    accepts_slowly = ("port });", "port, verifyClient: (_, accept) => setTimeout(accept, 100, true) });")
+    up_without_redialling(lab, accepts_slowly)
     lab.do("partition", "1,2", "3")
     lab.do("heal")
     lab.do("kill", 2)
@@ -122,6 +128,13 @@ def test_a_program_that_does_not_dial_again_is_told_what_it_lost(lab: Cluster) -
     said = lab.run("wait", "--timeout", "1s").stderr
     assert "node-1 lost its connection to node-3" in said and "in a partition, and has not dialled it since" in said
     assert "supervisor check --only 14" in said
+
+
+def test_the_last_messages_of_a_connection_do_not_hide_its_loss(lab: Cluster) -> None:
+    pings = "setInterval(() => openLinks().forEach((link) => send(link, 'PING', {})), 1);"
+    up_without_redialling(lab, ("const server =", f"{pings} const server ="))
+    lab.do("kill", 2)
+    notes_with(lab, "one way only, node-2 → node-1")
 
 
 DIAL = "import socket; link = socket.create_connection(('127.0.0.1', ports[2])); kept.append(link); "
@@ -134,6 +147,17 @@ def test_a_link_outlasts_a_request_but_no_fault(cluster: Cluster) -> None:
     eventually(lambda: "200 up" in cluster.do("messages"), "the connection has closed")
     assert pair.links() == 1
     cluster.do("link", 1, 2, "--down")
+    assert pair.links() == 0
+
+
+def test_an_unanswered_upgrade_leaves_no_link(cluster: Cluster) -> None:
+    pair = Puppets(cluster)
+    request = b"GET / HTTP/1.1\r\nHost: x\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n\r\n"
+    pair.run(1, DIAL + f"link.sendall({request!r}); link.shutdown(socket.SHUT_WR)")
+    pair.run(2, "with listener.accept()[0] as link: link.makefile().read()")
+    pair.run(1, "assert kept[0].recv(1) == b''")
+    # `messages` waits for the wire's reports, including that of the close.
+    cluster.do("messages")
     assert pair.links() == 0
 
 

@@ -34,7 +34,7 @@ final class RelayedConnection {
 
     /// Reports the protocol if it is new, and soon the recorded messages.
     func report() {
-        let form = accepter.stream.form == .webSocket ? .webSocket : dialler.stream.form
+        let form = MessageStream.connectionForm(dialler: dialler.stream, accepter: accepter.stream)
         if form != knownForm, let form {
             knownForm = form
             wire.report(.speaks(id: id, form))

@@ -344,6 +344,9 @@ package final class WireProcess: EventSource {
         if repeating.removeValue(forKey: connection.id) != nil { findLoop() }
         guard connections.removeValue(forKey: connection.id) != nil else { return }
         if !book.crossings.isEmpty { book.apply(.crossed(connection: connection.id, nil)) }
+        // The connection's last messages go first. If they followed the close, the daemon would conclude that the
+        // dialler still reaches its peer over another connection, and would not report the lost link.
+        if connection.knownForm == .webSocket { reportMessagesIfRoom(all: true) }
         report(.closed(id: connection.id))
     }
 
@@ -430,11 +433,13 @@ package final class WireProcess: EventSource {
 
     private func reportMessages() {
         nextReport = nil
-        // While the daemon is slow or gone, the recorder counts what does not fit.
-        guard let daemon else { return }
-        if daemon.waitingBytes < RelayLimits.unreadBytes {
-            recorder.take(now: loop.now) { report(.messages(Array($0))) }
-        }
-        if !recorder.isEmpty { recorded() }
+        reportMessagesIfRoom(all: false)
+        if hasDaemon, !recorder.isEmpty { recorded() }
+    }
+
+    /// Reports the recorded messages, unless the daemon is slow or gone. The recorder then counts what does not fit.
+    private func reportMessagesIfRoom(all: Bool) {
+        guard let daemon, daemon.waitingBytes < RelayLimits.unreadBytes else { return }
+        recorder.take(now: loop.now, all: all) { report(.messages(Array($0))) }
     }
 }

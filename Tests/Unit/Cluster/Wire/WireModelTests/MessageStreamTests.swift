@@ -82,6 +82,8 @@ struct Talk {
         dues = []
     }
 
+    var form: StreamProtocol? { MessageStream.connectionForm(dialler: dialler, accepter: accepter) }
+
     func reported() throws -> [String] { try recorder.lines(now: now) }
 }
 
@@ -126,6 +128,23 @@ private func frame(
 
 @Suite struct MessageStreamTests {
     private static let hello = #"{"type":"HELLO","from":"é"}"#
+
+    @Test(arguments: [("101 Switching Protocols", StreamProtocol.webSocket), ("404 Not Found", .http)])
+    func theAnswerToAnUpgradeDecidesTheProtocol(status: String, expected: StreamProtocol) {
+        var talk = Talk()
+        for byte in "GET / HTTP/1.1\r\nHost: x\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n\r\n".utf8 {
+            talk.say([byte], .dialler)
+            #expect(talk.form == nil)
+        }
+        talk.say("HTTP/1.1 \(status)\r\nContent-Length: 0\r\n\r\n", .accepter)
+        #expect(talk.form == expected)
+    }
+
+    @Test func aPlainRequestIsHTTPBeforeItsAnswer() {
+        var talk = Talk()
+        talk.say("GET / HTTP/1.1\r\nHost: x\r\n\r\n", .dialler)
+        #expect(talk.form == .http)
+    }
 
     @Test(arguments: [1, 2, 3, 7, 50, .max])
     func webSocketMessagesAreReportedAndPassUnchanged(pieceBytes: Int) throws {

@@ -89,12 +89,8 @@ final class Watch {
         let start = MonotonicClock.now()
         guard !changes.isEmpty || hasMissedSaves || isDue, var before = try compare(client) else { return false }
         if !hasMissedSaves, changes[layout.path(of: before.file)] == nil { try yieldToOtherShell(&before, client) }
-        // A program that is gone, as after `make clean`, calls for a build.
-        let news = before.outOfDate.subtracting(state.comparison?.outOfDate ?? [])
-        let isCleaned =
-            !news.isEmpty
-            && before.paths.contains { news.contains(layout.name(of: $0)) && (try? FileInfo(at: $0)) == nil }
-        let step = state.looked(at: changes, before, hasMissedSaves: hasMissedSaves || isCleaned)
+        let gone = before.paths.filter { (try? FileInfo(at: $0)) == nil }
+        let step = state.looked(at: changes, before, gone: gone, hasMissedSaves: hasMissedSaves)
         try follow(before)
         if step == .build, let build = Build(before), try !succeeds(build) { return false }
         guard step != .wait, let started = try update(client, before: before, hasBuilt: step == .build) else {

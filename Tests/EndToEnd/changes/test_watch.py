@@ -199,9 +199,9 @@ def test_a_new_file_that_git_tracks_is_no_data_and_a_deleted_program_is_built(pr
     subprocess.run(["git", "init", "-q"], cwd=project.cluster.directory, check=True)
     with project.watching() as output:
         output.expect("3 nodes ready")
-        project.write("new.txt", "")
+        project.write("new.txt", "WORD = 'new'\n")
         subprocess.run(["git", "add", "new.txt"], cwd=project.cluster.directory, check=True)
-        eventually(lambda: project.write("new.txt", "WORD = 'new'\n") or project.seen("word") == ["new"] * 3, "it is built")
+        eventually(lambda: project.seen("word") == ["new"] * 3, "it is built")
         project.path("dist").rename(project.cluster.directory.parent / "cleaned")
         eventually(project.path("dist/words.py").exists, "the program is built again")
 

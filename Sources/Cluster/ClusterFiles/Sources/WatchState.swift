@@ -65,8 +65,10 @@ package struct WatchState {
 
     /// Returns what to do about the changes outside of a build.
     ///
-    /// - Parameter hasMissedSaves: whether the last build has missed a save, or has lost its program since.
-    package mutating func looked(at changes: Changes, _ latest: Comparison, hasMissedSaves: Bool = false) -> Step {
+    /// - Parameter gone: the programs' files that do not exist.
+    package mutating func looked(at changes: Changes, _ latest: Comparison, gone: [String], hasMissedSaves: Bool)
+        -> Step
+    {
         // Stop ignoring a tracked file once it changes twice with no build or restart in between. A restarting node
         // cannot have made the second change, so the user is probably editing the file.
         for (path, hasChanged) in setAside where changes[path]?.evidence.contains(.tracked) == true {
@@ -76,8 +78,12 @@ package struct WatchState {
         // `changes` misses files that the watch does not monitor yet, such as a new module. The daemon does find those,
         // so a change in its list of out-of-date inputs also triggers an update.
         let isNews = latest.outOfDate != comparison?.outOfDate
+        // A program that has just been deleted, as by `make clean`, calls for a build. If that happened during the last
+        // update, the previous comparison lists the file already, and only `changes` shows that the deletion is new.
+        let handled = comparison?.outOfDate.subtracting(changes.keys.map(layout.name)) ?? []
+        let isCleaned = !latest.outOfDate.subtracting(handled).isDisjoint(with: gone.map(layout.name))
         compared(latest)
-        var hasSaves = hasMissedSaves
+        var hasSaves = hasMissedSaves || isCleaned
         for (path, change) in changes {
             let (kind, reason) = classify(path, change.evidence)
             if kind == .data { explain(path, change.evidence, reason) } else { pending.insert(path) }

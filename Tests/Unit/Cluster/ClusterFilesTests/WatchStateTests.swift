@@ -18,6 +18,10 @@ import Testing
         ["/p/\(name)": (evidence, Fingerprint(text: "\(content)"), false)]
     }
 
+    private func look(at changes: WatchState.Changes, gone: [String] = []) -> WatchState.Step {
+        state.looked(at: changes, comparison, gone: gone, hasMissedSaves: false)
+    }
+
     /// Returns how many files call for another build.
     private func build(changing changes: WatchState.Changes = [:], succeeds: Bool = true) -> Int {
         state.built(with: ["make"], succeeded: succeeds)
@@ -30,7 +34,7 @@ import Testing
     {
         comparison.paths = ["/p/\(name)"]
         return (1...count).count { round in
-            guard state.looked(at: change(name, to: round, evidence), comparison) != .wait else { return false }
+            guard look(at: change(name, to: round, evidence)) != .wait else { return false }
             let time = Instant.origin + .seconds(round * pause)
             state.updated(during: time...time, hasStartedNodes: restarts)
             return true
@@ -52,9 +56,19 @@ import Testing
         _ = build()
         comparison.nodes = [.init(name: "node-1")]
         comparison.nodes[0].outOfDate = ["app.jar"]
-        #expect(["app.jar", "main.c"].map { state.looked(at: change($0), comparison) } == [.update, .build])
+        #expect(["app.jar", "main.c"].map { look(at: change($0)) } == [.update, .build])
         _ = build(succeeds: false)
-        #expect(["app.jar", "main.c"].map { state.looked(at: change($0), comparison) } == [.wait, .build])
+        #expect(["app.jar", "main.c"].map { look(at: change($0)) } == [.wait, .build])
+    }
+
+    @Test(arguments: [false, true]) func aDeletedProgramIsBuiltOnce(isDeletedDuringUpdate: Bool) {
+        _ = build()
+        comparison.nodes = [.init(name: "node-1")]
+        comparison.nodes[0].outOfDate = ["app.jar"]
+        if isDeletedDuringUpdate { state.compared(comparison) }
+        #expect(look(at: change("app.jar"), gone: ["/p/app.jar"]) == .build)
+        _ = build()
+        #expect(look(at: [:], gone: ["/p/app.jar"]) == .wait)
     }
 
     @Test func codeThatEachBuildWritesAlikeCausesOneMoreBuild() {
@@ -63,7 +77,7 @@ import Testing
     }
 
     @Test func aSourceThatTheBuildFormatsCausesNoLoop() {
-        _ = state.looked(at: change("main.c"), comparison)
+        _ = look(at: change("main.c"))
         #expect((1...2).map { _ in build(changing: change("main.c", to: 1)) } == [1, 0])
     }
 

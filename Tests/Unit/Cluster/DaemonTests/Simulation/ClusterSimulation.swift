@@ -204,7 +204,8 @@ final class ClusterSimulation {
     @discardableResult
     private func letWatchLook() -> Bool {
         guard let comparer = cluster?.comparer,
-            watch.looked(at: exchange(&saves, with: [:]), comparer.compareAll()) == .update
+            watch.looked(at: exchange(&saves, with: [:]), comparer.compareAll(), gone: [], hasMissedSaves: false)
+                == .update
         else { return false }
         note("the watch updates")
         add(.present, updates: true)

@@ -239,7 +239,8 @@ def test_the_ledger_sets_nothing_aside_for_a_story_that_keeps_the_promise(steps,
 
 @pytest.mark.long
 def test_a_crash_after_a_known_line_is_still_listed(steps):
-    code = "if DATA.exists(): print('panic', flush=True); DATA.unlink(); os._exit(3)"
+    # The crash must not lose data, because a loss that the known story has not shown is a new finding.
+    code = "lock = Path('lock')\nif lock.exists(): print('panic', flush=True); lock.unlink(); os._exit(3)\nlock.touch()"
     store = steps(more="known: [hunt/1.story]\nnever: panic\n", at_start=code)
     store.story("0ms kill node-1 for 20ms", nodes=1)
     assert [crash["reason"] for crash in store.report(*HUNT, "--seconds", 15)["crashes"]] == ["exit code 3"]

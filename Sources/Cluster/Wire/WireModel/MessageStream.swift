@@ -47,7 +47,7 @@ package struct MessageStream {
     /// Whether the head of the first request has ended.
     private var hasRequest = false
     /// Whether a request or response has begun that is not part of an upgrade.
-    private var hasPlainHTTP = false
+    package private(set) var hasPlainHTTP = false
     /// The fields that the accepter must not see in the head of the first request: the offer to compress, because the
     /// supervisor could not read the messages, and HANDSHAKE, which the node then sends where it can be shown or dropped.
     private var hiddenFields = [HiddenField("Sec-WebSocket-Extensions"), HiddenField(FirstMessage.field)]
@@ -88,17 +88,6 @@ package struct MessageStream {
         requests = HTTPRequestParser(limits: limits)
         responses = HTTPResponseParser(limits: limits)
     }
-
-    /// Returns the protocol of a whole connection; nil while it is unknown.
-    ///
-    /// WebSocket begins with an HTTP request. So a connection counts as HTTP only after a request without `Upgrade`, or
-    /// after a response that refuses the upgrade.
-    package static func connectionForm(dialler: Self, accepter: Self) -> StreamProtocol? {
-        if accepter.form == .webSocket { return .webSocket }
-        return dialler.mayBecomeWebSocket && accepter.mayBecomeWebSocket ? nil : dialler.form
-    }
-
-    private var mayBecomeWebSocket: Bool { form == .http && !hasPlainHTTP }
 
     /// Handles the next bytes.
     ///

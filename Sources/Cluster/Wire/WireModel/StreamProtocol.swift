@@ -11,6 +11,15 @@ package enum StreamProtocol: String, Sendable {
     /// Anything else: only the bytes are counted.
     case bytes
 
+    /// Returns the protocol of a whole connection from those of its two streams; nil while it is unknown.
+    ///
+    /// WebSocket begins with an HTTP request. So a connection counts as HTTP only after a request without `Upgrade`, or
+    /// after a response that refuses the upgrade.
+    package static func ofConnection(dialler: Self?, accepter: Self?, hasPlainHTTP: Bool) -> Self? {
+        if accepter == .webSocket { return .webSocket }
+        return dialler == .http && accepter == .http && !hasPlainHTTP ? nil : dialler
+    }
+
     /// The protocol in a sentence: "they speak …".
     package var name: String {
         switch self {

@@ -34,7 +34,12 @@ final class RelayedConnection {
 
     /// Reports the protocol if it is new, and soon the recorded messages.
     func report() {
-        let form = MessageStream.connectionForm(dialler: dialler.stream, accepter: accepter.stream)
+        // The streams are not passed whole, because that would copy both for each message.
+        let form = StreamProtocol.ofConnection(
+            dialler: dialler.stream.form,
+            accepter: accepter.stream.form,
+            hasPlainHTTP: dialler.stream.hasPlainHTTP || accepter.stream.hasPlainHTTP
+        )
         if form != knownForm, let form {
             knownForm = form
             wire.report(.speaks(id: id, form))

@@ -82,7 +82,10 @@ struct Talk {
         dues = []
     }
 
-    var form: StreamProtocol? { MessageStream.connectionForm(dialler: dialler, accepter: accepter) }
+    var form: StreamProtocol? {
+        let hasPlainHTTP = dialler.hasPlainHTTP || accepter.hasPlainHTTP
+        return .ofConnection(dialler: dialler.form, accepter: accepter.form, hasPlainHTTP: hasPlainHTTP)
+    }
 
     func reported() throws -> [String] { try recorder.lines(now: now) }
 }

@@ -46,7 +46,7 @@ package struct MessageStream {
     private var requestMethod = "GET"
     /// Whether the head of the first request has ended.
     private var hasRequest = false
-    /// Whether a request or response has begun that is not part of an upgrade.
+    /// Whether this stream has carried an HTTP request or response that is not part of a WebSocket handshake.
     package private(set) var hasPlainHTTP = false
     /// The fields that the accepter must not see in the head of the first request: the offer to compress, because the
     /// supervisor could not read the messages, and HANDSHAKE, which the node then sends where it can be shown or dropped.

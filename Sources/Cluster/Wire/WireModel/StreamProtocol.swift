@@ -11,10 +11,13 @@ package enum StreamProtocol: String, Sendable {
     /// Anything else: only the bytes are counted.
     case bytes
 
-    /// Returns the protocol of a whole connection from those of its two streams; nil while it is unknown.
+    /// Returns a connection's protocol, given the protocol detected in each direction, or nil if it is not yet known.
     ///
-    /// WebSocket begins with an HTTP request. So a connection counts as HTTP only after a request without `Upgrade`, or
-    /// after a response that refuses the upgrade.
+    /// A WebSocket connection opens with an HTTP handshake, so its first bytes look like plain HTTP. This function
+    /// therefore returns `.http` only once an upgrade to WebSocket is ruled out.
+    ///
+    /// - Parameter hasPlainHTTP: whether the client has sent a request without an `Upgrade` header, or the server has
+    ///   refused the upgrade.
     package static func ofConnection(dialler: Self?, accepter: Self?, hasPlainHTTP: Bool) -> Self? {
         if accepter == .webSocket { return .webSocket }
         return dialler == .http && accepter == .http && !hasPlainHTTP ? nil : dialler

@@ -34,7 +34,7 @@ final class RelayedConnection {
 
     /// Reports the protocol if it is new, and soon the recorded messages.
     func report() {
-        // The streams are not passed whole, because that would copy both for each message.
+        // `MessageStream` is a large struct. Passing single fields avoids copying it for every relayed message.
         let form = StreamProtocol.ofConnection(
             dialler: dialler.stream.form,
             accepter: accepter.stream.form,

@@ -37,7 +37,9 @@ def prepared(program: Path, folder: Path) -> Path:
     Valgrind lacks pidfd_send_signal, for which `up` probes. The copy calls sched_yield instead: a symbol with this name
     asks valgrind for the replacement (pub_tool_redir.h). The counted work sends only signal 0 that way.
     """
-    renaming = "--redefine-sym=sched_yield=_vgr00000ZU_NONE_pidfd_send_signal"
+    # Earlier releases call the wrapper of glibc instead of our own.
+    wrapper = "linux_signal_process" if b"linux_signal_process" in program.read_bytes() else "pidfd_send_signal"
+    renaming = f"--redefine-sym=sched_yield=_vgr00000ZU_NONE_{wrapper}"
     subprocess.run(["objcopy", "--strip-debug", renaming, program, folder / program.name], check=True)
     return folder / program.name
 

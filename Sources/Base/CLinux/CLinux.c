@@ -9,7 +9,27 @@
 #include <sys/random.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
 #include <unistd.h>
+
+int linux_epoll_wait_exactly(int epoll, struct epoll_event *events, int capacity, const struct timespec *timeout) {
+    return (int)syscall(SYS_epoll_pwait2, epoll, events, capacity, timeout, NULL, (size_t)0);
+}
+
+int linux_open_process(pid_t pid) {
+    return (int)syscall(SYS_pidfd_open, pid, 0);
+}
+
+int linux_signal_process(int process, int signal) {
+    return (int)syscall(SYS_pidfd_send_signal, process, signal, NULL, 0);
+}
+
+int linux_wait_for_process(int process, siginfo_t *info, int options) {
+    // P_PIDFD, which glibc declares only since 2.36. The kernel's <linux/wait.h> has it, but conflicts with <sys/wait.h>.
+    const idtype_t by_pidfd = (idtype_t)3;
+    return waitid(by_pidfd, (id_t)process, info, options);
+}
 
 int linux_accept_nonblocking(int listener) {
     return accept4(listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);

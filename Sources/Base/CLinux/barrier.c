@@ -4,12 +4,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/landlock.h>
+#include <linux/mount.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -17,6 +17,13 @@
 #include <unistd.h>
 
 // Mount namespaces.
+//
+// glibc has wrappers for the newer calls on mounts only since 2.36, and some versions of its <sys/mount.h> conflict with
+// the kernel's <linux/mount.h>. So this file includes only the kernel's header, and makes all these calls directly.
+
+static int change_mount(const char *source, const char *target, unsigned long flags) {
+    return (int)syscall(SYS_mount, source, target, NULL, flags, NULL);
+}
 
 // What the parent shares with the child that makes the namespace.
 struct making {
@@ -53,8 +60,8 @@ static int protect(char *const *paths) {
     for (; *paths != NULL; paths++) {
         // The kernel can make only a whole mount read-only, so bind each path onto itself first. "/" is a mount
         // already, and processes would not see a second mount on top of it.
-        if (strcmp(*paths, "/") != 0 && mount(*paths, *paths, NULL, MS_BIND | MS_REC, NULL) != 0) return -1;
-        if (mount_setattr(AT_FDCWD, *paths, AT_RECURSIVE, &read_only, sizeof read_only) != 0) return -1;
+        if (strcmp(*paths, "/") != 0 && change_mount(*paths, *paths, MS_BIND | MS_REC) != 0) return -1;
+        if (syscall(SYS_mount_setattr, AT_FDCWD, *paths, AT_RECURSIVE, &read_only, sizeof read_only) != 0) return -1;
     }
     return 0;
 }
@@ -62,10 +69,10 @@ static int protect(char *const *paths) {
 // Clones the mounts of each writable path before anything is read-only, and puts the clones on top afterwards.
 static int protect_except(char *const *protected, char *const *writable) {
     if (*writable == NULL) return protect(protected);
-    int tree = open_tree(AT_FDCWD, *writable, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_RECURSIVE);
+    int tree = (int)syscall(SYS_open_tree, AT_FDCWD, *writable, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_RECURSIVE);
     if (tree < 0) return -1;
     int result = protect_except(protected, writable + 1);
-    if (result == 0) result = move_mount(tree, "", AT_FDCWD, *writable, MOVE_MOUNT_F_EMPTY_PATH);
+    if (result == 0) result = (int)syscall(SYS_move_mount, tree, "", AT_FDCWD, *writable, MOVE_MOUNT_F_EMPTY_PATH);
     int code = errno;
     close(tree);
     errno = code;
@@ -77,7 +84,7 @@ static int make_namespace(void *argument) {
     struct making *making = argument;
     struct linux_barrier *barrier = making->barrier;
     // MS_SLAVE keeps our mounts out of the parent's namespace.
-    int is_made = enter_new_namespaces(making) >= 0 && mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) == 0
+    int is_made = enter_new_namespaces(making) >= 0 && change_mount(NULL, "/", MS_REC | MS_SLAVE) == 0
         && protect_except(making->protected, making->writable) == 0
         && (barrier->root = open("/", O_PATH | O_CLOEXEC)) >= 0
         && (barrier->mounts = open("/proc/self/ns/mnt", O_RDONLY | O_CLOEXEC)) >= 0;
@@ -109,6 +116,11 @@ int linux_make_mount_barrier(char *const *protected, char *const *writable, stru
 }
 
 // Landlock.
+
+// Linux 5.19, with version 2 of Landlock.
+#ifndef LANDLOCK_ACCESS_FS_REFER
+#define LANDLOCK_ACCESS_FS_REFER (1ULL << 13)
+#endif
 
 // Linux 6.2, with version 3 of Landlock.
 #ifndef LANDLOCK_ACCESS_FS_TRUNCATE

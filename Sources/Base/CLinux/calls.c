@@ -147,10 +147,10 @@ int64_t linux_status_number(pid_t thread, const char *label, int base) {
 int linux_open_thread(pid_t thread) {
     // O_EXCL is PIDFD_THREAD. Before Linux 6.9 only the main thread has a pidfd, and /proc has to name that thread.
     int pidfd = (int)syscall(SYS_pidfd_open, thread, O_EXCL);
-    if (pidfd < 0) pidfd = (int)syscall(SYS_pidfd_open, thread, 0);
+    if (pidfd < 0) pidfd = linux_open_process(thread);
     if (pidfd >= 0) return pidfd;
     int64_t process = linux_status_number(thread, "Tgid:", 10);
-    return process < 0 ? -1 : (int)syscall(SYS_pidfd_open, process, 0);
+    return process < 0 ? -1 : linux_open_process((pid_t)process);
 }
 
 int linux_take_descriptor(int process, int number) {

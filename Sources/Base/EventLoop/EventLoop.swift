@@ -152,11 +152,11 @@ package final class EventLoop {
     private func waitExactly(until deadline: Instant) -> Int32 {
         let capacity = Int32(events.count)
         if deadline == .distantFuture {
-            return epoll_pwait2(epoll.rawValue, events.baseAddress, capacity, nil, nil)
+            return linux_epoll_wait_exactly(epoll.rawValue, events.baseAddress, capacity, nil)
         }
         let left = max(0, (deadline - MonotonicClock.now()).nanoseconds)
         var timeout = timespec(tv_sec: Int(left / 1_000_000_000), tv_nsec: Int(left % 1_000_000_000))
-        return epoll_pwait2(epoll.rawValue, events.baseAddress, capacity, &timeout, nil)
+        return linux_epoll_wait_exactly(epoll.rawValue, events.baseAddress, capacity, &timeout)
     }
 
     /// Rounds up, because waking before the deadline would cost an extra turn.

@@ -1,19 +1,35 @@
-// The Linux interfaces that Swift's Glibc module leaves out. No layout or constant is declared by hand: what the
-// system's headers show without _GNU_SOURCE is included here, what they hide behind it is forwarded in CLinux.c.
+// The Linux interfaces that Swift's Glibc module leaves out. What the system's headers show without _GNU_SOURCE is
+// included here, and what they hide behind it is forwarded in CLinux.c.
+//
+// This target has to compile with the headers of glibc 2.34 and Linux 5.14, which .ci/other-systems checks. So a call
+// whose wrapper is newer goes through syscall(2), and a newer constant is defined in the file that uses it.
 #pragma once
 
 #include <malloc.h>
+#include <signal.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/inotify.h>
-#include <sys/pidfd.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/timerfd.h>
 #include <sys/types.h>
 #include <sys/xattr.h>
+#include <time.h>
+
+/// epoll_pwait2(2) without a signal mask: the number of events, or -1 and errno. A timeout of NULL means no limit.
+int linux_epoll_wait_exactly(int epoll, struct epoll_event *events, int capacity, const struct timespec *timeout);
+
+/// pidfd_open(2): a descriptor, or -1 and errno.
+int linux_open_process(pid_t pid);
+
+/// pidfd_send_signal(2) to the process of a pidfd: 0, or -1 and errno.
+int linux_signal_process(int process, int signal);
+
+/// waitid(2) for the process of a pidfd: 0, or -1 and errno.
+int linux_wait_for_process(int process, siginfo_t *info, int options);
 
 /// accept4(2) with SOCK_NONBLOCK and SOCK_CLOEXEC.
 int linux_accept_nonblocking(int listener);

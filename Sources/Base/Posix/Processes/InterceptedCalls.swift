@@ -140,7 +140,7 @@ extension FileDescriptor {
     ///
     /// - Throws: EPERM if this process may not trace the other one.
     static func taken(_ number: Int32, from pid: Int32) throws(SystemCallError) -> FileDescriptor {
-        let process = FileDescriptor(owning: try systemCall("pidfd_open", "process \(pid)") { pidfd_open(pid, 0) })
+        let process = FileDescriptor(owning: try systemCall("pidfd_open", "process \(pid)") { linux_open_process(pid) })
         return FileDescriptor(
             owning: try systemCall("pidfd_getfd", "process \(pid)") { linux_take_descriptor(process.rawValue, number) }
         )

@@ -14,7 +14,7 @@ package struct ProcessHandle: ~Copyable {
 
     /// Opens a pidfd of whichever process has the id: an unreaped child, or a process whose identity is checked next.
     init(opening pid: Int32) throws(SystemCallError) {
-        let number = try systemCall("pidfd_open", "process \(pid)") { pidfd_open(pid, 0) }
+        let number = try systemCall("pidfd_open", "process \(pid)") { linux_open_process(pid) }
         self.init(pid: pid, descriptor: FileDescriptor(owning: number))
     }
 
@@ -58,7 +58,7 @@ package struct ProcessHandle: ~Copyable {
     package func send(_ signal: Signal) throws(SystemCallError) -> Bool {
         do {
             _ = try systemCall("pidfd_send_signal", "process \(pid)") {
-                pidfd_send_signal(descriptor.rawValue, signal.rawValue, nil, 0)
+                linux_signal_process(descriptor.rawValue, signal.rawValue)
             }
             return true
         } catch let error where error.code == ESRCH {
@@ -86,10 +86,10 @@ package struct ProcessHandle: ~Copyable {
     }
 
     private func wait(options: Int32) throws(SystemCallError) -> Outcome {
-        let number = id_t(descriptor.rawValue)
+        let number = descriptor.rawValue
         var info = siginfo_t()
         do {
-            _ = try systemCall("waitid", "process \(pid)") { waitid(P_PIDFD, number, &info, options) }
+            _ = try systemCall("waitid", "process \(pid)") { linux_wait_for_process(number, &info, options) }
         } catch let error where error.code == ECHILD {
             return .notOurChild
         }

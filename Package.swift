@@ -1,5 +1,11 @@
-// swift-tools-version: 6.2
+// swift-tools-version: 6.3
 import PackageDescription
+
+#if !os(Linux)
+    #error(
+        "supervisor needs Linux. The section 'Limits' of README.md explains how to get Linux on a Mac or on Windows."
+    )
+#endif
 
 // A target is named after its folder. It lists the targets that it imports, except those that they depend on.
 // docs/internals/architecture.md says what each one contains.
@@ -163,29 +169,54 @@ enum Optimisation {
 
     /// The debug configuration is the *quick build*, which `swift run` and `swift test` share.
     private var quickFlags: [String] {
-        let flags = [
-            // Each run of the compiler parses the whole target, so use only one run for each core. Whole-module mode
-            // is faster still, but it is not incremental, and Swift Build fails with it in this configuration.
-            "-driver-batch-size-limit", "1000",
-            // Neither the program nor its tests need debug information, an index of the standard library, or LLVM's
-            // check of the compiler's own output.
-            "-Xfrontend", "-gnone", "-index-ignore-system-modules", "-Xfrontend", "-disable-llvm-verify",
-        ]
-        // `-O` alone would remove the assertions, and the bounds checks of unsafe buffers.
-        return self == .always ? flags + ["-O", "-assert-config", "Debug"] : flags
+        // Each run of the compiler parses the whole target, so use only one run for each core. Whole-module mode is
+        // faster still, but it is not incremental, and Swift Build fails with it in this configuration.
+        var flags = ["-driver-batch-size-limit", "1000"]
+        // Neither the program nor its tests need an index of the standard library, debug information, or LLVM's check
+        // of the compiler's own output.
+        flags += ["-index-ignore-system-modules"]
+        flags += privateOption("-gnone")
+        flags += privateOption("-disable-llvm-verify")
+        if self == .always {
+            // `-O` alone would remove the assertions, and the bounds checks of unsafe buffers.
+            flags += ["-O", "-assert-config", "Debug"]
+        }
+        return flags
     }
 
     private var releaseFlags: [String] {
-        let flags = [
-            // The checks for overlapping accesses cost a node 2 % of its instructions.
-            "-enforce-exclusivity=unchecked",
-            // A process starts a third sooner if it finds generic types by direct calls instead of by their names.
-            "-Xfrontend", "-disable-concrete-type-metadata-mangled-name-accessors",
-            // A profile or a stack trace needs no more than the line tables.
-            "-Xfrontend", "-gline-tables-only",
-        ]
-        return self == .never ? flags + ["-Onone"] : flags
+        // A process starts a third sooner if it finds generic types by direct calls instead of by their names.
+        var flags = privateOption("-disable-concrete-type-metadata-mangled-name-accessors")
+        // A profile or a stack trace needs no more than the line tables.
+        flags += privateOption("-gline-tables-only")
+        if self == .never {
+            flags += ["-Onone"]
+        }
+        return flags
     }
+}
+
+/// Returns the flags that pass a private option to the compiler, or no flags if we have not tested this compiler.
+///
+/// A new version of Swift may drop a private option, and would then refuse to build the package. These options only
+/// save time, so the package also has to build without them. CONTRIBUTING.md says how to admit a new version.
+func privateOption(_ option: String) -> [String] {
+    #if compiler(<6.4)
+        return ["-Xfrontend", option]
+    #else
+        return []
+    #endif
+}
+
+/// Returns the settings that turn off the checks for overlapping accesses in the release build of some targets.
+///
+/// These targets run for every message. In each of them, the checks take over 1 % of the instructions of some work that
+/// `Benchmarks/counts` measures. Together they would add 4 to 8 % to a transaction, and 29 % to a message in the wire.
+/// The quick build, and so `swift test`, keeps the checks in all targets.
+func exclusivitySettings(of target: String) -> [SwiftSetting] {
+    let unchecked = ["BuiltInNode", "ControlAPI", "EventLoop", "Transport", "WireCalls", "WireModel", "WireProcess"]
+    guard unchecked.contains(target) else { return [] }
+    return [.unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release))]
 }
 
 /// `FOR_DEBUGGER=1 swift build` makes an ordinary debug build instead of the quick one.
@@ -201,7 +232,7 @@ extension Target {
             name: name(of: folder),
             dependencies: below,
             path: "Sources/\(folder)",
-            swiftSettings: optimised.settings
+            swiftSettings: optimised.settings + exclusivitySettings(of: name(of: folder))
         )
     }
 

@@ -1,4 +1,4 @@
-"""`retry` forgives a test that fails once and guards no data, and nothing else."""
+"""`retry` forgives two tests that fail once and guard no data, and the skips on a list, and nothing else."""
 
 import subprocess
 import sys
@@ -87,3 +87,41 @@ def test_a_test_that_guards_data_gets_no_second_attempt(retry, code):
     exit_code, complaint, unsteady = retry(code)
     assert (exit_code, unsteady) == (1, "")
     assert complaint.endswith("no second attempt: test_it.test_shaky\n")
+
+
+def shaky_tests(*names):
+    return "".join(f"def test_{name}(): assert not is_first('{name}')\n" for name in names)
+
+
+def test_only_two_tests_of_a_whole_run_may_need_a_second_attempt(retry, tmp_path):
+    assert retry(shaky_tests("first", "second"))[:2] == (0, "")
+    (tmp_path / "steady").unlink()
+    exit_code, complaint, unsteady = retry(shaky_tests("third"))
+    assert exit_code == 1
+    assert "3 tests needed a second attempt" in complaint
+    assert unsteady.count("==> unsteady: ") == 3
+
+
+def test_a_skip_for_a_listed_reason_passes(retry):
+    assert retry("def test_ring(): pytest.skip('no io_uring here')") == (0, "", "")
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        "def test_it(): pytest.skip('there is no Redis')",
+        "@pytest.mark.skipif(True, reason='there is no Redis')\ndef test_it(): pass",
+        "@pytest.mark.xfail(reason='there is no Redis')\ndef test_it(): assert False",
+    ],
+)
+def test_a_skip_for_another_reason_fails(retry, code):
+    exit_code, complaint, _ = retry(code)
+    assert exit_code == 1
+    assert complaint.endswith("test_it.test_it: there is no Redis\n")
+
+
+def test_a_skipped_file_fails(retry, tmp_path):
+    (tmp_path / "test_other.py").write_text("import pytest\npytest.importorskip('no_such_module')")
+    exit_code, complaint, _ = retry("")
+    assert exit_code == 1
+    assert "test_other" in complaint and "no_such_module" in complaint

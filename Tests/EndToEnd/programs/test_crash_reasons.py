@@ -123,7 +123,7 @@ def test_ipv6_only_is_named_if_it_keeps_a_peer_out(own_program: MakeCluster) -> 
     try:
         socket.create_server(("::1", 0), family=socket.AF_INET6).close()
     except OSError:
-        pytest.skip("no IPv6 here")
+        pytest.skip("this machine has no IPv6")
     cluster = python(own_program, """
 server, links = socket.create_server(('::1', port), family=socket.AF_INET6), []
 if os.environ['NAME'] == 'node-3':

@@ -126,7 +126,7 @@ def test_the_addresses_of_up_lead_a_test_to_the_copy(shop, port, hosts, lists):
     assert "ConnectionRefused" in shop.say("run", "--", "python3", "-c", GREETING, "127.0.0.1", port + 1, code=1)
 
 
-@pytest.mark.skipif(not os.path.exists("/proc/net/if_inet6"), reason="there is no IPv6 here")
+@pytest.mark.skipif(not os.path.exists("/proc/net/if_inet6"), reason="this machine has no IPv6")
 def test_a_port_that_the_kernel_has_chosen_can_be_bound_for_both_families(shop):
     both = "one = socket.create_server(('', 0)); two = socket.create_server(('::', one.getsockname()[1]), family=socket.AF_INET6)"
     shop.write("both.py", f"import socket; {both}; print(one.getsockname()[1], flush=True); import service")

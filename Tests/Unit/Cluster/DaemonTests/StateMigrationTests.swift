@@ -52,7 +52,7 @@ import Testing
         }
     }
 
-    @Test(.enabled(if: FileInfo.birthMilliseconds(of: NSTemporaryDirectory()) != nil))
+    @Test(.enabled(if: FileInfo.birthMilliseconds(of: NSTemporaryDirectory()) != nil, "files have no birth time here"))
     func aLaterFolderWithTheSameInodeIsNeverDeleted() throws {
         try withTemporaryLayout { layout in
             try store(layout.nodePath("node-1"), layout)

@@ -1,5 +1,7 @@
-"""`other-systems` finds code that needs a newer glibc or newer kernel headers than those of RHEL 9."""
+"""`other-systems` finds code that compiles here, but not with older or newer headers."""
 
+import json
+import re
 import subprocess
 from pathlib import Path
 
@@ -50,3 +52,18 @@ def test_the_objects_of_swift_files_are_checked(tmp_path, function, exit_code):
 def test_a_folder_without_objects_fails(tmp_path):
     result = check(tmp_path, "symbols", ".")
     assert result.returncode == 1 and "found no object files" in result.stderr
+
+
+@pytest.mark.parametrize(
+    ("call", "failing"),
+    [("epoll_wait(0, events, 1, 0)", []), ("epoll_wait(0, nil, 1, 0)", ["2.39"]), ("pidfd_open(1, 0)", ["2.34", "2.39"])],
+)
+def test_swift_files_are_checked_against_the_oldest_and_the_newest_headers(tmp_path, call, failing):
+    (tmp_path / "module.modulemap").write_text('module CLinux { header "linux.h" export * }')
+    (tmp_path / "linux.h").write_text("#include <sys/epoll.h>")
+    (tmp_path / "Loop.swift").write_text(f"import CLinux\nfunc wait(events: UnsafeMutablePointer<epoll_event>) {{ {call} }}")
+    target = {"moduleName": "Loop", "sources": ["Loop.swift"], "importPath": ".", "otherArguments": []}
+    (tmp_path / "description.json").write_text(json.dumps({"swiftCommands": {"Loop": target}}))
+    result = check(tmp_path, "swift-files", ".")
+    assert re.findall(r"Loop does not compile for glibc (\S+)", result.stderr) == failing
+    assert result.returncode == (1 if failing else 0)

@@ -48,7 +48,10 @@ package final class EventLoop {
 
     private var precision: Precision
     private let epoll: FileDescriptor
-    private let events: UnsafeMutableBufferPointer<epoll_event>
+    /// Room for `capacity` events. It is not a buffer pointer, whose address is optional: newer versions of glibc
+    /// declare that epoll_wait(2) takes no null pointer.
+    private let events: UnsafeMutablePointer<epoll_event>
+    private let capacity: Int32
     private var sources = SourceTable()
     private var timers = TimerQueue<() -> Void>()
     private var isStopped = false
@@ -65,6 +68,7 @@ package final class EventLoop {
         self.precision = precision
         epoll = FileDescriptor(owning: try checked("epoll_create1", "event loop", epoll_create1(O_CLOEXEC)))
         events = .allocate(capacity: eventsPerTurn)
+        capacity = Int32(eventsPerTurn)
         now = MonotonicClock.now()
     }
 
@@ -142,7 +146,7 @@ package final class EventLoop {
     /// deadline.
     private func busyPoll(until deadline: Instant) -> Int? {
         repeat {
-            let count = epoll_wait(epoll.rawValue, events.baseAddress, Int32(events.count), 0)
+            let count = epoll_wait(epoll.rawValue, events, capacity, 0)
             if count > 0 { return Int(count) }
             sched_yield()
         } while MonotonicClock.now() < deadline
@@ -150,21 +154,19 @@ package final class EventLoop {
     }
 
     private func waitExactly(until deadline: Instant) -> Int32 {
-        let capacity = Int32(events.count)
         if deadline == .distantFuture {
-            return linux_epoll_wait_exactly(epoll.rawValue, events.baseAddress, capacity, nil)
+            return linux_epoll_wait_exactly(epoll.rawValue, events, capacity, nil)
         }
         let left = max(0, (deadline - MonotonicClock.now()).nanoseconds)
         var timeout = timespec(tv_sec: Int(left / 1_000_000_000), tv_nsec: Int(left % 1_000_000_000))
-        return linux_epoll_wait_exactly(epoll.rawValue, events.baseAddress, capacity, &timeout)
+        return linux_epoll_wait_exactly(epoll.rawValue, events, capacity, &timeout)
     }
 
     /// Rounds up, because waking before the deadline would cost an extra turn.
     private func waitRoughly(until deadline: Instant) -> Int32 {
-        let capacity = Int32(events.count)
-        if deadline == .distantFuture { return epoll_wait(epoll.rawValue, events.baseAddress, capacity, -1) }
+        if deadline == .distantFuture { return epoll_wait(epoll.rawValue, events, capacity, -1) }
         let left = max(0, (deadline - MonotonicClock.now()).nanoseconds)
-        return epoll_wait(epoll.rawValue, events.baseAddress, capacity, Int32(clamping: (left + 999_999) / 1_000_000))
+        return epoll_wait(epoll.rawValue, events, capacity, Int32(clamping: (left + 999_999) / 1_000_000))
     }
 }
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -386,12 +387,13 @@ def test_bad_input_is_answered_with_help(three: Observed, arguments: list[str], 
 class Launched(Cluster):
     """A cluster whose commands run below a launcher, which the daemon and the nodes inherit."""
 
-    def __init__(self, directory: Path, launcher: list[str]) -> None:
+    def __init__(self, directory: Path, launcher: list[str], executable: Path | str = SUPERVISOR) -> None:
+        self._executable = str(executable)
         self._launcher = launcher
         super().__init__(directory)
 
     def command(self, *arguments: object) -> list[str]:
-        return [*self._launcher, *super().command(*arguments)]
+        return [*self._launcher, self._executable, *super().command(*arguments)[1:]]
 
 
 class TestWithoutRights:
@@ -402,10 +404,10 @@ class TestWithoutRights:
             launcher: list[str] = []
             if os.geteuid() == 0:
                 launcher = ["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups"]
-                if subprocess.run([*launcher, "test", "-x", SUPERVISOR], check=False).returncode != 0:
-                    pytest.skip(f"other users cannot run {SUPERVISOR}")
                 os.chown(folder, NOBODY, NOBODY)
-            with observed(name, Launched(Path(folder), launcher), Path(folder)) as mesh:
+            # The clone may also be in a folder that other users cannot enter.
+            executable = shutil.copy(SUPERVISOR, folder)
+            with observed(name, Launched(Path(folder), launcher, executable), Path(folder)) as mesh:
                 marks = mesh.marks()
                 mesh.cluster.do("partition", "1,2", "3")
                 mesh.wait_for(1, f"failed {mesh.cluster.port(3)} ECONNREFUSED", marks[1])

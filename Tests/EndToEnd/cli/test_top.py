@@ -76,7 +76,8 @@ class Window:
         self.enter("stty -a | tr ' ' '\\n' | grep -x -e '-*echo' -e '-*icanon' | paste -sd ,; echo d''one")
         lines = self.waits_for("done")
         assert "icanon,echo" in lines, lines
-        assert any(line.startswith(f"{PROMPT} stty -a") for line in lines), lines
+        # The terminal echoes the command. If a key came before the shell's prompt, that line has two prompts or none.
+        assert any("stty -a" in line for line in lines), lines
         assert "before" in lines, lines
         assert (self.state("alternate_on"), self.state("cursor_flag"), self.state("wrap_flag")) == ("0", "1", "1")
 

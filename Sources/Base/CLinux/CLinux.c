@@ -26,7 +26,8 @@ int linux_signal_process(int process, int signal) {
 }
 
 int linux_wait_for_process(int process, siginfo_t *info, int options) {
-    // P_PIDFD, which glibc declares only since 2.36. The kernel's <linux/wait.h> has it, but conflicts with <sys/wait.h>.
+    // The number 3 is the constant P_PIDFD, which glibc does not declare before version 2.36. We cannot take the
+    // constant from the kernel's <linux/wait.h>, because that header conflicts with <sys/wait.h>.
     const idtype_t by_pidfd = (idtype_t)3;
     return waitid(by_pidfd, (id_t)process, info, options);
 }

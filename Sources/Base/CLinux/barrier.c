@@ -117,12 +117,13 @@ int linux_make_mount_barrier(char *const *protected, char *const *writable, stru
 
 // Landlock.
 
-// Linux 5.19, with version 2 of Landlock.
+// The right to move or link a file into another folder. Kernel headers before Linux 5.19 (Landlock version 2) do not
+// define this constant.
 #ifndef LANDLOCK_ACCESS_FS_REFER
 #define LANDLOCK_ACCESS_FS_REFER (1ULL << 13)
 #endif
 
-// Linux 6.2, with version 3 of Landlock.
+// The right to truncate a file. Kernel headers before Linux 6.2 (Landlock version 3) do not define this constant.
 #ifndef LANDLOCK_ACCESS_FS_TRUNCATE
 #define LANDLOCK_ACCESS_FS_TRUNCATE (1ULL << 14)
 #endif

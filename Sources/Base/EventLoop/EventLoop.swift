@@ -48,8 +48,8 @@ package final class EventLoop {
 
     private var precision: Precision
     private let epoll: FileDescriptor
-    /// Room for `capacity` events. It is not a buffer pointer, whose address is optional: newer versions of glibc
-    /// declare that epoll_wait(2) takes no null pointer.
+    /// The memory in which epoll returns up to `capacity` events. A buffer pointer would not compile with glibc 2.39,
+    /// because its address is optional and that version declares that epoll_wait(2) does not accept a null pointer.
     private let events: UnsafeMutablePointer<epoll_event>
     private let capacity: Int32
     private var sources = SourceTable()

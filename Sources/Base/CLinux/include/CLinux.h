@@ -19,16 +19,19 @@
 #include <sys/xattr.h>
 #include <time.h>
 
-/// epoll_pwait2(2) without a signal mask: the number of events, or -1 and errno. A timeout of NULL means no limit.
+/// Waits for events with epoll_pwait2(2), whose timeout has a precision of nanoseconds. If `timeout` is NULL, it waits
+/// until an event arrives. Returns the number of events. On failure, returns -1 and sets errno.
 int linux_epoll_wait_exactly(int epoll, struct epoll_event *events, int capacity, const struct timespec *timeout);
 
-/// pidfd_open(2): a descriptor, or -1 and errno.
+/// Opens a pidfd, which is a file descriptor that refers to a process, with pidfd_open(2). Returns the descriptor. On
+/// failure, returns -1 and sets errno.
 int linux_open_process(pid_t pid);
 
-/// pidfd_send_signal(2) to the process of a pidfd: 0, or -1 and errno.
+/// Sends a signal with pidfd_send_signal(2). `process` is a pidfd. Returns 0. On failure, returns -1 and sets errno.
 int linux_signal_process(int process, int signal);
 
-/// waitid(2) for the process of a pidfd: 0, or -1 and errno.
+/// Waits for a child process with waitid(2), and stores its status in `info`. `process` is a pidfd. Returns 0. On
+/// failure, returns -1 and sets errno.
 int linux_wait_for_process(int process, siginfo_t *info, int options);
 
 /// accept4(2) with SOCK_NONBLOCK and SOCK_CLOEXEC.

@@ -7,6 +7,7 @@ import shlex
 import shutil
 import signal
 import subprocess
+import uuid
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
@@ -70,14 +71,15 @@ class Window:
 
     def is_as_before(self) -> None:
         """Asserts that the shell has a usable terminal, with the lines that were there before."""
-        self.press("Enter")
-        eventually(lambda: "\n".join(self.lines()).rstrip().endswith(PROMPT), "a prompt")
-        # The quotes keep the command from looking like its output.
+        # A prompt alone may be an old one. The prompt below this command's output shows that the shell has read all keys.
+        # Here and below, the quotes keep a command from looking like its output.
+        mark = uuid.uuid4().hex[:8]
+        self.enter(f"echo {mark}''.")
+        eventually(lambda: "\n".join(self.lines()).rstrip().endswith(f"{mark}.\n{PROMPT}"), "a new prompt")
         self.enter("stty -a | tr ' ' '\\n' | grep -x -e '-*echo' -e '-*icanon' | paste -sd ,; echo d''one")
         lines = self.waits_for("done")
         assert "icanon,echo" in lines, lines
-        # The terminal echoes the command. If a key came before the shell's prompt, that line has two prompts or none.
-        assert any("stty -a" in line for line in lines), lines
+        assert any(line.startswith(f"{PROMPT} stty -a") for line in lines), lines
         assert "before" in lines, lines
         assert (self.state("alternate_on"), self.state("cursor_flag"), self.state("wrap_flag")) == ("0", "1", "1")
 

@@ -36,6 +36,12 @@ package enum Hexadecimal {
         }
     }
 
+    /// Appends all sixteen digits of a word, including leading zeros.
+    package static func append(word: UInt64, to output: inout [UInt8]) {
+        let text = (digits(word >> 32).bigEndian, digits(word & 0xFFFF_FFFF).bigEndian)
+        withUnsafeBytes(of: text) { output.append(contentsOf: $0) }
+    }
+
     /// Decodes two digits into each byte, and returns false if the text has anything but digits.
     ///
     /// The loop has no exit and no fixed length, so that the compiler handles many digits at a time.

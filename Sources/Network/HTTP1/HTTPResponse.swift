@@ -39,18 +39,21 @@ package struct HTTPResponse: Equatable, Sendable {
 
 /// Writes a body in the chunked transfer coding (RFC 9112, section 7.1).
 package enum HTTPChunk {
-    /// Appends a chunk to `output`. Does nothing for no bytes, since an empty chunk would end the body.
-    package static func append(_ bytes: UnsafeRawBufferPointer, to output: inout [UInt8]) {
+    /// Passes the parts of a chunk to `output`, in order. Does nothing for no bytes, since an empty chunk would end the
+    /// body.
+    package static func write(_ bytes: UnsafeRawBufferPointer, to output: (UnsafeRawBufferPointer) -> Void) {
         if bytes.isEmpty { return }
-        output.append(contentsOf: String(bytes.count, radix: 16).utf8)
-        output.append(contentsOf: "\r\n".utf8)
-        output.append(contentsOf: bytes)
-        output.append(contentsOf: "\r\n".utf8)
+        var size = String(bytes.count, radix: 16)
+        let lineEnd: StaticString = "\r\n"
+        size.withUTF8 { output(UnsafeRawBufferPointer($0)) }
+        lineEnd.withUTF8Buffer { output(UnsafeRawBufferPointer($0)) }
+        output(bytes)
+        lineEnd.withUTF8Buffer { output(UnsafeRawBufferPointer($0)) }
     }
 
     /// Appends a chunk to `output`. Does nothing for no bytes, since an empty chunk would end the body.
     package static func append(_ bytes: [UInt8], to output: inout [UInt8]) {
-        bytes.withUnsafeBytes { append($0, to: &output) }
+        bytes.withUnsafeBytes { bytes in write(bytes) { output.append(contentsOf: $0) } }
     }
 
     /// Appends the chunk that ends the body, without trailers.

@@ -124,7 +124,7 @@ package final class Transport {
     func adopt(_ socket: consuming FileDescriptor, isTCP: Bool, at listener: Listener) {
         let refusal = listener.refusal(socket)
         let listener = refusal == nil ? listener : refusedListener
-        if listener.connections >= listener.maxConnections, listener.reservedConnections > 0 {
+        if listener.connections >= listener.maxConnections, listener.reservedConnections > 0 || listener.isPatient {
             dropIdleConnection(at: listener)
         }
         let isTooMany = listener.isFull
@@ -161,9 +161,11 @@ package final class Transport {
         }
     }
 
-    /// Drops the oldest connection that waits for a request, so that a flood of them keeps nobody out.
+    /// Drops the oldest connection that waits for a request, so that a flood of them keeps nobody out. A patient
+    /// listener drops only connections that have not sent anything yet.
     private func dropIdleConnection(at listener: Listener) {
-        let idle = connections.values.filter { $0.listener === listener && $0.phase == .readingRequest }
+        var idle = connections.values.filter { $0.listener === listener && $0.phase == .readingRequest }
+        if listener.isPatient { idle.removeAll { $0.bytesReceived > 0 } }
         idle.min { $0.id < $1.id }?.drop()
     }
 

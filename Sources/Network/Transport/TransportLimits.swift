@@ -11,7 +11,8 @@ package struct TransportLimits: Sendable {
     /// The most connections over these limits that are being answered at a time. Further ones are closed without an
     /// answer.
     package var refusedConnections = 64
-    /// From accepting to the end of the first request, and from each later request's first byte to its end; then 408.
+    /// From accepting to the end of the first request's head, and from each later request's first byte to the end of its
+    /// head. Also the longest silence within a body. After this time the client gets 408.
     package var requestTimeout: Duration = .seconds(5)
     /// Between two requests on one connection.
     package var keepAliveTimeout: Duration = .seconds(60)
@@ -19,7 +20,7 @@ package struct TransportLimits: Sendable {
     package var dialTimeout: Duration = .seconds(5)
     /// How long a dial waits for one address of a host before it also tries the next (RFC 8305, section 5).
     package var connectionAttemptDelay: Duration = .milliseconds(250)
-    /// From sending a request to the end of its response.
+    /// From sending a request to its response. The time starts again while either body is still moving.
     package var responseTimeout: Duration = .seconds(10)
     /// How long to wait for the other side to close once all output is written.
     package var lingerTimeout: Duration = .seconds(2)

@@ -257,6 +257,12 @@ extension FileDescriptor {
         try set(Int32(IPPROTO_TCP), TCP_NODELAY, 1, "TCP_NODELAY")
     }
 
+    /// Makes the socket refuse further writes while it holds this many bytes that it has not sent yet
+    /// (TCP_NOTSENT_LOWAT). Bytes that are on their way to the peer do not count.
+    package func limitUnsentBytes(to count: Int) throws(SystemCallError) {
+        try set(Int32(IPPROTO_TCP), TCP_NOTSENT_LOWAT, Int32(count), "TCP_NOTSENT_LOWAT")
+    }
+
     /// Limits how long connecting and each send may wait (SO_SNDTIMEO); after that they throw EAGAIN.
     func setSendTimeout(_ timeout: Duration) throws(SystemCallError) {
         let microseconds = Int(timeout.nanoseconds / 1_000)

@@ -8,6 +8,8 @@ final class HTTPClient {
     var response: IncomingResponse?
     /// Whether the response to the last request is still incomplete.
     var isAwaited = false
+    /// Whether the server had not received the whole request when its response was last overdue.
+    var isRequestLeaving = false
 
     init(limits: HTTPLimits) {
         responses = HTTPResponseParser(limits: limits)
@@ -30,6 +32,7 @@ extension Connection {
         var bytes: [UInt8] = []
         HTTPRequestHead(method: method, target: target, fields: fields).serialize(into: &bytes)
         client?.isAwaited = true
+        client?.isRequestLeaving = false
         client?.responses.requestSent(method: method)
         write { chunk in
             chunk.append(bytes)
@@ -51,7 +54,8 @@ extension Connection {
         delegate?.opened(self)
     }
 
-    private func expectResponse() {
+    /// Starts the timeout of a response, or starts it again after progress.
+    func expectResponse() {
         phaseDeadline = transport.loop.now + transport.limits.responseTimeout
         rearmTimer()
     }
@@ -94,6 +98,7 @@ extension Connection {
             client?.response = isInterim ? nil : IncomingResponse(head: head, body: [])
         case .body(let piece):
             client?.response?.body.append(contentsOf: piece)
+            expectResponse()
         case .end:
             receivedWholeResponse()
         }

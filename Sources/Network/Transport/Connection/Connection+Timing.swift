@@ -33,6 +33,8 @@ extension Connection {
             return stalledSince == .distantFuture ? phaseDeadline : stalledSince + limits.stallTimeout
         case .exchanging:
             return phaseDeadline
+        case .streaming where exchange?.allowsPauses == true:
+            return phaseDeadline
         case .answering, .streaming, .lingering:
             return min(phaseDeadline, stalledSince + limits.stallTimeout)
         case .closed:
@@ -53,8 +55,22 @@ extension Connection {
         case .webSocket: tickSession(now)
         case .readingRequest where stalledSince == .distantFuture: requestTimedOut()
         case .readingRequest, .answering, .streaming: finish(.tooSlow)
+        case .exchanging where isRequestStillLeaving(): expectResponse()
         case .exchanging, .lingering, .closed: finish(.timedOut)
         }
+    }
+
+    /// Returns whether a request is slowly on its way: the server has received more of it since the last check, but not
+    /// all. Its response cannot be late yet.
+    private func isRequestStillLeaving() -> Bool {
+        // Ignore an error here: the connection is about to time out anyway.
+        guard let unacknowledged = try? socket?.unacknowledgedBytes() else { return false }
+        let hasProgressed = sendProgress.recordProgress(unacknowledged: unacknowledged)
+        let wasLeaving = client?.isRequestLeaving == true
+        let isLeaving = unacknowledged + output.count > 0
+        client?.isRequestLeaving = isLeaving
+        // If the last bytes have arrived since the previous check, the server gets the whole timeout once more.
+        return hasProgressed && (isLeaving || wasLeaving)
     }
 
     private func requestTimedOut() {

@@ -60,7 +60,7 @@ package final class Connection: EventSource {
     var output = OutputQueue()
     var sendProgress = SendProgress()
     /// Whether `flush` is scheduled for the end of the turn.
-    var isDirty = false
+    package internal(set) var isDirty = false
     /// Whether all output is written and this side has ended its output.
     var hasFlushed = false
     /// Whether to stop reading while too much output waits. Off between nodes: two of them could wait for each other
@@ -135,8 +135,21 @@ package final class Connection: EventSource {
     /// The number of bytes that wait to be written.
     package var backlog: Int { output.count }
 
+    /// The bytes that were written to the socket.
+    package var bytesWritten: Int { sendProgress.written }
+
     /// The bytes that were written to the socket, or wait for it.
     package var bytesSent: Int { sendProgress.written + backlog }
+
+    /// Keeps the system from collecting more than this many bytes that the network has not taken yet. Further output
+    /// then waits in ``backlog``, where the user can see it.
+    package func limitUnsentBytes(to count: Int) {
+        do {
+            try socket?.limitUnsentBytes(to: count)
+        } catch {
+            // Ignore the error: the connection works without the limit, and the next read reports a broken socket.
+        }
+    }
 
     /// Returns the process at the other end of a Unix socket; nil if the connection is closed.
     package func peerCredentials() throws(SystemCallError) -> PeerCredentials? {

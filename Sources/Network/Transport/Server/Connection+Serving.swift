@@ -14,6 +14,8 @@ final class HTTPExchange {
     var hasAnswered = false
     /// How the pieces of an answer of unknown length are framed.
     var streamFraming = StreamFraming.chunked
+    /// Whether the client of such an answer may stop reading for as long as it likes.
+    var allowsPauses = false
 
     init(limits: HTTPLimits) {
         requests = HTTPRequestParser(limits: limits)
@@ -43,7 +45,10 @@ extension Connection {
             while phase == .readingRequest, !isCongested, let event = try exchange?.requests.next(&input) {
                 switch event {
                 case .head(let head): receivedHead(head)
-                case .body(let piece): exchange?.request?.body.append(contentsOf: piece)
+                case .body(let piece):
+                    exchange?.request?.body.append(contentsOf: piece)
+                    // A large body takes long on a slow link, so it times out only after a silence.
+                    expectRequest()
                 case .end:
                     wasIdle = true
                     receivedWholeRequest()
@@ -59,17 +64,19 @@ extension Connection {
             receivedFrames(UnsafeMutableRawBufferPointer(mutating: input))
         case .readingRequest, .answering:
             if !input.isEmpty { hold(input) }
-            if phase == .readingRequest, wasIdle, exchange?.hasAnswered == true, exchange?.requests.isIdle == false {
-                expectRequest()
-            }
+            let hasBegunRequest = phase == .readingRequest && wasIdle && exchange?.requests.isIdle == false
+            if hasBegunRequest, exchange?.hasAnswered == true || isPatient { expectRequest() }
         case .connecting, .opening, .streaming, .exchanging, .lingering, .closed:
             break
         }
     }
 
+    private var isPatient: Bool { listener?.isPatient == true }
+
     /// Starts the timeout of a request.
     func expectRequest() {
-        phaseDeadline = transport.loop.now + transport.limits.requestTimeout
+        let limits = transport.limits
+        phaseDeadline = transport.loop.now + (isPatient ? limits.keepAliveTimeout : limits.requestTimeout)
         rearmTimer()
     }
 
@@ -169,9 +176,13 @@ extension Connection {
     }
 
     /// Starts an answer of unknown length. ``stream(_:)`` continues it until either side ends it.
-    package func beginStream(_ fields: HTTPFields) {
+    ///
+    /// - Parameter allowingPauses: true if the client may stop reading for longer than ``TransportLimits/stallTimeout``.
+    ///   The caller then has to limit the number of such streams, and their backlog.
+    package func beginStream(_ fields: HTTPFields, allowingPauses: Bool = false) {
         guard phase == .answering, let head = exchange?.request?.head else { return }
         exchange?.streamFraming = StreamFraming(for: head)
+        exchange?.allowsPauses = allowingPauses
         var fields = fields
         if head.minorVersion > 0 { fields.add("Transfer-Encoding", "chunked") }
         fields.add("Connection", "close")
@@ -183,9 +194,14 @@ extension Connection {
 
     /// Sends a piece of the answer.
     package func stream(_ piece: [UInt8]) {
+        piece.withUnsafeBytes { stream($0) }
+    }
+
+    /// Sends a piece of the answer.
+    package func stream(_ piece: UnsafeRawBufferPointer) {
         guard phase == .streaming, !piece.isEmpty else { return }
         switch exchange?.streamFraming {
-        case .chunked: queue { HTTPChunk.append(piece, to: &$0) }
+        case .chunked: write { output in HTTPChunk.write(piece) { output.append($0) } }
         case .bare: write { $0.append(piece) }
         case .omitted, nil: break
         }

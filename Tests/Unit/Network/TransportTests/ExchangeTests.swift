@@ -102,6 +102,21 @@ import WebSocket
         #expect(bench.observer.ends[client.id] == ["timed out"])
     }
 
+    @Test func aResponseThatIsSlowButMovingArrives() throws {
+        var limits = TransportLimits()
+        limits.responseTimeout = .seconds(2)
+        let bench = try Bench(limits: limits)
+        let (client, server) = try rawServer(bench)
+        post("/", "", on: client)
+        try server.send("HTTP/1.1 200 OK\r\nContent-Length: 50\r\n\r\n")
+        for _ in 0..<50 {
+            try bench.turn(for: .milliseconds(50))
+            try server.send("b")
+        }
+        try bench.turn(until: !bench.observer.responses.isEmpty)
+        #expect(texts(bench) == ["200 " + String(repeating: "b", count: 50)])
+    }
+
     @Test func aRefusedConnectionIsReported() throws {
         let bench = try Bench()
         let client = bench.transport.dial(requestsTo: try WebSocketURL("http://127.0.0.1:1"))  // Nothing listens there.

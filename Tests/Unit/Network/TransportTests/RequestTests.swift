@@ -168,6 +168,20 @@ import Transport
         #expect(client.text.hasPrefix("HTTP/1.1 408 "))
     }
 
+    @Test func takesABodyThatIsSlowButMoving() throws {
+        var limits = TransportLimits()
+        limits.requestTimeout = .seconds(2)
+        let bench = try Bench(limits: limits)
+        let client = try bench.rawClient(to: bench.listen())
+        try client.send("POST /a HTTP/1.1\r\nHost: x\r\nContent-Length: 50\r\n\r\n")
+        for _ in 0..<50 {
+            try bench.turn(for: .milliseconds(50))
+            try client.send("b")
+        }
+        try bench.turn(until: !client.received.isEmpty)
+        #expect(client.text.hasPrefix("HTTP/1.1 200 "))
+    }
+
     @Test func givesALaterRequestThatCameWithTheOneBeforeTheSameTime() throws {
         var limits = TransportLimits()
         limits.requestTimeout = .milliseconds(60)
@@ -176,6 +190,20 @@ import Transport
         try client.send(get + "GET /")
         try bench.turn(until: client.hasEnded)
         #expect(client.text.contains("HTTP/1.1 408 "))
+    }
+
+    @Test func aPatientListenerWaitsLongerButNotForEver() throws {
+        var limits = TransportLimits()
+        limits.requestTimeout = .milliseconds(1)
+        limits.keepAliveTimeout = .milliseconds(200)
+        let bench = try Bench(limits: limits)
+        bench.transport.mainListener.isPatient = true
+        let start = MonotonicClock.now()
+        let client = try bench.rawClient(to: bench.listen())
+        try client.send("GET /")
+        try bench.turn(until: client.hasEnded)
+        #expect(client.text.hasPrefix("HTTP/1.1 408 "))
+        #expect(bench.loop.now - start >= .milliseconds(100))
     }
 
     @Test func closesASilentConnection() throws {

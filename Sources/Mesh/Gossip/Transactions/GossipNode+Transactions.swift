@@ -162,7 +162,7 @@ extension GossipNode {
     /// Hashes the transactions that ``validator`` has admitted, and prepares the pool to look them up.
     mutating func identifyAdmitted() -> [Result<TransactionID, Rejection>] {
         let results = validator.identifyAdmitted()
-        pool.prepare(for: results.lazy.compactMap { try? $0.get() })
+        pool.prepareToInsert(results.lazy.compactMap { try? $0.get() })
         return results
     }
 

@@ -84,13 +84,19 @@ package struct PoolIndex: Sendable {
         return true
     }
 
-    /// Tells the processor to fetch the slots of these identities into its cache. Call this before you insert or look up
-    /// many identities, which is then faster.
+    /// Tells the processor to fetch the slots of these identities into its cache. Call this before you look up many
+    /// identities, which is then faster.
     func prepare(for ids: some Sequence<TransactionID>) {
         slots.withUnsafeBufferPointer { slots in
             guard let slots = slots.baseAddress else { return }
             for id in ids { prefetch(slots + home(of: hash(of: id))) }
         }
+    }
+
+    /// Like ``prepare(for:)``, for identities that you are about to insert.
+    func prepareToInsert(_ ids: some Collection<TransactionID>) {
+        prepare(for: ids)
+        ranges.prepare(for: ids)
     }
 
     /// Records where the texts of the newest entries are stored, in order.

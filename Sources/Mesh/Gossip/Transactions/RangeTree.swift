@@ -20,6 +20,8 @@ struct RangeTree: Sendable {
 
     /// A leaf with more entries is divided. A comparison lists ranges up to this size, so it rarely looks into a leaf.
     private static let maxLeafEntries = 48
+    /// A tree up to this size stays in the processor's cache by itself.
+    private static let maxCachedNodes = 1024
     private static let endOfList: Int32 = -1
 
     /// The root comes first.
@@ -35,6 +37,30 @@ struct RangeTree: Sendable {
         older.append(exchange(&nodes[leaf].newest, with: Int32(older.count)))
         if nodes[leaf].summary.count > Self.maxLeafEntries, depth < IDPrefix.maxDepth {
             divide(leaf, at: depth, among: entries)
+        }
+    }
+
+    /// Tells the processor to fetch the paths of these identities into its cache. Call this before you append them.
+    ///
+    /// On one path, each step has to wait for memory before the next can begin. This method takes one step on every
+    /// path before it takes the next, so that the waits overlap.
+    func prepare(for ids: some Sequence<TransactionID>) {
+        guard nodes.count > Self.maxCachedNodes else { return }
+        var paths = ids.map { (id: $0, node: 0) }
+        nodes.withUnsafeBufferPointer { nodes in
+            guard let root = nodes.baseAddress else { return }
+            for depth in 0..<IDPrefix.maxDepth {
+                var hasMoved = false
+                for index in paths.indices where !nodes[paths[index].node].isLeaf {
+                    let child = Int(nodes[paths[index].node].firstChild) + paths[index].id.digit(depth)
+                    paths[index].node = child
+                    // A node may lie across two lines of the cache.
+                    prefetch(root + child)
+                    prefetch(root + child + 1)
+                    hasMoved = true
+                }
+                if !hasMoved { return }
+            }
         }
     }
 

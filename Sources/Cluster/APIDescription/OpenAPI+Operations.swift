@@ -145,8 +145,19 @@ extension Route.Operation {
             ]
         case .join, .leave, .wipe, .setCommand, .reportWave, .fileCalls:
             return []
-        case .submit, .submitBatch:
+        case .submit, .submitBatch, .transaction:
             return [node]
+        case .feed:
+            let cursor: JSONValue = ["type": "string"]
+            let limit: JSONValue = ["type": "integer", "minimum": 0]
+            let follow = "Whether to wait for new transactions. The default is true only for server-sent events."
+            return [
+                node,
+                OpenAPI.parameter("since", in: "query", "The cursor after which to start, or `now`.", cursor),
+                OpenAPI.parameter("Last-Event-ID", in: "header", "A cursor that overrides `since`.", cursor),
+                OpenAPI.parameter("limit", in: "query", "The most transactions to send.", limit),
+                OpenAPI.parameter("follow", in: "query", follow, ["type": "boolean"]),
+            ]
         case .setTrap:
             let nth: JSONValue = ["type": "integer", "minimum": 1, "default": 1]
             return [
@@ -207,7 +218,7 @@ extension Route.Operation {
     var requestSchema: (name: String, isRequired: Bool)? {
         switch self {
         case .reset, .clock, .disk, .cutPower, .writeBack, .nodes, .faults, .environment, .join, .leave, .wipe,
-            .fileCalls, .releaseGuard:
+            .fileCalls, .releaseGuard, .transaction, .feed:
             nil
         case .setCommand: ("OtherCommand", true)
         case .addNodes: ("AddNodes", false)
@@ -254,6 +265,13 @@ extension Route.Operation {
                     + "SkippedMessages or UnwatchedTime. If the daemon does not know your cursor, it also sends a warning Event."
             )
         case .logs: .text("application/x-ndjson", "A LogLine a line.")
+        case .transaction: .json("Transaction", "The transaction's data, as it was submitted.")
+        case .feed:
+            OpenAPIAnswer(
+                description:
+                    "A FeedEntry on each line, or as the data of each server-sent event if the request accepts those.",
+                content: ["application/x-ndjson": OpenAPI.plainText, "text/event-stream": OpenAPI.plainText]
+            )
         case .submit: .json("Submitted", "The transaction is stored.")
         case .submitBatch: .json("SubmittedBatch", "Each transaction is stored or refused.")
         case .reportWave: .json("WatchedWave", "Whether anybody waits for further reports on this value.")
@@ -292,6 +310,8 @@ extension Route.Operation {
         case .events, .messages: [.badRequest, .conflict]
         case .logs: [.badRequest, .nodeNotFound, .internalError]
         case .submit: [.badRequest, .rejected, .nodeNotFound, .conflict, .notStored]
+        case .transaction: [.transactionNotFound, .nodeNotFound, .conflict]
+        case .feed: [.badRequest, .unknownCursor, .nodeNotFound, .conflict]
         case .writeBack: [.conflict]
         case .releaseGuard: [.badRequest]
         case .setFaults, .cutPower: [.badRequest, .nodeNotFound, .conflict, .internalError]

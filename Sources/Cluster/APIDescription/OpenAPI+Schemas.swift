@@ -52,6 +52,14 @@ extension OpenAPI {
             "PageAddress": object(["url": optional("string"), "note": optional("string"), "advice": optional("string")]
             ),
             "Transaction": ["type": "object", "description": "A transaction's data, or a whole TRANSACTION message."],
+            "FeedEntry": object(["cursor": text, "id": text, "data": ["type": "object"]]),
+            "OtherPool": object(
+                [
+                    "place": words(OtherPool.Place.allCases.map(\.rawValue)), "node": text, "transactions": count,
+                    "path": text, "note": text,
+                ],
+                optional: ["transactions", "path"]
+            ),
             "Submitted": object(
                 ["id": text, "node": text, "duplicate": flag, "reply": ["type": "object"]],
                 optional: ["duplicate", "reply"]
@@ -107,8 +115,9 @@ extension OpenAPI {
                 "lateness": object(["messages": count, "late": count, "late_seconds": ["type": "number"]]),
                 "has_pools": flag, "takes_submissions": flag, "wire_pid": count, "client_faults": flag,
                 "roles": list(object(["name": text, "after": list(text), "job": flag])),
+                "other_pools": list(reference("OtherPool")),
             ],
-            optional: ["sample", "maelstrom", "lateness", "wire_pid", "client_faults", "roles"]
+            optional: ["sample", "maelstrom", "lateness", "wire_pid", "client_faults", "roles", "other_pools"]
         )
     }
 
@@ -268,7 +277,9 @@ extension OpenAPI {
     }
 
     private static var error: JSONValue {
-        object(["error": object(["code": words(APIError.Code.allCases.map(\.rawValue)), "message": text])])
+        let code = words(APIError.Code.allCases.map(\.rawValue))
+        let error = object(["code": code, "message": text, "may_be_stored": flag], optional: ["may_be_stored"])
+        return object(["error": error])
     }
 
     // MARK: Pieces

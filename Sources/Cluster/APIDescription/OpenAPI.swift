@@ -7,7 +7,11 @@ package enum OpenAPI {
         "openapi": "3.1.0",
         "info": [
             "title": "The control API of a cluster", "version": .string(Version.current),
-            "description": "HTTP/1.1 at the Unix socket .supervisor/control.sock in the cluster's directory.",
+            "description": .string(
+                "HTTP/1.1 at the Unix socket .supervisor/control.sock in the cluster's directory. If the daemon has ignored "
+                    + "a parameter or a field that it does not know, the header Ignored-Fields names it. So does the "
+                    + "field `ignored` of a JSON answer."
+            ),
         ],
         "servers": [["url": "http://localhost", "description": "over the Unix socket"]],
         "paths": .object(paths),
@@ -19,7 +23,13 @@ package enum OpenAPI {
                     in: "path",
                     "A node by its name or number: node-2 or 2. A role stands for its nodes, and the answer then lists them under `nodes`. So does a list such as 1,3, whose answer may have an error in the place of a node. A removal takes no role, and `join` and `leave` take only one node. For a trap, any name.",
                     ["type": "string"]
-                )
+                ),
+                "id": parameter(
+                    "id",
+                    in: "path",
+                    "The id of a transaction: 64 hexadecimal digits.",
+                    ["type": "string"]
+                ),
             ],
         ],
     ]
@@ -38,7 +48,8 @@ package enum OpenAPI {
         var operation: JSONObject = [
             "operationId": .string(route.operation.rawValue), "summary": .string(route.summary),
         ]
-        let named: [JSONValue] = route.pattern.contains("{name}") ? [["$ref": "#/components/parameters/name"]] : []
+        let placeholders = ["name", "id"].filter { route.pattern.contains("{\($0)}") }
+        let named: [JSONValue] = placeholders.map { ["$ref": .string("#/components/parameters/\($0)")] }
         let parameters = named + route.operation.parameters
         if !parameters.isEmpty { operation["parameters"] = .array(parameters) }
         if let schema = route.operation.requestSchema {

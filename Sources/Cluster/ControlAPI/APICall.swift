@@ -14,7 +14,7 @@ package struct APICall: Sendable {
     /// Nil for a method that takes none.
     package let body: [UInt8]?
 
-    /// - Parameter name: the node or the trap, if the operation concerns one.
+    /// - Parameter name: the node, the trap or the transaction, if the operation concerns one.
     package init(
         _ operation: Route.Operation,
         on name: String? = nil,

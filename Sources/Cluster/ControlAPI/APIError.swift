@@ -9,6 +9,9 @@ package struct APIError: Error, Equatable, Sendable, CustomStringConvertible {
         case noSession = "no_session"
         case notFound = "not_found"
         case nodeNotFound = "node_not_found"
+        case transactionNotFound = "transaction_not_found"
+        /// The cursor of a feed does not fit the node's pool.
+        case unknownCursor = "unknown_cursor"
         case methodNotAllowed = "method_not_allowed"
         /// The node's state does not allow the request.
         case conflict
@@ -26,9 +29,9 @@ package struct APIError: Error, Equatable, Sendable, CustomStringConvertible {
             case .badRequest, .rejected: 400
             case .noSession: 401
             case .forbidden: 403
-            case .notFound, .nodeNotFound: 404
+            case .notFound, .nodeNotFound, .transactionNotFound: 404
             case .methodNotAllowed: 405
-            case .conflict, .portInUse: 409
+            case .conflict, .portInUse, .unknownCursor: 409
             case .configuration: 422
             case .internalError: 500
             case .notStored, .unavailable: 503
@@ -39,10 +42,13 @@ package struct APIError: Error, Equatable, Sendable, CustomStringConvertible {
     package var code: Code
     /// For users: what went wrong, where, and what to do.
     package var message: String
+    /// With ``Code/notStored``: the node has received the transaction and has not answered, so it may have stored it.
+    package var mayBeStored: Bool
 
-    package init(_ code: Code, _ message: String) {
+    package init(_ code: Code, _ message: String, mayBeStored: Bool = false) {
         self.code = code
         self.message = message
+        self.mayBeStored = mayBeStored
     }
 
     /// The error for an unknown node, given as `node-9` or `9`.
@@ -62,10 +68,13 @@ package struct APIError: Error, Equatable, Sendable, CustomStringConvertible {
         let error = try document.object("error")
         code = Code(rawValue: try error.string("code")) ?? .internalError
         message = try error.string("message")
+        mayBeStored = try error.optional("may_be_stored", error.bool) ?? false
     }
 
     package var json: JSONValue {
-        ["error": ["code": .string(code.rawValue), "message": .string(message)]]
+        var error: JSONObject = ["code": .string(code.rawValue), "message": .string(message)]
+        if mayBeStored { error["may_be_stored"] = true }
+        return ["error": .object(error)]
     }
 
     package var description: String { message }

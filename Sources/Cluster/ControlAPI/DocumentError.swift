@@ -17,6 +17,21 @@ package enum DocumentError: Error, Equatable, Sendable, CustomStringConvertible 
     }
 }
 
+/// The names of the fields and parameters of a request that were ignored, because they are unknown.
+package final class IgnoredFields {
+    /// In the order in which they were found.
+    package private(set) var names: [String] = []
+
+    /// A request may have any number of them, and the first few are enough to find a mistake.
+    private static let maxCount = 16
+
+    package init() {}
+
+    package func add(_ found: some Sequence<String>) {
+        for name in found where names.count < Self.maxCount && !names.contains(name) { names.append(name) }
+    }
+}
+
 /// Reads the fields of a JSON object. Errors name the wrong field. Unknown fields are ignored, so that an older program
 /// understands a newer one, unless the reader is strict.
 package struct FieldReader {
@@ -24,21 +39,33 @@ package struct FieldReader {
     private let path: String
     /// Whether ``expect(_:)`` refuses other fields, in this object and in those within it.
     private let isStrict: Bool
+    /// Where ``expect(_:)`` notes other fields if the reader is not strict.
+    private let ignored: IgnoredFields?
 
     /// - Parameter path: the object's path in error messages; empty for a whole document.
-    package init(_ value: JSONValue, path: String = "", isStrict: Bool = false) throws(DocumentError) {
+    package init(
+        _ value: JSONValue,
+        path: String = "",
+        isStrict: Bool = false,
+        noting ignored: IgnoredFields? = nil
+    ) throws(DocumentError) {
         guard case .object = value else {
             throw .badField(path: path.isEmpty ? "the document" : path, expected: "an object")
         }
         self.value = value
         self.path = path
         self.isStrict = isStrict
+        self.ignored = ignored
     }
 
     /// The limits of a document: enough for a thousand nodes, each of which names all others.
     private static let limits = JSONLimits(bytes: 64 << 20, entries: 1 << 22)
 
-    package init(parsing bytes: some Sequence<UInt8>, isStrict: Bool = false) throws(DocumentError) {
+    package init(
+        parsing bytes: some Sequence<UInt8>,
+        isStrict: Bool = false,
+        noting ignored: IgnoredFields? = nil
+    ) throws(DocumentError) {
         let bytes = Array(bytes)
         let value: JSONValue
         do {
@@ -46,7 +73,7 @@ package struct FieldReader {
         } catch {
             throw .notJSON(error.description(in: bytes))
         }
-        try self.init(value, isStrict: isStrict)
+        try self.init(value, isStrict: isStrict, noting: ignored)
     }
 
     /// The names of all fields.
@@ -67,6 +94,7 @@ package struct FieldReader {
     ///
     /// - Throws: if the reader is strict and the object has another one.
     package func expect(_ known: [String]) throws(DocumentError) {
+        ignored?.add(names.filter { !known.contains($0) }.map(path(of:)))
         guard isStrict, let other = names.first(where: { !known.contains($0) }) else { return }
         let expected = known.isEmpty ? "none" : known.joined(separator: ", ")
         throw .senseless(path: path(of: other), problem: "unknown member; expected \(expected)")
@@ -115,7 +143,7 @@ package struct FieldReader {
 
     package func object(_ name: String) throws(DocumentError) -> FieldReader {
         guard let field = value[name] else { throw bad(name, "an object") }
-        return try FieldReader(field, path: path(of: name), isStrict: isStrict)
+        return try FieldReader(field, path: path(of: name), isStrict: isStrict, noting: ignored)
     }
 
     package func strings(_ name: String) throws(DocumentError) -> [String] {
@@ -130,7 +158,8 @@ package struct FieldReader {
         guard let elements = value[name]?.array else { throw bad(name, "an array of objects") }
         var readers: [FieldReader] = []
         for (index, element) in elements.enumerated() {
-            readers.append(try FieldReader(element, path: "\(path(of: name))[\(index)]", isStrict: isStrict))
+            let path = "\(path(of: name))[\(index)]"
+            readers.append(try FieldReader(element, path: path, isStrict: isStrict, noting: ignored))
         }
         return readers
     }

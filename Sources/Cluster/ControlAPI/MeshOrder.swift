@@ -4,7 +4,7 @@ import JSON
 package enum MeshOrder: Equatable, Sendable {
     /// A node of this cluster has this port of `localhost` now; see ``ClusterMark``.
     case member(port: Int)
-    /// Dial this member, because the known peers have not led to it.
+    /// Link with this member, which is in another part of a split mesh.
     case dial(address: String)
     /// Store the transactions in a removed node's file, and answer with ``WorkerMessage/tookOver(path:failure:)``.
     case takeOver(path: String)

@@ -10,6 +10,7 @@ package struct Route: Equatable, Sendable {
         case setTrap, releaseTrap
         case nodes, faults, environment, reportWave, compare
         case join, leave, wipe, setCommand
+        case transaction, feed
 
         /// Whether the operation deletes, replaces or stops something. Such a request is refused unless all of it is
         /// understood, because the part that would be ignored may be the one that says "keep".
@@ -20,7 +21,7 @@ package struct Route: Equatable, Sendable {
                 true
             case .status, .node, .nodes, .faults, .environment, .addNodes, .start, .resume, .events, .submit,
                 .submitBatch, .logs, .messages, .metrics, .openAPI, .link, .page, .setTrap, .writeBack, .join,
-                .reportWave, .compare, .fileCalls, .releaseGuard:
+                .reportWave, .compare, .fileCalls, .releaseGuard, .transaction, .feed:
                 false
             }
         }
@@ -33,7 +34,7 @@ package struct Route: Equatable, Sendable {
                 .submit, .setFaults, .heal, .logs, .messages, .openAPI, .nodes, .faults, .rebind:
                 true
             case .setTrap, .releaseTrap, .submitBatch, .down, .metrics, .link, .page, .reportWave, .compare, .fileCalls,
-                .releaseGuard:
+                .releaseGuard, .transaction, .feed:
                 false
             }
         }
@@ -44,7 +45,7 @@ package struct Route: Equatable, Sendable {
 
     package var operation: Operation
     package var method: String
-    /// `{name}` matches one segment.
+    /// A placeholder in braces, such as `{name}`, matches one segment.
     package var pattern: String
     package var summary: String
 
@@ -101,6 +102,8 @@ package struct Route: Equatable, Sendable {
         Route(.messages, "GET", "/v1/messages", "The messages between nodes, as server-sent events."),
         Route(.submit, "POST", "/v1/transactions", "Submit a transaction to a node of the mesh."),
         Route(.submitBatch, "POST", "/v1/transactions/batch", "Submit several transactions, one a line."),
+        Route(.transaction, "GET", "/v1/transactions/{id}", "One stored transaction."),
+        Route(.feed, "GET", "/v1/feed", "The transactions of a node in its order, from a cursor on."),
         Route(.reportWave, "POST", "/v1/waves", "Tell the page and recordings which nodes have a value."),
         Route(.faults, "GET", "/v1/faults", "The faults of the mesh."),
         Route(.setFaults, "PUT", "/v1/faults", "Replace the faults of the mesh by these."),
@@ -119,7 +122,7 @@ package struct Route: Equatable, Sendable {
 
     /// The result of ``match(method:path:)``.
     package enum Match: Equatable, Sendable {
-        /// The operation, and the segment that matched `{name}`.
+        /// The operation, and the segment that matched its placeholder.
         case operation(Operation, name: String?)
         /// The path exists, but only for these methods.
         case wrongMethod(allowed: [String])
@@ -129,31 +132,35 @@ package struct Route: Equatable, Sendable {
     /// Returns the operation for a method and a path without query.
     package static func match(method: String, path: String) -> Match {
         let segments = segments(of: path)
-        let candidates = table.compactMap { route, own in Self.name(in: segments, matching: own).map { (route, $0) } }
+        var candidates = table.compactMap { route, own in Self.name(in: segments, matching: own).map { (route, $0) } }
+        // A fixed path wins over a placeholder: `/v1/transactions/batch` does not name a transaction.
+        if candidates.contains(where: \.1.isEmpty) { candidates.removeAll { !$0.1.isEmpty } }
         if let (route, name) = candidates.first(where: { $0.0.method == method }) {
             return .operation(route.operation, name: name.isEmpty ? nil : name)
         }
         return candidates.isEmpty ? .unknown : .wrongMethod(allowed: candidates.map(\.0.method).sorted())
     }
 
-    /// Returns the path with a name in the place of `{name}`.
+    /// Returns the path with a name in the place of the placeholder.
     func path(naming name: String?) -> String {
         let segments = Self.segments(of: pattern)
         precondition(
-            segments.contains("{name}") == (name != nil),
-            "only the operations on a node or a trap take a name"
+            segments.contains(where: \.isPlaceholder) == (name != nil),
+            "only the operations on a node, a trap or a transaction take a name"
         )
         // The commas of a list stay as they are, so that a thousand numbers fit into a request's target.
         let items = name?.split(separator: ",", omittingEmptySubsequences: false).map { String($0).percentEncoded }
-        return segments.map { $0 == "{name}" ? items?.joined(separator: ",") ?? "" : String($0) }.joined(separator: "/")
+        return segments.map { $0.isPlaceholder ? items?.joined(separator: ",") ?? "" : String($0) }.joined(
+            separator: "/"
+        )
     }
 
-    /// Returns the segment that matches `{name}`, empty if the pattern has none, or nil if the path does not match.
+    /// Returns the segment that matches the placeholder, empty if the pattern has none, or nil if the path does not match.
     private static func name(in path: [Substring], matching segments: [Substring]) -> String? {
         guard segments.count == path.count else { return nil }
         var name = ""
         for (want, have) in zip(segments, path) {
-            if want == "{name}" && !have.isEmpty {
+            if want.isPlaceholder && !have.isEmpty {
                 name = String(have)
             } else if want != have {
                 return nil
@@ -165,4 +172,8 @@ package struct Route: Equatable, Sendable {
     private static func segments(of path: String) -> [Substring] {
         path.split(separator: "/", omittingEmptySubsequences: false)
     }
+}
+
+extension Substring {
+    fileprivate var isPlaceholder: Bool { utf8.first == UInt8(ascii: "{") }
 }

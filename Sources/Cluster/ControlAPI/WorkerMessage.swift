@@ -9,7 +9,9 @@ package enum WorkerMessage: Equatable, Sendable {
     /// The peers linked and lost since the last report.
     case peers(joined: [String], left: [String])
     /// The problems are what the worker knows to be wrong with it, in sentences for people.
-    case pool(PoolReport, problems: [String] = [])
+    ///
+    /// A worker that is catching up also says how many transactions it will have afterwards.
+    case pool(PoolReport, problems: [String] = [], catchingUpTo: Int? = nil)
     /// A message to a peer. The built-in node reports its messages in a ``MessageBatch``, which costs less.
     case sent(to: String, kind: String?, text: String)
     /// The worker is alive.
@@ -24,6 +26,8 @@ package enum WorkerMessage: Equatable, Sendable {
     case submitted(request: Int, SubmissionResult)
     /// The answer to ``MeshOrder/takeOver(path:)``. Without a failure, every transaction of the file is on the worker's disk.
     case tookOver(path: String, failure: String?)
+    /// The answer to ``SupervisorMessage/ask(request:_:)``.
+    case answered(request: Int, PoolAnswer)
 
     package init(parsing bytes: some Sequence<UInt8>) throws(DocumentError) {
         let fields = try FieldReader(parsing: bytes)
@@ -32,7 +36,11 @@ package enum WorkerMessage: Equatable, Sendable {
         case "peers": self = .peers(joined: try fields.strings("joined"), left: try fields.strings("left"))
         case "pool":
             let problems = try fields.optional("problems", fields.strings) ?? []
-            self = .pool(try PoolReport(fields), problems: problems.map(ReadableText.harmless))
+            self = .pool(
+                try PoolReport(fields),
+                problems: problems.map(ReadableText.harmless),
+                catchingUpTo: try fields.optionalInteger("catching_up_to")
+            )
         case "sent":
             let kind = try fields.optional("kind", fields.string)
             self = .sent(to: try fields.string("to"), kind: kind, text: try fields.string("text"))
@@ -43,6 +51,8 @@ package enum WorkerMessage: Equatable, Sendable {
         case "submitted": self = .submitted(request: try fields.integer("request"), try SubmissionResult(fields))
         case "took_over":
             self = .tookOver(path: try fields.string("path"), failure: try fields.optional("failure", fields.string))
+        case "answered":
+            self = .answered(request: try fields.integer("request", in: 0...Int.max), try PoolAnswer(fields))
         default: throw fields.bad("type", "register, peers, pool, sent, heartbeat, synced, faults_applied or submitted")
         }
     }
@@ -56,8 +66,10 @@ package enum WorkerMessage: Equatable, Sendable {
                 "type": "peers", "joined": .array(joined.map(JSONValue.string)),
                 "left": .array(left.map(JSONValue.string)),
             ]
-        case .pool(let pool, let problems):
-            pool.message(with: problems)
+        case .pool(let pool, let problems, let goal):
+            pool.message(with: problems, catchingUpTo: goal)
+        case .answered(let request, let answer):
+            answer.json.adding("type", "answered").adding("request", .integer(request))
         case .tookOver(let path, let failure):
             ["type": "took_over", "path": .string(path), "failure": .optional(failure, JSONValue.string)]
         case .sent(let to, let kind, let text):
@@ -85,11 +97,12 @@ extension PoolReport {
         self.init(transactions: try fields.integer("transactions"), fingerprint: try fields.string("fingerprint"))
     }
 
-    fileprivate func message(with problems: [String]) -> JSONValue {
+    fileprivate func message(with problems: [String], catchingUpTo goal: Int?) -> JSONValue {
         var members: JSONObject = [
             "type": "pool", "transactions": .integer(transactions), "fingerprint": .string(fingerprint),
         ]
         if !problems.isEmpty { members["problems"] = .strings(problems) }
+        members["catching_up_to"] = goal.map(JSONValue.integer)
         return .object(members)
     }
 }
@@ -121,6 +134,8 @@ package struct WorkerRegistration: Equatable, Sendable {
     package var countsBytes: Bool
     /// Whether the worker understands a ``MeshOrder``.
     package var takesMeshOrders: Bool
+    /// Whether the worker answers a ``PoolQuestion``.
+    package var answersQuestions: Bool
 
     package init(
         node: String,
@@ -129,7 +144,8 @@ package struct WorkerRegistration: Equatable, Sendable {
         peers: [String],
         pool: PoolReport,
         countsBytes: Bool = false,
-        takesMeshOrders: Bool = false
+        takesMeshOrders: Bool = false,
+        answersQuestions: Bool = false
     ) {
         self.node = node
         self.pid = pid
@@ -138,6 +154,7 @@ package struct WorkerRegistration: Equatable, Sendable {
         self.pool = pool
         self.countsBytes = countsBytes
         self.takesMeshOrders = takesMeshOrders
+        self.answersQuestions = answersQuestions
     }
 
     init(_ fields: FieldReader) throws(DocumentError) {
@@ -148,6 +165,7 @@ package struct WorkerRegistration: Equatable, Sendable {
         pool = try PoolReport(fields)
         countsBytes = try fields.optional("counts_bytes", fields.bool) ?? false
         takesMeshOrders = try fields.optional("mesh_orders", fields.bool) ?? false
+        answersQuestions = try fields.optional("pool_questions", fields.bool) ?? false
     }
 
     var json: JSONValue {
@@ -155,7 +173,7 @@ package struct WorkerRegistration: Equatable, Sendable {
             "type": "register", "node": .string(node), "pid": .integer(pid), "version": .string(version),
             "peers": .array(peers.map(JSONValue.string)), "transactions": .integer(pool.transactions),
             "fingerprint": .string(pool.fingerprint), "counts_bytes": .bool(countsBytes),
-            "mesh_orders": .bool(takesMeshOrders),
+            "mesh_orders": .bool(takesMeshOrders), "pool_questions": .bool(answersQuestions),
         ]
     }
 }
@@ -181,6 +199,8 @@ package enum SupervisorMessage: Equatable, Sendable {
     case submit(request: Int, message: String)
     /// Only a worker that takes such orders gets one.
     case mesh(MeshOrder)
+    /// Only a worker that answers questions gets one.
+    case ask(request: Int, PoolQuestion)
     /// Close all links and exit.
     case shutdown
 
@@ -207,10 +227,13 @@ package enum SupervisorMessage: Equatable, Sendable {
         case "shutdown":
             self = .shutdown
         default:
-            guard let order = try MeshOrder(fields) else {
+            if let order = try MeshOrder(fields) {
+                self = .mesh(order)
+            } else if let question = try PoolQuestion(fields) {
+                self = .ask(request: try fields.integer("request", in: 0...Int.max), question)
+            } else {
                 throw fields.bad("type", "welcome, faults, report_messages, report_traffic, sync, submit or shutdown")
             }
-            self = .mesh(order)
         }
     }
 
@@ -237,6 +260,8 @@ package enum SupervisorMessage: Equatable, Sendable {
             ["type": "submit", "request": .integer(request), "message": .string(message)]
         case .mesh(let order):
             order.json
+        case .ask(let request, let question):
+            question.json.adding("request", .integer(request))
         case .shutdown:
             ["type": "shutdown"]
         }

@@ -57,12 +57,14 @@ package enum DaemonProcess {
         }
     }
 
-    /// Cleans up after a failed start, unless there is a state file of an earlier daemon.
+    /// Cleans up after a failed start, unless an earlier daemon has left a state file or the pool of a removed node.
     private static func start(_ layout: Layout, isForStopping: Bool) throws(APIError) -> RunningDaemon {
         do throws(APIError) {
             return try RunningDaemon(layout, isForStopping: isForStopping)
         } catch {
-            if !layout.hasRecord { DaemonFiles(layout: layout).remove(keepingState: false) }
+            if !layout.hasRecord, !RemovedPools(layout).mayExist {
+                DaemonFiles(layout: layout).remove(keepingState: false)
+            }
             throw error
         }
     }

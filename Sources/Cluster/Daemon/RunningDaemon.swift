@@ -84,6 +84,8 @@ struct RunningDaemon {
         var limits = TransportLimits()
         limits.acceptedConnections = nodes + ClientConnections.maxTotal
         let transport = Transport(loop: try EventLoop(eventsPerTurn: Self.eventsPerTurn), limits: limits)
+        // A client may be one of many on a busy machine, or a person who types. Only this user can connect.
+        transport.mainListener.isPatient = true
         for path in paths { try transport.listen(privatelyAt: path) }
         return transport
     }

@@ -18,6 +18,7 @@ struct SharedParts {
     let nodes = NodeRegistry()
     let network: Network
     let mesh: MeshWatch
+    let pools: PoolCensus
     let syncs: Syncs
 
     /// - Parameter mayStart: false if the daemon only stops the nodes of an earlier one.
@@ -53,6 +54,7 @@ struct SharedParts {
             loop
         )
         mesh = MeshWatch(Mesh(plan), nodes, network, waiters)
+        pools = PoolCensus(layout, nodes, mesh)
         syncs = Syncs(nodes, network, waiters)
         // `run` sees in the status whether this has worked.
         if copy?.enclosure.hasClient == true { DaemonLog.noting(network.admitClient) }

@@ -50,6 +50,10 @@ struct NodeProblems {
                 "cannot store transactions, because transactions.json was changed or removed while the node had no second "
                 + "copy. After a restart it has only what that file and its peers have"
         }
+        if pool.isFull {
+            return "cannot store further transactions, because transactions.json has reached "
+                + "\(PoolFile.maxFileBytes >> 30) GiB, and the node could not load a larger file. It still serves its pool"
+        }
         if let failure = pool.failure {
             let obstacle =
                 "transactions.json "

@@ -16,7 +16,7 @@ extension Worker: ConnectionDelegate {
         }
         let link = LinkID(number: connection.id)
         guard connection.isDialled else {
-            node.accepted(link, privilege(of: connection))
+            node.accepted(link, privilege(of: connection), dialledAs: hostOfUpgrade.take())
             return
         }
         connection.pausesWhenCongested = false
@@ -81,6 +81,7 @@ extension Worker: ConnectionDelegate {
 
     func ended(_ connection: Connection, _ end: ConnectionEnd) {
         downloads[connection.id] = nil
+        readers.remove(connection.id)
         if let supervisor, supervisor.isMine(connection) {
             supervisor.ended(end)
         } else if let link = httpLinks.posting(over: connection) {
@@ -96,6 +97,7 @@ extension Worker: ConnectionDelegate {
             if node.links[link] != nil { log.write(.debug, "link ended", ["reason": "\(end)"]) }
             count(connection.byteCounts, on: link)
             faults?.closed(link)
+            paces[link] = nil
             peerCaughtUp(link)
             execute(node.closed(link, now: loop.now))
             stopIfDone()

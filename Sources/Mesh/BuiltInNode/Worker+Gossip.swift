@@ -15,6 +15,8 @@ extension Worker {
         case .cancelDial(let dial): cancel(dial)
         case .send(let link, let message): send(message, on: link)
         case .sendTransactions(let link, let positions): sendTransactions(at: positions, on: link)
+        case .subscribe(let link, let start): subscribe(link, from: start)
+        case .openTunnel(let link): openTunnel(link)
         case .close(let link, let closure): close(link, closure)
         case .peersChanged: hasPeersChanged = true
         case .notice(let notice): log.note(notice)
@@ -85,6 +87,14 @@ enum LinkCarrier {
         switch self {
         case .webSocket(let connection): connection.backlog
         case .http(let link): link.backlog
+        }
+    }
+
+    /// How many bytes have left this process since the link opened. The ``backlog`` follows them.
+    var bytesWritten: Int {
+        switch self {
+        case .webSocket(let connection): connection.bytesWritten
+        case .http(let link): link.outbox.deliveredBytes
         }
     }
 

@@ -117,6 +117,15 @@ extension Worker {
         }
     }
 
+    /// Reads stored transactions for a peer or a client.
+    func readPool(at offset: Int64, count: Int) throws(SystemCallError) -> [UInt8] {
+        // Without a copy, the texts come from the file itself, and must not be those of somebody's edit.
+        if poolFile.copyFailure != nil, try !poolFile.isIntact(at: folder.poolPath) {
+            throw .damaged(PoolFile.name)
+        }
+        return try poolFile.read(at: offset, count: count)
+    }
+
     func poolCannotBeRead(_ error: SystemCallError) {
         log.write(.error, "cannot read transactions.json", ["error": "\(error)"])
         problems.noteIncident("cannot read transactions.json: \(error)", now: loop.now)

@@ -31,6 +31,7 @@ extension Worker: BatchShell {
     }
 
     func push(_ pushes: [Push]) {
+        if readers.hasPeers { leaveOutOwnTransactions() }
         for push in pushes {
             var frames = SharedFrames(transport)
             for link in push.links {

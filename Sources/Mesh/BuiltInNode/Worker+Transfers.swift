@@ -18,18 +18,36 @@ extension Worker {
     func continueTransfers() -> Instant {
         if node.transfers.isEmpty { return .distantFuture }
         var hasSent = false
-        for link in Array(node.transfers.keys) where hasRoomForPiece(link) {
-            execute(node.takePiece(for: link))
-            hasSent = true
+        for link in Array(node.transfers.keys) {
+            if sendPiece(on: link) { hasSent = true }
         }
         if node.transfers.isEmpty { return .distantFuture }
         return hasSent ? loop.now : loop.now + Self.fullLinkPause
     }
 
-    /// A transfer stays well below the backlog that counts as congestion, so that pushes and clients need not wait.
-    private func hasRoomForPiece(_ link: LinkID) -> Bool {
+    /// - Returns: false if the link has no room for a piece.
+    private func sendPiece(on link: LinkID) -> Bool {
         guard let carrier = carrier(of: link), carrier.canSend else { return false }
-        return carrier.backlog < transport.limits.highMark / 2 && faults?.isNearlyFull(link) != true
+        // A transfer stays well below the backlog that counts as congestion, so that pushes and clients need not wait.
+        guard carrier.backlog < transport.limits.highMark / 2, faults?.isNearlyFull(link) != true else { return false }
+        var pace = paces[link] ?? TransferPace()
+        let earlierSize = pace.pieceBytes
+        guard pace.admitPiece(bytesWritten: carrier.bytesWritten, now: loop.now) else { return false }
+        if earlierSize < pace.pieceBytes, pace.pieceBytes == TransferPace.maxPieceBytes {
+            // The transfer is large. The system would take megabytes of it, however slow the network is.
+            transport.connection(link.number)?.limitUnsentBytes(to: TransferPace.maxPieceBytes)
+        }
+        execute(node.takePiece(for: link, bytes: pace.pieceBytes))
+        // The next piece comes a little early, so that a link with a limited rate is not idle until the next turn.
+        let transmittedAt = node.links[link].flatMap { faults?.endOfTransmission(on: $0) } ?? .origin
+        pace.queuedPiece(
+            endInBytes: carrier.bytesWritten + carrier.backlog,
+            transmittedAt: transmittedAt + (.zero - Self.fullLinkPause),
+            hasSuccessor: node.transfers[link] != nil,
+            now: loop.now
+        )
+        paces[link] = pace
+        return true
     }
 
     func sendTransactions(at positions: [Int], on link: LinkID) {
@@ -48,11 +66,9 @@ extension Worker {
 
     /// Sends transactions that are close together in the file, with one read.
     private func sendNeighbours(at locations: ArraySlice<TextLocation>, on link: LinkID) throws(SystemCallError) {
-        // Without a copy, the texts come from the file itself, and must not be those of somebody's edit.
-        if poolFile.copyFailure != nil, try !poolFile.isIntact(at: folder.poolPath) { return }
         guard let carrier = carrier(of: link), let first = locations.first, let last = locations.last else { return }
         let head = MessageEncoder.missedTransactionHead
-        try poolFile.read(at: first.offset, count: Int(last.end - first.offset)).withUnsafeBytes { bytes in
+        try readPool(at: first.offset, count: Int(last.end - first.offset)).withUnsafeBytes { bytes in
             for location in locations {
                 let start = Int(location.offset - first.offset)
                 let text = UnsafeRawBufferPointer(rebasing: bytes[start..<start + Int(location.count)])

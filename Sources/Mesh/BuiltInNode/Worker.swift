@@ -12,6 +12,7 @@ import WebSocket
 //
 //     Start/            reads the command line and the settings, and runs the worker
 //     Pool/             keeps the transactions in transactions.json; Worker+Pool schedules its work
+//     Feed/             sends stored and new transactions to the programs that read them
 //     HTTPServer/       answers HTTP requests, among them those for health and metrics
 //     HTTPLinks/        carries links over HTTP instead of WebSocket
 //     KnownPeers/       finds the nodes that share a name, and warns of peers that cannot be reached
@@ -52,6 +53,12 @@ final class Worker {
     var nextRequest: UInt64 = 1
     /// The pool downloads in progress, by connection.
     var downloads: [UInt64: PoolDownload] = [:]
+    var readers = FeedReaders()
+    var cursors: FeedCursors
+    /// How fast each link has taken the transactions that its peer lacked.
+    var paces: [LinkID: TransferPace] = [:]
+    /// The field `Host` of the request that is being upgraded to WebSocket.
+    var hostOfUpgrade: String?
     var metrics = WorkerMetrics()
     /// The bytes that no open WebSocket connection counts; see ``traffic``.
     var pastTraffic = PeerTraffic()
@@ -99,6 +106,7 @@ final class Worker {
         self.node = node
         self.folder = folder
         self.poolFile = poolFile
+        cursors = FeedCursors(of: settings.name)
         log = Log(level: settings.logLevel)
         requestGuard = RequestGuard(settings)
         accessPolicy = AccessPolicy(settings, requestGuard)
@@ -229,7 +237,9 @@ final class Worker {
             hasPeersChanged = false
             supervisor?.peersChanged()
         }
-        let nextPiece = min(continueTransfers(), handovers.isEmpty ? .distantFuture : loop.now)
+        let hasMoreForReaders = !readers.all.isEmpty && continueFeeds()
+        let needsAnotherTurn = hasMoreForReaders || !handovers.isEmpty
+        let nextPiece = min(continueTransfers(), needsAnotherTurn ? loop.now : .distantFuture)
         log.flush()
         gossipTimer.set(to: isStopping ? .distantFuture : min(node.nextDeadline, nextPiece))
     }

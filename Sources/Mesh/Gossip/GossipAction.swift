@@ -10,6 +10,10 @@ package enum GossipAction: Equatable, Sendable {
     case send(LinkID, [UInt8])
     /// Send the stored transactions at these ascending positions of the ``PoolIndex``.
     case sendTransactions(LinkID, positions: [Int])
+    /// Send a client the stored transactions from this start on, and new ones as they come.
+    case subscribe(LinkID, FeedStart)
+    /// Send new transactions to a naive peer without an address, over the link that it has opened.
+    case openTunnel(LinkID)
     /// Close a link after all queued messages have been sent.
     case close(LinkID, LinkClosure)
     /// Tell the supervisor that the list of peers has changed.

@@ -143,6 +143,16 @@ extension GossipNode {
         return dueDials(now: now)
     }
 
+    /// Links with the node at this address, which is in another part of a split mesh.
+    package mutating func rejoin(at text: String, now: Instant) -> [GossipAction] {
+        guard let address = try? NodeAddress(text) else { return [] }
+        switch settings.topology {
+        case .full: addresses.redial(address, now: now)
+        case .partial: insistOnNeighbourhood(with: address, now: now)
+        }
+        return dueDials(now: now)
+    }
+
     /// Returns the HANDSHAKE for a peer that has not identified itself. Over HTTP, this message also answers a peer's
     /// HANDSHAKE.
     package func handshake(for privilege: LinkTable.Privilege = .member(name: nil)) -> [UInt8] {
@@ -232,6 +242,14 @@ extension GossipNode {
         switch settings.topology {
         case .full: Array(links.nativePeers)
         case .partial: neighbourhood?.neighbours.map(\.identity) ?? []
+        }
+    }
+
+    /// Returns whether this node exchanges transactions with a native peer that it has a link to.
+    func isNeighbour(_ peer: NodeIdentity) -> Bool {
+        switch settings.topology {
+        case .full: true
+        case .partial: neighbourhood?.isNeighbour(peer) == true
         }
     }
 

@@ -9,6 +9,7 @@ import WebSocket
 //     Messages/                 reads and writes the messages
 //     Transactions/             checks the transactions of a turn, and adds them to the PoolIndex
 //     AntiEntropy/              compares pools, and streams to each peer what it lacks
+//     Feed/                     the cursors, requests and formats with which programs read a node's transactions
 //     FullMesh/, PartialMesh/   choose peers, and whom to push to; GossipNode+Topology calls one or the other
 
 /// A node of the mesh, as a state machine. It decides whom to dial, what to send, and which transactions are new.
@@ -66,6 +67,7 @@ package struct GossipNode: Sendable {
     var reader: MessageReader
     var validator: TransactionValidator
     var antiEntropy: AntiEntropy
+    var catchUp: CatchUp
     /// What the node still has to send to peers that lack transactions.
     package internal(set) var transfers: [LinkID: PoolTransfer] = [:]
     /// Decides which node forwards transactions between nodes that are not linked.
@@ -90,6 +92,7 @@ package struct GossipNode: Sendable {
         reader = MessageReader(limits: settings.limits)
         validator = TransactionValidator(limits: settings.limits)
         antiEntropy = AntiEntropy(limits: settings.limits)
+        catchUp = CatchUp(limits: settings.limits)
         relays = Relays(own: settings.identity, limits: settings.limits)
         neighbourhood = Neighbourhood(settings)
         tree = BroadcastTree(limits: settings.limits)
@@ -135,6 +138,7 @@ package struct GossipNode: Sendable {
         if let own = settings.address { addresses.markOwn(own) }
         for peer in settings.knownPeers { addresses.addKnownPeer(peer, now: now) }
         antiEntropy.started(now: now)
+        catchUp.started(now: now)
         started(now: now)
         return dueDials(now: now)
     }
@@ -142,8 +146,14 @@ package struct GossipNode: Sendable {
     // MARK: Links
 
     /// Records a link that a peer or a client has opened to this node.
-    package mutating func accepted(_ link: LinkID, _ privilege: LinkTable.Privilege = .member(name: nil)) {
-        links.add(link, .accepted, privilege)
+    ///
+    /// - Parameter host: the field `Host` of the opening request.
+    package mutating func accepted(
+        _ link: LinkID,
+        _ privilege: LinkTable.Privilege = .member(name: nil),
+        dialledAs host: String? = nil
+    ) {
+        links.add(link, .accepted, privilege, dialledHost: host)
     }
 
     /// Records a successful dial, and sends HANDSHAKE as the dialling side.
@@ -188,6 +198,7 @@ package struct GossipNode: Sendable {
         addresses.sourceClosed(link, now: now)
         guard let (closed, lost) = links.remove(link) else { return actions }
         antiEntropy.linkClosed(link)
+        if let lost { catchUp.lost(lost) }
         transfers[link] = nil
         return actions + linkClosed(closed, lost: lost, now: now)
     }
@@ -218,6 +229,23 @@ package struct GossipNode: Sendable {
         return (nativeNeighbours.map(\.id) + naive).sorted()
     }
 
+    // MARK: The pool
+
+    /// The number of transactions in the pool file. The pool also has the new ones of the batch, at its end.
+    package var storedCount: Int { pool.count - batch.newCount }
+
+    /// Returns how many transactions the node will have once it has caught up; nil if it is not catching up.
+    package func catchUpGoal(now: Instant) -> Int? { catchUp.goal(poolCount: pool.count, now: now) }
+
+    /// Returns whether the node has just started and still waits for a first answer from the mesh. Until then it cannot
+    /// know what it lacks.
+    ///
+    /// The wait ends when all first dials have failed. Otherwise the first node of a mesh would wait for ever.
+    package func awaitsFirstPeer(now: Instant) -> Bool {
+        guard catchUp.mayAwaitFirstPeer(now: now) else { return false }
+        return addresses.hasFirstDial || links.all.contains { $0.isDialled && $0.peer == .unknown }
+    }
+
     // MARK: Time
 
     /// When to call ``tick(now:)`` next.
@@ -227,7 +255,7 @@ package struct GossipNode: Sendable {
 
     /// Does everything that is due.
     package mutating func tick(now: Instant) -> [GossipAction] {
-        tickTopology(now: now) + dueComparisons(now: now) + dueAnnouncements(now: now)
+        tickTopology(now: now) + endRaceIfDue(now: now) + dueComparisons(now: now) + dueAnnouncements(now: now)
     }
 
     mutating func dueDials(now: Instant) -> [GossipAction] {

@@ -18,6 +18,7 @@ from openapi_spec_validator import OpenAPIV31SpecValidator
 from api_description import APIDescription
 from cluster import SUPERVISOR, Cluster, MakeCluster
 from control import Answer, Control
+from feeds import id_of
 
 SERVER = """
 import os, socket
@@ -51,7 +52,9 @@ QUERIES = {
     "setTrap": {"call": "rename"},
     "releaseGuard": {"thread": "1"},
 }
+TRANSACTION = {"hello": "world"}
 BODIES = {
+    "submit": TRANSACTION,
     "addNodes": {"up_to": "configured"},
     "reportWave": {"value": "v1", "origin": "node-1", "sent_ms": 1, "seen": [{"node": "node-2", "after_seconds": 0.1}]},
     "setCommand": {"command": ["python3", "-S", "server.py"], "nodes": ["node-1"]},
@@ -63,6 +66,7 @@ STOPPING = {"removeNode", "stop", "restart", "kill", "pause", "cutPower"}
 ALWAYS_REFUSED = {"setTrap", "link"}
 #: `wipe` is for copies too, but it answers a list with 200 and an error for each node.
 ONLY_IN_COPIES = {"join", "leave", "setCommand"}
+ONLY_FOR_BUILT_IN_NODES = {"transaction", "feed"}
 
 
 def requests(path: str, operation: dict) -> Iterator[tuple[str, str | None]]:
@@ -71,7 +75,7 @@ def requests(path: str, operation: dict) -> Iterator[tuple[str, str | None]]:
     body = json.dumps(BODIES.get(operation["operationId"], {})) if "requestBody" in operation else None
 
     def target(name: str = "1", **more: str) -> str:
-        return f"{path.format(name=name)}?{urlencode(query | more)}"
+        return f"{path.format(name=name, id=id_of(TRANSACTION))}?{urlencode(query | more)}"
 
     yield target(), "[not JSON"
     parameters = [parameter["name"] for parameter in operation.get("parameters", []) if parameter.get("in") == "query"]
@@ -116,7 +120,8 @@ def test_own_programs_without_the_wire(own_program: MakeCluster, api_description
     cluster = own_program(OWN_PROGRAM + "wire: off", {"server.py": SERVER})
     cluster.do("up")
     refused = try_every_route(cluster.directory, api_description)
-    assert refused == ALWAYS_REFUSED | ONLY_IN_COPIES | {"cutPower", "writeBack", "messages", "setFaults", "submit"}
+    without_wire = {"cutPower", "writeBack", "messages", "setFaults", "submit"}
+    assert refused == ALWAYS_REFUSED | ONLY_IN_COPIES | ONLY_FOR_BUILT_IN_NODES | without_wire
 
 
 def test_roles_in_a_copy(own_program: MakeCluster, api_description: APIDescription) -> None:
@@ -124,7 +129,7 @@ def test_roles_in_a_copy(own_program: MakeCluster, api_description: APIDescripti
     command = cluster.command("run", "--", "sh", "-c", "printenv SUPERVISOR_CLUSTER; cat")
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as run:
         copy = Path(run.stdout.readline().strip())
-        assert try_every_route(copy, api_description) == ALWAYS_REFUSED | {"submit"}
+        assert try_every_route(copy, api_description) == ALWAYS_REFUSED | ONLY_FOR_BUILT_IN_NODES | {"submit"}
 
 
 def test_streams_that_mix_events_and_messages(mesh: Cluster) -> None:

@@ -87,3 +87,22 @@ def test_metrics_are_what_prometheus_reads(mesh: Cluster) -> None:
         assert {sample.labels["node"] for sample in samples} == {"node-1", "node-2", "node-3"}
     states = {sample.labels["state"]: sample.value for sample in families["supervisor_nodes"].samples}
     assert states["ready"] == 3 and sum(states.values()) == 3
+
+
+@pytest.mark.parametrize(
+    ("method", "target", "body", "ignored"),
+    [
+        ("POST", "/v1/nodes", '{"count":1,"private":true}', ["private"]),
+        ("POST", "/v1/nodes?wait=true", '{"count":1}', ["wait"]),
+        ("POST", "/v1/nodes/1/start", '{"force":true}', ["force"]),
+        ("POST", "/v1/transactions?to=node-2", '{"any":"field"}', ["to"]),
+        ("GET", "/v1/status?verbose&sync=1", None, ["verbose"]),
+        ("GET", "/v1/status?sync=1", None, None),
+    ],
+)
+def test_the_answer_names_the_fields_that_were_ignored(mesh: Cluster, method, target, body, ignored) -> None:
+    with Control(mesh.directory) as control:
+        control.request(method, target, body)
+        response = control.getresponse()
+        assert (response.status, json.loads(response.read()).get("ignored")) == (200, ignored)
+        assert response.headers.get_all("Ignored-Fields") == ignored

@@ -264,11 +264,21 @@ class TestVanishingClients:
         eventually(lambda: mesh.node(2)["pid"] not in (None, before), "node-2 is restarted")
         mesh.wait_until_converged()
 
+    @pytest.mark.long
     def test_half_a_request_and_then_nothing_is_answered_with_408(self, mesh: Cluster) -> None:
         with connect(mesh) as client:
             client.sendall(b"GET /v1/status HTTP/1.1\r\nHost:")
             assert mesh.status()["mesh"]["formed"], "others are served meanwhile"
+            client.settimeout(90)
             assert client.recv(4096).startswith(b"HTTP/1.1 408 ")
+
+
+def test_a_first_request_may_come_later_than_a_node_would_allow(mesh: Cluster) -> None:
+    with Control(mesh.directory) as control:
+        control.connect()
+        with socket.create_connection(("127.0.0.1", mesh.port(1)), timeout=30) as impatient:
+            assert impatient.recv(1) == b"", "the node closes a silent connection"
+        assert control.status()["mesh"]["formed"]
 
 
 def remember_events(cluster: Cluster) -> None:

@@ -117,3 +117,47 @@ def test_send_reads_a_pool_in_any_layout_up_to_its_damage(mesh):
     result = mesh.run("send", "-", stdin=json.dumps(orders(3), indent=2)[:-1])
     assert result.returncode == 6 and "no closing ']'" in result.stderr
     mesh.eventually_all_store(orders(3))
+
+
+def test_the_mesh_is_not_converged_during_a_handover(lagging):
+    heir = lagging.node(2)["pid"]
+    os.kill(heir, signal.SIGSTOP)
+    with subprocess.Popen(lagging.command("remove", 1), stderr=subprocess.DEVNULL), Control(lagging.directory) as control:
+        try:
+            eventually(lambda: not lagging.folder(1).exists(), "the handover has begun")
+            status = control.status()
+        finally:
+            os.kill(heir, signal.SIGCONT)
+        lagging.wait_until_converged()
+        assert lagging.pool(2) == orders(5_000)
+    assert status["mesh"]["converged"] is False
+    assert "node-1 is removed, and is still handing over its 5000 transactions to node-2" in status["notes"]
+
+
+def test_another_node_takes_the_place_of_a_killed_heir(cluster):
+    cluster.do("up", 3)
+    for other in (2, 3):
+        cluster.do("link", 1, other, "--rate", "1kB/s")
+    fill(cluster, {1: orders(5_000)})
+    heirs = cluster.pids()[1:]
+    for pid in heirs:
+        os.kill(pid, signal.SIGSTOP)
+    with subprocess.Popen(cluster.command("remove", 1), stderr=subprocess.DEVNULL) as removal:
+        eventually(lambda: not cluster.folder(1).exists(), "the handover has begun")
+        kill_and_wait(heirs[0])
+        os.kill(heirs[1], signal.SIGCONT)
+    assert removal.returncode == 0 and kept_pools(cluster) == []
+    cluster.eventually_all_store(orders(5_000))
+
+
+@pytest.mark.parametrize("obstacle", ["port", "configuration"])
+def test_a_refused_up_leaves_a_kept_pool(mesh, new_cluster, obstacle):
+    mesh.do("send", '{"text":"precious"}')
+    mesh.do("remove", "all")
+    mesh.do("down", "--keep")
+    if obstacle == "port":
+        new_cluster(name="other", base_port=mesh.base_port).do("up", 3)
+    else:
+        (mesh.directory / "cluster.yaml").write_text(f"base_port: {mesh.base_port}\nworker: {{command: [no-such-program]}}\n")
+    assert mesh.run("up", 3).returncode != 0
+    assert [json.loads(file.read_text()) for file in kept_pools(mesh)] == [[{"text": "precious"}]]

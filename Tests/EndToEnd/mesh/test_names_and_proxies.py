@@ -124,7 +124,11 @@ class TestClients:
     def test_the_operator_can_require_the_token_of_everybody(self, site: Site) -> None:
         site.node(1, REQUIRE_TOKEN="true")
         assert ask("/healthz", {}).status == 200
+        assert ask("/readyz", {}).status == 200
         assert ask("/status", {}).status == 401
+        assert ask("/feed", {}).status == 401
+        assert ask(f"/transactions/{'0' * 64}", {}).status == 401
+        assert ask("/feed", BEARER).status == 200
         assert ask("/", UPGRADE).status == 401
         assert ask("/status", BEARER).status == 200
 

@@ -59,12 +59,15 @@ class APIDescription:
 
     def _responses(self, method: str, path: str) -> dict | None:
         for (known_method, pattern), operation in self.operations.items():
-            if method == known_method and re.fullmatch(pattern.replace("{name}", "[^/]+"), path):
+            if method == known_method and re.fullmatch(re.sub(r"\{\w+\}", "[^/]+", pattern), path):
                 return operation["responses"]
         return None
 
     def _validate(self, texts: list[bytes], schema: dict, subject: str) -> None:
         validator = Draft202012Validator(schema | {"components": self._components})
         for text in texts:
-            problems = [f"{error.json_path}: {error.message}" for error in validator.iter_errors(json.loads(text))]
+            document = json.loads(text)
+            # Any answer may have this member, so the description explains it only once, in its introduction.
+            document.pop("ignored", None)
+            problems = [f"{error.json_path}: {error.message}" for error in validator.iter_errors(document)]
             assert not problems, f"{subject} does not fit its schema: {problems}"

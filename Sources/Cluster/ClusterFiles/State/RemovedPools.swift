@@ -20,12 +20,18 @@ package struct RemovedPools {
 
     package static func command(toSend path: String) -> String { "supervisor send - < \(ReadableText.forShell(path))" }
 
+    /// Returns the name of the node that a file from ``paths()`` has belonged to.
+    package static func node(ofPoolAt path: String) -> String { String(File.split(path).name.prefix { $0 != "." }) }
+
     package func paths() throws(SystemCallError) -> [String] {
         let names = try Directory.list(layout.stateFolder).filter { name in
             name.hasPrefix("node-") && name.drop { $0 != "." }.hasPrefix(Self.infix) && name.hasSuffix(".json")
         }
         return names.sorted().map { "\(layout.stateFolder)/\($0)" }
     }
+
+    /// False only if it is certain that there is no such file.
+    package var mayExist: Bool { (try? paths().isEmpty) != true }
 
     /// Returns the size of the pool in a node's folder; nil if there is none, or if it is empty.
     package func sizeOfPool(of node: String) throws(SystemCallError) -> Int? {

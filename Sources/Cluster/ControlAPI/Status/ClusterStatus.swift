@@ -48,6 +48,8 @@ package struct ClusterStatus: Equatable, Sendable {
     package var caveats: [String] = []
     /// The entries of ``caveats`` which warn that the supervisor may have let a signal interrupt a node's system call.
     package var interruptions: [String] = []
+    /// Where else transactions are, besides the ready nodes. ``notes`` has a sentence for each place.
+    package var otherPools: [OtherPool] = []
     /// The name of the configuration file, if some of its settings are not in force.
     package var unappliedConfiguration: String?
     /// The request to submit in place of a sample transaction; nil if the nodes take transactions.
@@ -93,6 +95,7 @@ package struct ClusterStatus: Equatable, Sendable {
         unreached = try fields.optional("unreached", fields.strings) ?? []
         caveats = try fields.optional("caveats", fields.strings) ?? []
         interruptions = try fields.optional("interruptions", fields.strings) ?? []
+        for pool in try fields.optional("other_pools", fields.objects) ?? [] { otherPools.append(try OtherPool(pool)) }
         unappliedConfiguration = try fields.optional("unapplied_configuration", fields.string)
         sample = fields.json("sample")
         pipeTraffic = try fields.optional("maelstrom", fields.object).map(PipeTraffic.init)
@@ -115,6 +118,7 @@ package struct ClusterStatus: Equatable, Sendable {
         (members["sample"], members["maelstrom"]) = (sample, pipeTraffic?.json)
         members["lateness"] = lateness?.json
         if !roles.isEmpty { members["roles"] = .array(roles.map(\.json)) }
+        if !otherPools.isEmpty { members["other_pools"] = .array(otherPools.map(\.json)) }
         if hasClient { members["client_faults"] = true }
         members["wire_pid"] = wirePID.map(JSONValue.integer)
         return .object(members)
@@ -148,7 +152,8 @@ package struct MeshStatus: Equatable, Sendable {
     /// Whether all ready nodes that can be linked are, or in a partial mesh, whether they are connected through each
     /// other. True for a single ready node, and false while there are ``crashLoops``.
     package var isFormed: Bool
-    /// Whether the mesh is formed and all pools are equal; nil if a ready node does not report its pool.
+    /// Whether the mesh is formed, the pools of all ready nodes are equal, and no removed node is handing over its pool.
+    /// Nil if a ready node does not report its pool.
     package var isConverged: Bool?
     package var links: Int
     package var linksExpected: Int

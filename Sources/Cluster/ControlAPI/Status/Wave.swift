@@ -34,6 +34,7 @@ package struct Wave: Equatable, Sendable {
     }
 
     package init(_ fields: FieldReader) throws(DocumentError) {
+        try fields.expect(["value", "origin", "sent_ms", "seen"])
         let sent = try fields.integer("sent_ms", in: 0...Int.max)
         self.init(of: try fields.string("value"), from: try fields.string("origin"), sentMilliseconds: sent)
         for one in try fields.objects("seen") {

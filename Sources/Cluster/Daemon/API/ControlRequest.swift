@@ -11,6 +11,8 @@ struct ControlRequest {
     private let isStrict: Bool
     /// Whether the variables in the body count.
     var takesShell = false
+    /// The unknown parts of a request that is not strict. Reading the body adds to them.
+    let ignored = IgnoredFields()
 
     /// - Throws: if the operation destroys something, and the request has a part that the operation does not take.
     init(_ request: IncomingRequest, for operation: Route.Operation) throws(APIError) {
@@ -19,10 +21,27 @@ struct ControlRequest {
         // With `update`, a start replaces the nodes' files.
         let updates = [.start, .addNodes].contains(operation) && !["false", "0", nil].contains(head.query("update"))
         isStrict = operation.destroys || updates
-        guard isStrict else { return }
+        guard isStrict else {
+            noteIgnoredParts(for: operation)
+            return
+        }
         try checkQuery(allowing: operation.queryNames)
         if !operation.takesDocument { try checkEmptyBody(of: operation) }
         if [.start, .restart].contains(operation) { _ = try shell() }
+    }
+
+    private func noteIgnoredParts(for operation: Route.Operation) {
+        if head.target.utf8.contains(UInt8(ascii: "?")) { ignored.add(head.queryNames(besides: operation.queryNames)) }
+        switch operation {
+        case .submit, .submitBatch, .addNodes, .compare, .reportWave:
+            break
+        case .start:
+            // Without `update`, a start does not read its body, so an invalid one is not an error.
+            _ = try? shell()
+        default:
+            guard !isBodyEmpty else { return }
+            ignored.add((try? FieldReader(parsing: body))?.names ?? ["body"])
+        }
     }
 
     private func checkQuery(allowing names: [String]) throws(APIError) {
@@ -56,7 +75,7 @@ struct ControlRequest {
     /// An empty body asks for one node.
     func addNodes() throws(APIError) -> AddNodes {
         if body.isEmpty { return AddNodes(.more(1)) }
-        var request = try document { try AddNodes(FieldReader(parsing: body, isStrict: isStrict)) }
+        var request = try document { try AddNodes(fields()) }
         if !takesShell { request.environment = nil }
         return request
     }
@@ -65,7 +84,7 @@ struct ControlRequest {
     func shell() throws(APIError) -> [String: String]? {
         if isBodyEmpty { return nil }
         let shell = try document { () throws(DocumentError) in
-            let fields = try FieldReader(parsing: body, isStrict: isStrict)
+            let fields = try fields()
             try fields.expect(["environment"])
             return try ShellVariables(fields)
         }
@@ -84,15 +103,22 @@ struct ControlRequest {
     }
 
     func faults(nodes: (String) -> [String]) throws(APIError) -> Faults {
-        try document { try Faults(FieldReader(parsing: body, isStrict: isStrict), nodes: nodes) }
+        try document { try Faults(fields(), nodes: nodes) }
     }
 
     func wave() throws(APIError) -> Wave {
-        try document { try Wave(FieldReader(parsing: body)) }
+        try document { try Wave(fields()) }
     }
 
     func otherCommand() throws(APIError) -> OtherCommand {
         try document { try OtherCommand(parsing: body) }
+    }
+
+    /// Returns the header fields of a streamed answer. Unless told otherwise, nginx holds it back until a buffer is full.
+    func fieldsOfStream(type: String) -> HTTPFields {
+        var fields = HTTPFields([("Content-Type", type), ("X-Accel-Buffering", "no")] + Reply.fields)
+        fields.add(ignored: ignored.names)
+        return fields
     }
 
     /// Returns a boolean query parameter.
@@ -148,6 +174,10 @@ struct ControlRequest {
             throw APIError(.badRequest, "\(name) is \"\(text)\"; expected seconds, from 0 to \(APICall.maxSeconds)")
         }
         return .seconds(seconds)
+    }
+
+    private func fields() throws(DocumentError) -> FieldReader {
+        try FieldReader(parsing: body, isStrict: isStrict, noting: isStrict ? nil : ignored)
     }
 
     private func document<Document>(_ parse: () throws -> Document) throws(APIError) -> Document {

@@ -13,13 +13,15 @@ extension ControlServer {
     }
 
     /// If this fails before any node has run under this daemon, the daemon exits: it was started for this request, and a
-    /// failed start leaves nothing behind except the data of earlier nodes.
+    /// failed start leaves nothing behind except the data of earlier nodes, including removed ones.
     func addNodes(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
         cluster.adding.begin(try request.addNodes(), updates: try request.flag("update")) { [self] result in
             guard case .failure = result, !parts.nodes.hasRunNodes, parts.mode.current != .goingDown else {
                 return reply(result.map(\.json))
             }
-            goDown(keepingData: !parts.nodes.all.isEmpty) { _ in reply(result.map(\.json)) }
+            goDown(keepingData: !parts.nodes.all.isEmpty || parts.pools.hasRemovedPools) { _ in
+                reply(result.map(\.json))
+            }
         }
     }
 

@@ -15,6 +15,7 @@ final class ControlServer: ConnectionDelegate {
     let transport: Transport
     let eventStreams: EventStreams
     let logStreams: LogStreams
+    let feedStreams: FeedStreams
     let page: PageListener
     let status: StatusReport
     var parts: SharedParts { cluster.parts }
@@ -28,8 +29,9 @@ final class ControlServer: ConnectionDelegate {
         let parts = cluster.parts
         eventStreams = EventStreams(parts.loop)
         logStreams = LogStreams(parts.layout, parts.loop)
+        feedStreams = FeedStreams(parts.loop)
         memory = MemoryTrimmer(parts.loop)
-        status = StatusReport(parts, cluster.platform, cluster.hooks, cluster.comparer, cluster.disposal.handovers)
+        status = StatusReport(parts, cluster.platform, cluster.hooks, cluster.comparer)
         page = PageListener(directory: parts.layout.directory)
         page.moved = { [unowned cluster] address, note in
             cluster.page = address
@@ -48,12 +50,13 @@ final class ControlServer: ConnectionDelegate {
         if cluster.turnEnded() { memory.trimWhenIdle() }
         parts.events.flush()
         eventStreams.turnEnded()
+        feedStreams.turnEnded(isClusterGoingDown: cluster.shutdown.hasBegun)
     }
 
     // MARK: Connections
 
     func received(_ request: IncomingRequest, on connection: Connection) {
-        let reply = Reply(transport, to: connection)
+        var reply = Reply(transport, to: connection)
         memory.trimWhenIdle()
         do {
             var client: PeerCredentials?
@@ -66,7 +69,7 @@ final class ControlServer: ConnectionDelegate {
             } else {
                 client = try authorise(request, connection)
             }
-            try route(request, from: client, on: connection, reply)
+            try route(request, from: client, on: connection, &reply)
         } catch {
             reply.fail(error.error, fields: error.fields, endingConnection: error.endsConnection)
         }
@@ -85,6 +88,7 @@ final class ControlServer: ConnectionDelegate {
         eventStreams.ended(connection)
         clients.remove(connection.id)
         logStreams.ended(connection)
+        feedStreams.ended(connection)
         network.traps.clientLeft(connection.id)
     }
 
@@ -119,7 +123,7 @@ final class ControlServer: ConnectionDelegate {
         _ request: IncomingRequest,
         from client: PeerCredentials?,
         on connection: Connection,
-        _ reply: Reply
+        _ reply: inout Reply
     ) throws(RequestRefusal) {
         guard let path = request.head.path else { throw RequestRefusal(.badRequest, "invalid path") }
         switch Route.match(method: request.head.method, path: path) {
@@ -132,6 +136,7 @@ final class ControlServer: ConnectionDelegate {
         case .operation(let operation, let name):
             do throws(APIError) {
                 var request = try ControlRequest(request, for: operation)
+                reply.ignored = request.ignored
                 // Only the cluster's owner may pass variables, on the control socket: LD_PRELOAD can run any program.
                 request.takesShell = client?.uid == CurrentProcess.uid
                 // A refused `up` may have to end the daemon, so `Adding` checks the mode itself.
@@ -178,7 +183,9 @@ final class ControlServer: ConnectionDelegate {
             try eventStreams.begin(request, of: try logs(for: operation, request), on: connection, rate: rate)
         case .logs:
             try logStreams.begin(request, of: request.head.query("node").map(findNodes)?.map(\.name), on: connection)
-        case .submit: submit(request.body, to: request.head.query("node")) { reply($0.map(\.json)) }
+        case .transaction: try lookUp(name, request, reply)
+        case .feed: try beginFeed(request, on: connection, reply)
+        case .submit: submit(request, reply)
         case .submitBatch: try submitBatch(request, reply)
         case .reportWave: reply(.success(["watched": .bool(parts.events.record(try request.wave()))]))
         case .faults: reply(.success(cluster.faults.current.json))

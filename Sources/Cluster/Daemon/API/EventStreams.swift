@@ -84,6 +84,7 @@ final class EventStreams {
                 "\(readers.count) clients follow events or messages, the most allowed; end some of them"
             )
         }
+        let fields = request.fieldsOfStream(type: "text/event-stream")
         for (log, cursor) in logs {
             let named = cursor ?? (follows ? log.lastCursor : 0)
             let isKnown = named <= log.lastCursor
@@ -92,16 +93,14 @@ final class EventStreams {
             readers[connection.id, default: []].append(reader)
             // The stream begins to flow at the end of the turn in which the log is ready.
             log.readerJoined(rate: rate) { [weak self, weak reader] in
-                if let reader { self?.begin(reader) }
+                if let reader { self?.begin(reader, with: fields) }
             }
         }
     }
 
-    private func begin(_ reader: Reader) {
+    private func begin(_ reader: Reader, with fields: HTTPFields) {
         guard let stream = readers[reader.connection.id] else { return }
-        if !stream.contains(where: \.hasBegun) {
-            reader.connection.beginStream(Reply.fieldsOfStream(type: "text/event-stream"))
-        }
+        if !stream.contains(where: \.hasBegun) { reader.connection.beginStream(fields) }
         if let cursor = reader.unknownCursor {
             reader.connection.stream(Array(RecentEvents.warning(ofUnknown: cursor).serverSentText.utf8))
         }

@@ -9,6 +9,8 @@ struct Reply {
     private let connection: UInt64
     /// Takes the result in place of the client, if it is one part of the response.
     var collect: ((Result<JSONValue, APIError>) -> Void)?
+    /// The unknown parts of the request, which the response names.
+    var ignored: IgnoredFields?
 
     init(_ transport: Transport, to connection: Connection) {
         self.transport = transport
@@ -37,6 +39,10 @@ struct Reply {
         _ fields: [(String, String)] = [],
         endingConnection: Bool = false
     ) {
+        var document = document
+        if let names = ignored?.names, !names.isEmpty, document.object != nil {
+            document = document.adding("ignored", .strings(names))
+        }
         var body = document.bytes()
         body.append(UInt8(ascii: "\n"))
         respond(status, [("Content-Type", "application/json")] + fields, body, endingConnection: endingConnection)
@@ -48,20 +54,11 @@ struct Reply {
         ("Cross-Origin-Resource-Policy", "same-origin"),
     ]
 
-    /// Returns the header fields of a stream. Unless told otherwise, nginx holds it back until a buffer is full.
-    static func fieldsOfStream(type: String) -> HTTPFields {
-        HTTPFields([("Content-Type", type), ("X-Accel-Buffering", "no")] + fields)
-    }
-
     func respond(_ status: Int, _ fields: [(String, String)], _ body: [UInt8], endingConnection: Bool = false) {
         guard let connection = transport.connection(connection) else { return }
-        connection.respond(
-            HTTPResponse(
-                status: status,
-                fields: HTTPFields(Self.fields + fields),
-                body: body,
-                keepsAlive: connection.keepsAlive && !endingConnection
-            )
-        )
+        var allFields = HTTPFields(Self.fields + fields)
+        allFields.add(ignored: ignored?.names ?? [])
+        let keepsAlive = connection.keepsAlive && !endingConnection
+        connection.respond(HTTPResponse(status: status, fields: allFields, body: body, keepsAlive: keepsAlive))
     }
 }

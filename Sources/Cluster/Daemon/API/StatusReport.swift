@@ -16,17 +16,15 @@ final class StatusReport {
     private let hooks: Hooks
     private let startedAt: Instant
     private let comparer: Comparer
-    private let handovers: Handovers
     private var nodes: [Node] { parts.nodes.all }
     private var network: Network { parts.network }
 
-    init(_ parts: SharedParts, _ platform: any Platform, _ hooks: Hooks, _ comparer: Comparer, _ handovers: Handovers) {
+    init(_ parts: SharedParts, _ platform: any Platform, _ hooks: Hooks, _ comparer: Comparer) {
         self.parts = parts
         self.platform = platform
         self.hooks = hooks
         startedAt = parts.loop.now
         self.comparer = comparer
-        self.handovers = handovers
     }
 
     /// Whether the counts of bytes are cheap enough for every status. `up`, `add` and `down` do without them.
@@ -121,7 +119,8 @@ final class StatusReport {
             role.name.map { ClusterStatus.Role($0, after: role.after, isJob: role.isJob) }
         }
         status.mesh.blocked = hooks.blockedCount
-        status.notes = Self.notes(onProblemsOf: status.nodes) + parts.plan.warnings + handovers.notes
+        status.otherPools = parts.pools.otherPools
+        status.notes = Self.notes(onProblemsOf: status.nodes) + parts.plan.warnings + status.otherPools.map(\.note)
         network.describe(in: &status)
         platform.describe(in: &status)
         // In a partial mesh, other links may have replaced the lost ones.

@@ -6,8 +6,8 @@ import Supervision
 // Mesh decides whether the nodes have all expected links and the same transactions. It only computes; MeshWatch passes in
 // the time and the links. The links come from the wire process if one runs, and otherwise from KernelLinks.
 // CrashSplit finds the nodes that a crash has left apart, and CrashLoops those that crash again after each start.
-// With several roles, IdleNodes lets the mesh count as formed although some nodes have no links. Introductions gives an
-// isolated built-in node the address of a running member.
+// With several roles, IdleNodes lets the mesh count as formed although some nodes have no links. Introductions joins the
+// parts of a split mesh of built-in nodes. PoolCensus knows the transactions outside the ready nodes.
 
 /// The links and pools of the nodes, and how many links to expect.
 ///
@@ -48,6 +48,10 @@ struct Mesh {
     private(set) var hasHadLinks = false
     /// Whether the wait for the first link has timed out.
     var isQuiet = false
+    /// Whether a removed node's transactions are still on their way to another node.
+    var hasHandovers = false
+    /// The pool that each node has last reported. It is kept when the node stops.
+    private(set) var lastPools: [String: PoolReport] = [:]
     private var reaches: [String: NodeReach] = [:]
     private var hasHadJob = false
     private var meantToRun: Set<String> = []
@@ -114,6 +118,7 @@ struct Mesh {
         update(name, state: .stopped)
         reaches[name] = nil
         settings[name] = nil
+        lastPools[name] = nil
         idle?.forget(name)
         formation.nodeRemoved(name)
     }
@@ -124,6 +129,12 @@ struct Mesh {
         if [.stopping, .stopped, .failed].contains(state) { loops.forget(name) }
         if state != .ready, reaches[name] != nil { isDisturbed = true }
         formation.readinessChanged(name, isReady: state == .ready)
+    }
+
+    /// - Parameter pool: nil if the pool of the node is unknown.
+    mutating func poolReported(by name: String, _ pool: PoolReport?) {
+        formation.poolReported(by: name, pool)
+        if let pool { lastPools[name] = pool }
     }
 
     mutating func launched(_ name: String, at now: Instant) {
@@ -249,7 +260,7 @@ struct Mesh {
         let isConverged = isAtRest ? !formation.hasDifferentPools : formation.isConverged
         var mesh = MeshStatus(
             isFormed: (isAtRest || formation.isFormed) && crashLoops.isEmpty,
-            isConverged: isConverged.map { $0 && crashLoops.isEmpty },
+            isConverged: isConverged.map { $0 && crashLoops.isEmpty && !hasHandovers },
             links: isLinkless ? 0 : formation.links,
             linksExpected: isLinkless ? 0 : formation.linksExpected,
             degree: policy.topology == .partial ? policy.degree : nil,

@@ -75,7 +75,7 @@ final class ObservedNode: NodeDriver {
     func attach(to process: LatestProcess) {
         pool = drivers.pools?.follow(node.folderPath, sync: lastSync) {
             [mesh = drivers.mesh, name = node.name] report in
-            mesh.change { $0.formation.poolReported(by: name, report) }
+            mesh.change { $0.poolReported(by: name, report) }
         }
         harm = ProbeHarm()
         startProbe(of: process)

@@ -49,6 +49,8 @@ final class Shutdown: Operation {
         self.report = report
     }
 
+    var hasBegun: Bool { stopping != nil }
+
     /// - Parameter done: called when everything is stopped and deleted; the daemon exits after that turn.
     func request(keepingData: Bool, withVolumes: Bool = false, done: @escaping (DownResult) -> Void) {
         let answer = { [unowned self] (result: DownResult) in

@@ -6,16 +6,16 @@ final class MeshMember {
     private(set) var pool: PoolReport?
     private(set) var problems: [String] = []
     private var link: NodeLink?
-    /// For each peer that is ahead, how many transactions it had when the two linked. Its present count would not do: while
-    /// clients write, some peer is always a little ahead.
-    private var goals: [String: Int] = [:]
+    /// How many transactions the node will have once it has caught up; nil if it is not catching up.
+    private(set) var catchingUpTo: Int?
     /// The handovers that the node has not answered, by path.
     private var answers: [String: (_ failure: String?) -> Void] = [:]
 
     var takesOrders: Bool { link?.takesMeshOrders == true }
     var isLinkedWithoutOrders: Bool { link?.takesMeshOrders == false }
-    var catchingUpTo: Int? { goals.values.max() }
-    var isUpToDateAndWell: Bool { goals.isEmpty && problems.isEmpty }
+    var isUpToDateAndWell: Bool { catchingUpTo == nil && problems.isEmpty }
+    /// Nil unless the node has a link, and its program answers questions about its pool.
+    var questions: PoolQuestions? { link?.questions }
 
     // MARK: Orders
 
@@ -32,21 +32,15 @@ final class MeshMember {
 
     func linkChanged(to link: NodeLink?) {
         self.link = link
-        goals = [:]
+        catchingUpTo = nil
         for answer in exchange(&answers, with: [:]).values { answer("it has exited, or lost its link to the daemon") }
     }
 
-    func reported(_ pool: PoolReport, problems: [String]) {
+    func reported(_ pool: PoolReport, problems: [String], catchingUpTo: Int?) {
         self.pool = pool
         self.problems = problems
-        if !goals.isEmpty { goals = goals.filter { $0.value > pool.transactions } }
+        self.catchingUpTo = catchingUpTo
     }
-
-    func peerJoined(_ name: String, with other: PoolReport?) {
-        if let pool, let other, other.transactions > pool.transactions { goals[name] = other.transactions }
-    }
-
-    func peerLeft(_ name: String) { goals[name] = nil }
 
     func tookOver(_ path: String, failure: String?) { answers.removeValue(forKey: path)?(failure) }
 }

@@ -27,6 +27,8 @@ final class NodeLink: ConnectionOwner {
     /// Submitted transactions that the program has not answered yet, by request number.
     private var submissions: [Int: NodeDriver.Answer] = [:]
     private var nextRequest = 1
+    /// Nil unless the program answers questions about its pool.
+    private(set) var questions: PoolQuestions?
     private(set) var traffic = TrafficPoll<PeerTraffic>()
     private(set) var lastSynced = 0 { didSet { driver?.answered() } }
     private lazy var syncTimer = DeadlineTimer(loop) { [unowned self] in
@@ -55,7 +57,7 @@ final class NodeLink: ConnectionOwner {
             guard let registration else { return register(message) }
             if let message {
                 try received(message, from: registration.node)
-            } else {
+            } else if questions?.take(bytes: payload) != true {
                 try driver?.reported(messages: payload)
             }
         } catch {
@@ -69,6 +71,7 @@ final class NodeLink: ConnectionOwner {
             return refuse("process \(pid) is not that node's")
         }
         (self.driver, registration) = (driver, found)
+        if found.answersQuestions { questions = PoolQuestions(to: found.node) { [weak self] in self?.send($0) } }
         driver.registered(found, on: self)
     }
 
@@ -76,7 +79,8 @@ final class NodeLink: ConnectionOwner {
         switch message {
         case .register: refuse("registered already")
         case .peers(let joined, let left): driver?.reported(joined: joined, left: left)
-        case .pool(let pool, let problems): driver?.reported(pool, problems: problems)
+        case .pool(let pool, let problems, let goal): driver?.reported(pool, problems: problems, catchingUpTo: goal)
+        case .answered(let request, let answer): questions?.received(answer, to: request)
         case .tookOver(let path, let failure): driver?.member?.tookOver(path, failure: failure)
         case .sent(let peer, let kind, let text): try driver?.reported(message: text, kind: kind, to: peer)
         case .heartbeat: driver?.heartbeat()
@@ -118,9 +122,11 @@ final class NodeLink: ConnectionOwner {
 
     func ended(_ connection: Connection, _ end: ConnectionEnd) {
         guard let name = registration?.node else { return }
-        let lost = APIError(.notStored, "\(name) disconnected before it answered; it may have stored the transaction")
-        for answer in submissions.values { answer(.failure(lost)) }
+        // This comes first, so that a transaction that is submitted again goes to another node.
         driver?.linkEnded()
+        questions?.close()
+        let problem = "\(name) disconnected before it answered; it may have stored the transaction"
+        for answer in submissions.values { answer(.failure(APIError(.notStored, problem, mayBeStored: true))) }
     }
 
     /// Ignores further reports. Answers to submissions still count.

@@ -73,7 +73,17 @@ final class ReportingNode: NodeDriver {
         link.take()?.retire()
         own.linkChanged(to: nil)
         complaint = nil
-        program?.exited(status)
+        if let program { program.exited(status) } else { node.explainExit(explanation(ofBuiltInExit: status)) }
+    }
+
+    /// Returns the reason that the built-in node has given for its exit. It prints one line before it exits with an error.
+    private func explanation(ofBuiltInExit status: ExitStatus) -> LastExit.Explanation? {
+        guard case .code = status, !status.isSuccess else { return nil }
+        let prefix = "node-worker: "
+        // The daemon must not wait for a rotation of the log.
+        let log = LogFile(of: node.name, at: node.logPath, timeout: .zero)
+        guard let line = log.tail(lines: 1).last?.text, line.hasPrefix(prefix) else { return nil }
+        return LastExit.Explanation(String(line.dropFirst(prefix.count)), advice: nil)
     }
 
     // MARK: Questions
@@ -83,8 +93,7 @@ final class ReportingNode: NodeDriver {
             status.peers = peers.elements.map(\.text)
             status.transactions = own.pool?.transactions
             status.problems = own.problems
-            // Another program may never fetch what it has missed.
-            if program == nil { status.catchingUpTo = own.catchingUpTo }
+            status.catchingUpTo = own.catchingUpTo
         }
         if isObserved { status.peers = drivers.mesh.peers(of: node) }
         status.reason = program?.portProblem ?? complaint
@@ -144,7 +153,7 @@ final class ReportingNode: NodeDriver {
         new.welcome(faults, heartbeats: node.settings.lifecycle.health?.interval, reportRate: reportRate)
         if lastSync > 0 { new.sync(request: lastSync) }
         own.linkChanged(to: new)
-        reported(registration.pool, problems: [])
+        reported(registration.pool, problems: [], catchingUpTo: nil)
         reported(joined: registration.peers, left: peers.elements.map(\.text))
         node.readinessChanged(true)
     }
@@ -152,27 +161,15 @@ final class ReportingNode: NodeDriver {
     func heartbeat() { node.heartbeat() }
     func answered() { node.report(.answered) }
 
-    func reported(_ pool: PoolReport, problems: [String]) {
+    func reported(_ pool: PoolReport, problems: [String], catchingUpTo: Int?) {
         for problem in problems where !own.problems.contains(problem) {
             drivers.events.record(.warning, node: node.name, message: "\(node.name): \(problem)")
         }
-        own.reported(pool, problems: problems)
-        drivers.mesh.change { $0.formation.poolReported(by: node.name, pool) }
+        own.reported(pool, problems: problems, catchingUpTo: catchingUpTo)
+        drivers.mesh.change { $0.poolReported(by: node.name, pool) }
     }
 
     func reported(joined: [String], left: [String]) {
-        for peer in left {
-            own.peerLeft(peer)
-            drivers.reporting[peer]?.own.peerLeft(node.name)
-        }
-        for peer in joined {
-            // Record for both nodes how many transactions the other has, so that `status` can show how far each has
-            // caught up. The peer needs this too: it may have reported the link before the daemon knew the size of this
-            // node's pool.
-            guard let other = drivers.reporting[peer], other.link != nil else { continue }
-            own.peerJoined(peer, with: other.own.pool)
-            other.own.peerJoined(node.name, with: own.pool)
-        }
         if isObserved { return drivers.mesh.checkLinksSoon() }
         drivers.mesh.change { mesh in
             for peer in left {

@@ -11,7 +11,7 @@ import WebSocket
 /// | a node that proves that it knows the secret | do everything |
 /// | a process on this machine | do what it could without a secret, but exchange only loopback addresses |
 /// | a client on another machine that sends the client token | read the node's state and submit transactions |
-/// | anybody else | ask for `/healthz` |
+/// | anybody else | ask for `/healthz` and `/readyz` |
 ///
 /// A request that a proxy has marked counts as one from another machine. With REQUIRE_TOKEN, every request does.
 struct AccessPolicy {
@@ -41,7 +41,7 @@ struct AccessPolicy {
             return request.isUpgrade
                 ? nil : (400, "a node's request lacks the field Upgrade; a proxy has to forward it")
         }
-        if !request.isUpgrade, request.path == "/healthz" { return nil }
+        if !request.isUpgrade, request.isHealthCheck { return nil }
         if connection.isLocal { return nil }
         guard hasToken(request) else { return (401, missingTokenReason) }
         guard request.path != "/handshake", request.path != "/gossip", request.fields[HTTPLink.field] == nil else {
@@ -95,4 +95,7 @@ extension HTTPRequestHead {
     /// Whether the request opens a WebSocket connection. Offers of other protocols, such as HTTP/2, are ignored (RFC 9110,
     /// section 7.8).
     var isUpgrade: Bool { fields.containsToken("websocket", in: "Upgrade") }
+
+    /// Whether the request asks for the node's health or readiness. Probes send no token, and must not find the node full.
+    var isHealthCheck: Bool { path == "/healthz" || path == "/readyz" }
 }

@@ -66,7 +66,7 @@ enum CrossOrigin {
         else { return nil }
         return HTTPFields([
             ("Access-Control-Allow-Methods", "GET, HEAD, POST"),
-            ("Access-Control-Allow-Headers", "Authorization, Content-Type"),
+            ("Access-Control-Allow-Headers", "Authorization, Content-Type, Last-Event-ID"),
             ("Access-Control-Max-Age", "600"),
         ])
     }

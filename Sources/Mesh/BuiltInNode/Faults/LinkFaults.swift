@@ -106,6 +106,11 @@ struct LinkFaults {
     /// Returns whether so many messages are delayed on a link that the remaining room should be left to pushes.
     func isNearlyFull(_ link: LinkID) -> Bool { lines[link]?.bytes ?? 0 >= DelayLine.maxBytes * 3 / 4 }
 
+    /// Returns when a link with a limited rate has transmitted all messages so far; nil if it has no fault.
+    func endOfTransmission(on link: LinkTable.Link) -> Instant? {
+        peer(of: link).flatMap { conditions[$0.name]?.freeAt }
+    }
+
     /// When the next delayed message is due, or the next hanging dial times out.
     var nextDeadline: Instant {
         let timeout = hanging.values.reduce(.distantFuture) { min($0, $1.until) }

@@ -34,7 +34,10 @@ extension Worker {
         guard old != new else { return }
         let isUndelayed = new.delayMilliseconds == 0 && new.bytesPerSecond == nil
         // Messages that wait for a very low rate must not hold up those that are sent at a higher one.
-        if isUndelayed || old.bytesPerSecond != new.bytesPerSecond { faults?.release(link.id, now: loop.now) }
+        if isUndelayed || old.bytesPerSecond != new.bytesPerSecond {
+            faults?.release(link.id, now: loop.now)
+            paces[link.id] = nil
+        }
         guard old.losesMessages else { return }
         node.payloadSkipped(on: link.id)
         execute(node.drained(link.id))

@@ -13,6 +13,8 @@ struct HTTPOutbox {
     private(set) var inFlight: HTTPPost?
     /// Bytes of all requests that are waiting or in progress.
     private(set) var backlog = 0
+    /// Bytes of all requests that were answered.
+    private(set) var deliveredBytes = 0
     /// Whether to hold back transactions: the backlog has reached ``highMark`` and not yet fallen below ``lowMark``.
     private(set) var isCongested = false
     private var waiting = FIFOQueue<HTTPPost>()
@@ -58,7 +60,9 @@ struct HTTPOutbox {
     ///
     /// - Returns: whether the link was congested and now accepts transactions again.
     mutating func delivered() -> Bool {
-        backlog -= inFlight?.body.count ?? 0
+        let bytes = inFlight?.body.count ?? 0
+        backlog -= bytes
+        deliveredBytes += bytes
         inFlight = nil
         guard isCongested, backlog < lowMark else { return false }
         isCongested = false

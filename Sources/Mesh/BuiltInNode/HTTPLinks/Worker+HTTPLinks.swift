@@ -42,6 +42,7 @@ extension Worker {
         log.write(.debug, "link ended", ["address": link.address.text, "reason": reason])
         httpLinks.remove(link)
         faults?.closed(link.id)
+        paces[link.id] = nil
         for connection in unanswered { refuseLink(on: transport.connection(connection)) }
         execute(node.closed(link.id, now: loop.now))
         stopIfDone()

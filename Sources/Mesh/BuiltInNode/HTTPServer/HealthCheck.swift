@@ -1,38 +1,41 @@
 import Basics
 import Posix
 
-/// Asks a running node whether it is healthy, as `node-worker --check` does.
-enum HealthCheck {
+/// Asks a running node whether it is healthy or ready, as `node-worker --check` and `--ready` do. The node's image has no
+/// other program that could.
+enum HealthCheck: String {
+    case healthy, ready
+
     private static let timeout: Duration = .seconds(5)
     private static let maxAnswerBytes = 4096
 
     /// Returns the path of the socket at which a private node answers, since it listens nowhere else.
     static func socketPath(in folder: String) -> String { folder + "/health.socket" }
 
-    /// Throws unless the folder's node runs and is healthy. Reads only the settings that say where it listens.
-    static func run(folder: String, environment: [String: String]) throws(WorkerFailure) {
+    /// Throws unless the folder's node runs and passes the check. Reads only the settings that say where it listens.
+    func run(folder: String, environment: [String: String]) throws(WorkerFailure) {
         try WorkerSettings.checkFolder(folder)
         let values = try SettingValues(folder: folder, environment: environment)
         let isPublic = try values.bool("PUBLIC", default: true)
         let listen = isPublic ? try values.listenAddresses(port: try values.port()) : []
-        let address = listen.first?.reachable ?? .unix(path: socketPath(in: folder))
+        let address = listen.first?.reachable ?? .unix(path: Self.socketPath(in: folder))
         let answer: String
         do {
-            answer = try ask(address)
+            answer = try Self.ask(address, for: self == .healthy ? "/healthz" : "/readyz")
         } catch {
             throw .unhealthy("no answer from the node: \(error)")
         }
         guard answer.hasPrefix("HTTP/1.1 200 ") else {
             throw .unhealthy(
-                "the node is not healthy: \(answer.split(separator: "\r\n").last ?? "it closed the connection")"
+                "the node is not \(rawValue): \(answer.split(separator: "\r\n").last ?? "it closed the connection")"
             )
         }
     }
 
-    private static func ask(_ address: SocketAddress) throws(SystemCallError) -> String {
+    private static func ask(_ address: SocketAddress, for path: String) throws(SystemCallError) -> String {
         let deadline = MonotonicClock.now() + timeout
         let socket = try StreamSocket.connectBlocking(to: address)
-        try socket.writeAll(Array("GET /healthz HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n".utf8))
+        try socket.writeAll(Array("GET \(path) HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n".utf8))
         var answer: [UInt8] = []
         let piece = UnsafeMutableRawBufferPointer.allocate(byteCount: maxAnswerBytes, alignment: 1)
         defer { piece.deallocate() }

@@ -31,7 +31,7 @@ extension Worker {
     /// Returns whether a request may use a reserved connection. Those of peers and health checks may.
     private func mayUseReservedConnection(_ request: HTTPRequestHead) -> Bool {
         if request.isUpgrade { return accessPolicy?.hasProof(request) ?? false }
-        return request.fields[HTTPLink.field] != nil || request.path == "/healthz"
+        return request.fields[HTTPLink.field] != nil || request.isHealthCheck
     }
 
     func handle(_ request: IncomingRequest, on connection: Connection) {
@@ -43,24 +43,32 @@ extension Worker {
             upgrade(connection, for: request.head)
             return
         }
-        switch (request.head.method, request.head.path ?? request.head.target) {
+        let path = request.head.path ?? request.head.target
+        let prefixOfID = "/transactions/"
+        switch (request.head.method, path) {
         case ("POST", "/handshake"): receiveHandshake(request, on: connection)
         case ("POST", "/broadcast"): receiveBroadcast(request, on: connection)
         case ("POST", "/gossip"), ("DELETE", "/gossip"): receiveGossip(request, on: connection)
         case ("GET", "/transactions"): sendPool(on: connection)
         case ("HEAD", "/transactions"): sendPoolHead(on: connection)
+        case ("GET", "/feed"), ("HEAD", "/feed"): beginFeed(request.head, on: connection)
         case ("GET", "/status"), ("HEAD", "/status"): connection.respond(json: status)
-        case ("GET", "/healthz"), ("HEAD", "/healthz"): sendHealth(on: connection)
+        case ("GET", "/healthz"), ("HEAD", "/healthz"): answerCheck(obstacleToHealth, on: connection)
+        case ("GET", "/readyz"), ("HEAD", "/readyz"): answerCheck(obstacleToReadiness, on: connection)
         case ("GET", "/metrics"), ("HEAD", "/metrics"): sendMetrics(on: connection)
         case (_, "/handshake"), (_, "/broadcast"): refuseMethod(on: connection, allowed: "POST")
         case (_, "/gossip"): refuseMethod(on: connection, allowed: "POST, DELETE")
-        case (_, "/transactions"), (_, "/status"), (_, "/healthz"), (_, "/metrics"):
+        case (_, "/transactions"), (_, "/feed"), (_, "/status"), (_, "/healthz"), (_, "/readyz"), (_, "/metrics"):
             refuseMethod(on: connection, allowed: "GET, HEAD")
+        case (let method, _) where path.hasPrefix(prefixOfID):
+            guard method == "GET" || method == "HEAD" else { return refuseMethod(on: connection, allowed: "GET, HEAD") }
+            sendTransaction(withID: String(path.dropFirst(prefixOfID.count)), on: connection)
         default:
             connection.respondError(
                 status: 404,
                 code: "not_found",
-                "no such path; there are /status, /transactions, /healthz, /metrics, /handshake, /broadcast and /gossip"
+                "no such path; there are /status, /transactions, /transactions/ID, /feed, /healthz, /readyz, /metrics, "
+                    + "/handshake, /broadcast and /gossip"
             )
         }
     }
@@ -74,6 +82,8 @@ extension Worker {
             connection.respondError(status: isStopping || awaitsFaults ? 503 : 403, code: "unavailable", reason)
             return
         }
+        // `opened` is called during the upgrade, when the connection no longer has its request.
+        hostOfUpgrade = request.fields["Host"]
         switch accessPolicy?.checkProof(in: request, now: loop.now) {
         case .accepted(let member): connection.upgrade(to: member)
         case .refused(let status, let fields, let reason):
@@ -111,8 +121,20 @@ extension Worker {
 
     // MARK: Looking inside
 
-    private func sendHealth(on connection: Connection) {
-        if let problem = isStopping ? "stopping" : poolFile.failure.map({ "\($0)" }) {
+    /// Why the node cannot store transactions; nil if it can.
+    private var obstacleToHealth: String? {
+        isStopping ? "stopping" : poolFile.failure.map { "\($0)" }
+    }
+
+    /// Why clients should use another node for now; nil if this one is healthy and has caught up.
+    private var obstacleToReadiness: String? {
+        if let obstacleToHealth { return obstacleToHealth }
+        if awaitsFaults || node.awaitsFirstPeer(now: loop.now) { return "waiting for the first answer from a peer" }
+        return node.catchUpGoal(now: loop.now) == nil ? nil : "catching up with its peers"
+    }
+
+    private func answerCheck(_ problem: String?, on connection: Connection) {
+        if let problem {
             connection.respondError(status: 503, code: "unavailable", problem)
         } else {
             connection.respond(HTTPFields([("Content-Type", "text/plain")]), Array("ok\n".utf8))
@@ -124,34 +146,6 @@ extension Worker {
             HTTPFields([("Content-Type", "text/plain; version=0.0.4")]),
             Array(metricsText.utf8)
         )
-    }
-
-    private func sendPool(on connection: Connection) {
-        connection.beginStream(.json.readable(byOriginOf: connection.requestFields))
-        downloads[connection.id] = PoolDownload(end: poolFile.end)
-        continueDownload(on: connection)
-    }
-
-    private func sendPoolHead(on connection: Connection) {
-        connection.beginStream(.json.readable(byOriginOf: connection.requestFields))
-        connection.endStream()
-    }
-
-    /// Sends the next pieces of the pool file until the connection's backlog is full.
-    func continueDownload(on connection: Connection) {
-        guard var download = downloads[connection.id] else { return }
-        do {
-            while connection.backlog < transport.limits.highMark, let piece = try download.next(from: poolFile) {
-                connection.stream(piece)
-            }
-        } catch {
-            poolCannotBeRead(error)
-            downloads[connection.id] = nil
-            connection.drop()
-            return
-        }
-        downloads[connection.id] = download.isDone ? nil : download
-        if download.isDone { connection.endStream() }
     }
 }
 
@@ -183,7 +177,6 @@ extension Connection {
 
     /// The text of an ERROR message.
     static func errorMessage(_ code: String, _ message: String) -> [UInt8] {
-        let error: JSONValue = ["type": "ERROR", "data": ["code": .string(code), "info": .string(message)]]
-        return error.bytes(.compact) + [0x0A]
+        MessageEncoder.error(code: code, info: message) + [0x0A]
     }
 }

@@ -7,7 +7,8 @@ import Posix
 extension Worker {
     /// The document of `GET /status`.
     var status: JSONValue {
-        [
+        let goal = node.catchUpGoal(now: loop.now)
+        return [
             "node": .string(settings.name),
             "address": settings.address.map { .string($0.text) } ?? .null,
             "pid": .number(JSONNumber(CurrentProcess.pid)),
@@ -15,6 +16,9 @@ extension Worker {
             "peers": .array(node.peerNames.map(JSONValue.string)),
             "transactions": .number(JSONNumber(node.pool.count)),
             "fingerprint": .string(node.pool.summary.fingerprintText),
+            "catching_up": .bool(goal != nil),
+            "catching_up_to": .optional(goal, JSONValue.integer),
+            "readers": .integer(readers.all.count),
             "links": .number(JSONNumber(node.links.count)),
             "uptime_seconds": JSONNumber((loop.now - started).seconds).map(JSONValue.number) ?? .null,
             "problem": poolFile.failure.map { .string("\($0)") } ?? .null,
@@ -39,6 +43,11 @@ extension Worker {
                 metrics.messagesDelayed
             ),
             ("pool_transactions", "gauge", "Transactions in the pool.", node.pool.count),
+            (
+                "catching_up", "gauge", "1 while the node fetches transactions that a peer had when the two linked.",
+                node.catchUpGoal(now: loop.now) == nil ? 0 : 1
+            ),
+            ("readers", "gauge", "Clients that read the feed now.", readers.all.count),
             ("peers", "gauge", "Peers linked now.", node.peerNames.count),
             ("links", "gauge", "Links open now, WebSocket clients included.", node.links.count),
         ]

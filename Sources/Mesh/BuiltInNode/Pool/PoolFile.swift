@@ -1,3 +1,4 @@
+import Glibc
 import Gossip
 import Posix
 
@@ -52,6 +53,10 @@ struct PoolFile: ~Copyable {
     private var hasLostPages = false
     /// Why the file refuses appends; nil if it accepts them. ``recover()`` resets it.
     private(set) var failure: SystemCallError?
+    /// The size up to which transactions are appended. It leaves room for the trial write of ``recover()``.
+    var capacityInBytes = maxFileBytes - Int64(2 * trialBytes)
+    /// Whether an append was refused because of ``capacityInBytes``. The file then refuses all further ones.
+    private(set) var isFull = false
 
     /// - Parameter end: the offset after the last transaction, or 0 in an empty pool.
     init(opened file: consuming FileDescriptor, end: Int64) {
@@ -86,6 +91,12 @@ struct PoolFile: ~Copyable {
             recent.append(contentsOf: batch.bytes[text])
         }
         guard !locations.isEmpty else { return [] }
+        guard end <= capacityInBytes else {
+            recent.removeSubrange(Int(start - synchronisedEnd)...)
+            isFull = true
+            failure = Self.fullError
+            throw Self.fullError
+        }
         do throws(SystemCallError) {
             try writeRecent(from: start)
             if recent.count >= Self.maxRecentBytes { try finishRunning() }
@@ -251,6 +262,7 @@ struct PoolFile: ~Copyable {
     mutating func recover() throws(SystemCallError) {
         do throws(SystemCallError) {
             try flushToDisk()
+            if isFull { throw Self.fullError }
             try closeArray()
             let bracket = end == 0 ? Self.opening + [UInt8(ascii: "]")] : Self.closing.dropLast()
             let blanks = Array(repeating: UInt8(ascii: " "), count: Self.trialBytes)
@@ -297,6 +309,13 @@ struct PoolFile: ~Copyable {
         }
     }
 
+    /// The size of the largest file that a node loads. With a larger one, the machine's memory might not suffice.
+    static let maxFileBytes: Int64 = 8 << 30
+    private static let fullError = SystemCallError(
+        "write",
+        "a pool of more than \(maxFileBytes >> 30) GiB",
+        code: EFBIG
+    )
     /// The number of unsynchronised bytes that starts a background synchronisation early.
     static let burstBytes = 1 << 20
     /// Once this many bytes wait for synchronisation, the file is synchronised at once.

@@ -39,9 +39,6 @@ enum PoolRepair: CustomStringConvertible {
 struct PoolLoader {
     let path: String
 
-    /// Size in bytes above which a file is rejected, since the machine's memory might not suffice.
-    private static let maxFileBytes: Int64 = 8 << 30
-
     func load(into node: inout GossipNode) throws(WorkerFailure) -> LoadedPool {
         if try WorkerFailure.accessingFolder(try FileInfo.ifExists(at: path, followingLinks: true) == nil) {
             // A link may lead to a disk that is not mounted yet. An empty pool in its place would hide the real one.
@@ -56,8 +53,8 @@ struct PoolLoader {
         guard size > 0 else {
             throw .pool("\(path): the file is empty (0 bytes); write [] into it to start with an empty pool")
         }
-        guard size <= Self.maxFileBytes else {
-            throw .folder("\(path) has \(size) bytes; at most \(Self.maxFileBytes) are read")
+        guard size <= PoolFile.maxFileBytes else {
+            throw .folder("\(path) has \(size) bytes; at most \(PoolFile.maxFileBytes) are read")
         }
         if size <= PoolFile.emptyArray.count, try Self.isEmptyArray(read(from: 0, to: size)) {
             return LoadedPool(file: try open(end: 0), repair: nil)

@@ -2,7 +2,7 @@ import Posix
 
 /// Why a worker cannot start or continue. Each case has its own exit code.
 enum WorkerFailure: Error, CustomStringConvertible {
-    /// `--check` has found no healthy node.
+    /// `--check` has found no healthy node, or `--ready` no ready one.
     case unhealthy(String)
     /// The command line is wrong.
     case usage(String)

@@ -7,15 +7,16 @@ struct CommandLineOptions {
     /// The node's folder; the current one by default.
     var folder = "."
     var wantsHelp = false
-    /// Whether to ask the folder's node if it is healthy, instead of running it.
-    var checks = false
+    /// What to ask the folder's node; nil to run it.
+    var check: HealthCheck?
 
     init(_ arguments: [String]) throws(WorkerFailure) {
         var folders: [String] = []
         for argument in arguments {
             switch argument {
             case "--help", "-h": wantsHelp = true
-            case "--check": checks = true
+            case "--check": check = check ?? .healthy
+            case "--ready": check = .ready
             case let option where option.hasPrefix("-"):
                 throw .usage("unknown option \(option); see node-worker --help")
             default: folders.append(argument)
@@ -26,13 +27,14 @@ struct CommandLineOptions {
     }
 
     static let help = """
-        Usage: node-worker [--check] [FOLDER]
+        Usage: node-worker [--check | --ready] [FOLDER]
 
         Runs the node whose folder it is (the current one by default) until it gets SIGTERM.
         The folder holds .env, known-peers.json and transactions.json; the environment overrides .env.
 
         Options:
           --check  only ask whether the folder's node runs and is healthy; exit code 1 if not
+          --ready  the same, and the node must also have caught up with its peers
 
         Settings: PORT, BIND, ADVERTISE, KNOWN_PEERS, PUBLIC, WEBSOCKET, TOPOLOGY, DEGREE, DURABILITY, NODE_ID, LOG_LEVEL,
         ALLOWED_ORIGINS, ALLOWED_HOSTS, MESH_SECRET_FILE, CLIENT_TOKEN_FILE, INSECURE, REQUIRE_TOKEN
@@ -40,7 +42,7 @@ struct CommandLineOptions {
         Example:
           PORT=4001 KNOWN_PEERS=ws://localhost:4003 node-worker ./node-1
 
-        Exit codes: 0 stopped when asked, 1 not healthy, 2 usage, 10 settings, 11 folder, 12 transactions.json, 13 port, 14 system
+        Exit codes: 0 stopped when asked, 1 not healthy or ready, 2 usage, 10 settings, 11 folder, 12 transactions.json, 13 port, 14 system
 
         """
 }
@@ -58,8 +60,8 @@ private func runNode(_ options: CommandLineOptions) throws(WorkerFailure) {
     CurrentProcess.ignoreBrokenPipes()
     CurrentProcess.ignoreFileSizeLimits()
     CurrentProcess.raiseDescriptorLimit()
-    if options.checks {
-        try HealthCheck.run(folder: options.folder, environment: CurrentProcess.environment())
+    if let check = options.check {
+        try check.run(folder: options.folder, environment: CurrentProcess.environment())
         return
     }
     let settings = try WorkerSettings.read(folder: options.folder, environment: CurrentProcess.environment())

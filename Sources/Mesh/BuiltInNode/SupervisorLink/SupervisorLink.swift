@@ -74,7 +74,8 @@ final class SupervisorLink {
                     peers: reportedPeers,
                     pool: pool,
                     countsBytes: true,
-                    takesMeshOrders: true
+                    takesMeshOrders: true,
+                    answersQuestions: true
                 )
             )
         )
@@ -98,6 +99,10 @@ final class SupervisorLink {
                 reportPool()
                 send(.traffic(worker.traffic))
             case .mesh(let order): carryOut(order)
+            case .ask(let request, let question):
+                let (answer, bytes) = worker.answer(question)
+                send(.answered(request: request, answer))
+                if let bytes { bytes.withUnsafeBytes { connection?.send(.binary, $0) } }
             case .sync(let request):
                 worker.checkPool()
                 reportPool()
@@ -144,7 +149,7 @@ final class SupervisorLink {
         case .dial(let address):
             // A user who has emptied the list of known peers wants this node to dial nobody.
             if worker.settings.knownPeers.isEmpty { return }
-            worker.execute(worker.node.redial([address], now: worker.loop.now))
+            worker.execute(worker.node.rejoin(at: address, now: worker.loop.now))
         }
     }
 
@@ -178,6 +183,9 @@ final class SupervisorLink {
 
     func peersChanged() {
         guard isOpen else { return }
+        // Once the supervisor knows of a new link, it may report the mesh as formed. So it has to know before that
+        // whether this node is catching up.
+        if case .pool(_, _, let reported) = reportedPool, reported != catchUpGoal { reportPool() }
         let peers = worker.node.peerNames
         let joined = peers.lacking(in: reportedPeers)
         let left = reportedPeers.lacking(in: peers)
@@ -200,11 +208,13 @@ final class SupervisorLink {
     /// Reports the pool and the node's problems, if they have changed.
     func reportPool() {
         guard isOpen else { return }
-        let report = WorkerMessage.pool(currentPool, problems: worker.problemSentences)
+        let report = WorkerMessage.pool(currentPool, problems: worker.problemSentences, catchingUpTo: catchUpGoal)
         guard report != reportedPool else { return }
         reportedPool = report
         send(report)
     }
+
+    private var catchUpGoal: Int? { worker.node.catchUpGoal(now: worker.loop.now) }
 
     private var currentPool: PoolReport {
         PoolReport(

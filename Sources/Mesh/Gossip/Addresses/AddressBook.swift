@@ -59,6 +59,11 @@ package struct AddressBook: Sendable {
         change(address.key) { $0.state = .own }
     }
 
+    /// Returns whether the address is known to be this node's own.
+    func isOwn(_ address: NodeAddress) -> Bool {
+        if case .own = contacts[address.key]?.state { true } else { false }
+    }
+
     /// Records that a native node probably listens at this address.
     package mutating func markNative(_ address: NodeAddress) {
         contacts[address.key]?.isNative = true
@@ -159,6 +164,9 @@ package struct AddressBook: Sendable {
     func target(of dial: DialID) -> (address: NodeAddress, hasFailed: Bool)? {
         attempts[dial].flatMap { contacts[$0] }.map { ($0.address, $0.hasFailed) }
     }
+
+    /// Whether a dial is in progress to an address that has not failed before.
+    var hasFirstDial: Bool { attempts.values.contains { contacts[$0]?.hasFailed == false } }
 
     /// The addresses from the node's own settings that are neither connected nor being dialled.
     var waitingKnownPeers: [NodeAddress] {

@@ -23,9 +23,8 @@ struct AntiEntropy: Sendable {
     /// Requested transactions, over which link, and when. The node does not ask again until the answer has had time to
     /// arrive.
     private var wanted: [TransactionID: (link: LinkID, askedAt: Instant)] = [:]
-    /// The link over which pools are being reconciled, and when the session last made progress. There is one session at
-    /// a time, so that a node that was away fetches missing transactions from one peer and not from all.
-    private var session: (link: LinkID, lastProgress: Instant)?
+    /// The peer from which the node fetches what it lacks.
+    var source: SourceChoice
     /// Links whose comparison was postponed or cut short, and has to start again.
     private var unfinished: Set<LinkID> = []
     /// Whether a comparison has brought new transactions since the last scheduled one.
@@ -36,10 +35,11 @@ struct AntiEntropy: Sendable {
 
     init(limits: GossipLimits) {
         self.limits = limits
+        source = SourceChoice(limits: limits)
     }
 
     var nextDeadline: Instant {
-        min(comparisonDue, nextIdleComparison, announceAt)
+        min(comparisonDue, nextIdleComparison, announceAt, source.nextDeadline)
     }
 
     private var comparisonDue: Instant {
@@ -78,8 +78,9 @@ struct AntiEntropy: Sendable {
     }
 
     /// Counts a new transaction, which a comparison over this link has brought.
-    mutating func found(on link: LinkID, now: Instant) {
-        progressed(link, now: now)
+    mutating func found(on link: LinkID, bytes: Int, now: Instant) {
+        source.progressed(link, now: now)
+        source.delivered(on: link, bytes: bytes)
         hasFoundMissing = true
         foundCount += 1
     }
@@ -112,34 +113,18 @@ struct AntiEntropy: Sendable {
 
     mutating func linkClosed(_ link: LinkID) {
         requestsHaveEnded(on: link)
-        endSession(link)
+        source.closed(link)
         unfinished.remove(link)
     }
 
-    // MARK: Sessions
+    // MARK: Starting comparisons
 
-    /// Claims the session for a comparison over this link.
+    /// Returns whether the node may start a comparison over this link. It has to wait while the node fetches from
+    /// another peer, or while the pool file cannot be written.
     ///
     /// - Parameter lacking: how many more transactions the peer has than this node.
-    /// - Returns: false if the comparison has to wait, because another link has the session or the pool file cannot be
-    ///   written.
-    mutating func claimSession(_ link: LinkID, lacking: Int, now: Instant) -> Bool {
-        if isPoolUnwritable { return false }
-        // The timeout grows with the number of missing transactions. The current peer may be silent only because of
-        // high latency, and asking a second peer would then download all of them twice.
-        let timeout = min(limits.sessionTimeout + limits.sessionTimePerTransaction * lacking, limits.maxSessionTimeout)
-        if let session, session.link != link, now - session.lastProgress < timeout { return false }
-        session = (link, now)
-        return true
-    }
-
-    /// Records that the comparison over this link has made progress, so that the link keeps the session.
-    mutating func progressed(_ link: LinkID, now: Instant) {
-        if session?.link == link { session?.lastProgress = now }
-    }
-
-    mutating func endSession(_ link: LinkID) {
-        if session?.link == link { session = nil }
+    mutating func admitComparison(on link: LinkID, lacking: Int, now: Instant) -> Bool {
+        !isPoolUnwritable && source.admit(link, lacking: lacking, now: now)
     }
 
     /// Schedules a new comparison over a link whose last one was postponed or cut short.

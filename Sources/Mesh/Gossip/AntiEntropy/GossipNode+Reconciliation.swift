@@ -19,14 +19,16 @@ extension GossipNode {
     /// Compares whole pools (DIGEST), and starts a reconciliation if they differ.
     mutating func compare(with theirs: PoolSummary, on link: LinkID, now: Instant) -> [GossipAction] {
         guard theirs != pool.summary else {
-            antiEntropy.endSession(link)
+            antiEntropy.source.finished(link)
+            // The peer may have got the rest of a transfer from a faster node.
+            if !transfers.isEmpty { transfers[link] = nil }
             return []
         }
         if postponeComparison(on: link) { return [] }
         // The node with fewer transactions leads, so that one that was away catches up from a single peer.
         if theirs.count < pool.count { return [.send(link, MessageEncoder.digest(pool.summary))] }
         // Comparisons with several peers at once would each find the same missing transactions.
-        guard antiEntropy.claimSession(link, lacking: theirs.count - pool.count, now: now) else {
+        guard antiEntropy.admitComparison(on: link, lacking: theirs.count - pool.count, now: now) else {
             antiEntropy.leaveUnfinished(link, now: now)
             return []
         }
@@ -42,7 +44,8 @@ extension GossipNode {
         guard prefix.depth < IDPrefix.maxDepth else {
             return [.close(link, .protocolViolation("SUMMARIES below the deepest range"))]
         }
-        antiEntropy.progressed(link, now: now)
+        if antiEntropy.source.isStopped(link, range: prefix) { return [] }
+        antiEntropy.source.progressed(link, now: now)
         if prefix == .all, postponeComparison(on: link) { return [] }
         for (digit, summary) in theirs.enumerated() where summary != pool.summary(of: prefix.child(digit)) {
             guard claimVisits(1, for: link) else { break }
@@ -69,7 +72,8 @@ extension GossipNode {
     mutating func exchange(_ range: IDPrefix, with theirs: [TransactionID], on link: LinkID, now: Instant)
         -> [GossipAction]
     {
-        antiEntropy.progressed(link, now: now)
+        if antiEntropy.source.isStopped(link, range: range) { return [] }
+        antiEntropy.source.progressed(link, now: now)
         if range == .all, postponeComparison(on: link) { return [] }
         var shared: [Int] = []
         var lacking: [TransactionID] = []
@@ -88,6 +92,15 @@ extension GossipNode {
     }
 
     // MARK: What is due
+
+    /// Ends a race between peers (``SourceChoice``), and tells the slower ones to stop sending.
+    mutating func endRaceIfDue(now: Instant) -> [GossipAction] {
+        antiEntropy.source.endRaceIfDue(now: now).map { link in
+            transfers[link]?.ranges = FIFOQueue()
+            antiEntropy.leaveUnfinished(link, now: now)
+            return .send(link, MessageEncoder.stop(pool.summary))
+        }
+    }
 
     mutating func dueComparisons(now: Instant) -> [GossipAction] {
         if antiEntropy.takeDueComparison(now: now) {

@@ -2,12 +2,13 @@ import Hashing
 
 /// Fills the ``PoolTransfer`` of each link, and hands it to the shell piece by piece.
 extension GossipNode {
-    /// Returns about ``GossipLimits/pieceBytes`` of what the node owes a peer. Call this after the turn's batch, if the
-    /// link has room.
-    package mutating func takePiece(for link: LinkID) -> [GossipAction] {
+    /// Returns the next piece of what the node owes a peer. Call this after the turn's batch, if the link has room.
+    ///
+    /// - Parameter bytes: about how large the piece should be; nil for ``GossipLimits/pieceBytes``.
+    package mutating func takePiece(for link: LinkID, bytes: Int? = nil) -> [GossipAction] {
         guard var transfer = transfers.removeValue(forKey: link) else { return [] }
         var actions: [GossipAction] = []
-        var room = limits.pieceBytes
+        var room = bytes ?? limits.pieceBytes
         // Answers about ranges go first, because the peer needs them to start its own transfer.
         while room > 0, let (range, theirs) = transfer.ranges.popFirst() {
             let message = answer(to: theirs, of: range)

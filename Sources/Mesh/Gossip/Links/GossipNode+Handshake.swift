@@ -88,6 +88,10 @@ extension GossipNode {
     ) -> [GossipAction] {
         var actions: [GossipAction] = []
         links.recognise(link, as: .naive)
+        if let known = links[link], namesOnlyThisNode(handshake, on: known) {
+            links[link]?.isTunnelOfNaivePeer = true
+            return known.isTunnelOfNaivePeer ? [] : [.openTunnel(link)]
+        }
         // A naive node lists its own address last. Remember the address, so that the node does not get its own
         // transactions back.
         if let known = links[link], known.direction == .accepted, !known.isNative,
@@ -97,6 +101,17 @@ extension GossipNode {
             actions += foundNaive(at: own)
         }
         return actions + learn(handshake.limited(to: privilege), from: .naive, on: link, now: now) + dueDials(now: now)
+    }
+
+    /// Returns whether a naive peer has opened the link and has no address, like a web page or a program behind a NAT.
+    /// Its HANDSHAKE is then empty, or has only the address that it has dialled.
+    private func namesOnlyThisNode(_ handshake: Handshake, on link: LinkTable.Link) -> Bool {
+        guard link.direction == .accepted, !link.isNative else { return false }
+        let dialled = link.dialledHost.flatMap { try? NodeAddress("ws://\($0)") }
+        return handshake.addresses.allSatisfy { text in
+            guard let address = try? NodeAddress(text) else { return false }
+            return address.key == dialled?.key || address.key == settings.address?.key || addresses.isOwn(address)
+        }
     }
 
     /// Records that a naive node listens at this address. If the node was thought to be native, it has not received any
@@ -121,13 +136,26 @@ extension GossipNode {
         now: Instant
     ) -> [GossipAction] {
         guard let known = links[link] else { return [] }
-        if known.isNative { return metAgain(handshake, node, on: known, now: now) }
+        if known.isNative {
+            let wasNeighbour = isNeighbour(node.identity)
+            let actions = metAgain(handshake, node, on: known, now: now)
+            if !wasNeighbour { notePool(of: node, now: now) }
+            return actions
+        }
         if node.identity == settings.identity { return foundItself(on: known) }
         let isNewPeer = links.link(to: node.identity) == nil
         links.recognise(link, as: .native(node.identity))
-        let actions = noteAddress(of: node, at: link, now: now)
+        var actions = noteAddress(of: node, at: link, now: now)
         carryOverAddresses(to: node.identity, now: now)
-        return actions + met(handshake, node, on: link, isNew: isNewPeer, now: now)
+        actions += met(handshake, node, on: link, isNew: isNewPeer, now: now)
+        notePool(of: node, now: now)
+        return actions
+    }
+
+    /// Records how far a new neighbour is ahead of this node.
+    private mutating func notePool(of node: Handshake.NativeNode, now: Instant) {
+        guard isNeighbour(node.identity) else { return }
+        catchUp.met(node.identity, holding: node.pool.count, poolCount: pool.count, now: now)
     }
 
     /// Handles a link from this node to itself, dialled under another spelling of its address. Only the dialling end

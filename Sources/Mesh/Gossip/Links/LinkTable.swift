@@ -42,6 +42,10 @@ package struct LinkTable: Sendable {
         package var addresses: [NodeAddress] = []
         /// Whether transactions were held back because the peer reads too slowly. The peer gets them by reconciliation.
         package var missedPayload = false
+        /// Whether the peer is naive and has no address, so that it gets transactions over this accepted link.
+        package var isTunnelOfNaivePeer = false
+        /// The host and port that the other end has dialled to open this link; nil if that is unknown.
+        var dialledHost: String?
         /// Position in the log of connected addresses up to which a native peer knows them, and when it was last told.
         var toldAddresses = 0
         var toldAt = Instant.origin
@@ -92,8 +96,13 @@ package struct LinkTable: Sendable {
     /// Returns the native peer after `identity` in the order of identities. The first peer follows the last.
     func nativePeer(after identity: NodeIdentity) -> NodeIdentity? { native.successor(of: identity) }
 
-    mutating func add(_ id: LinkID, _ direction: Direction, _ privilege: Privilege = .member(name: nil)) {
-        let link = Link(id: id, direction: direction, privilege: privilege)
+    mutating func add(
+        _ id: LinkID,
+        _ direction: Direction,
+        _ privilege: Privilege = .member(name: nil),
+        dialledHost: String? = nil
+    ) {
+        let link = Link(id: id, direction: direction, privilege: privilege, dialledHost: dialledHost)
         links[id] = link
         guard link.isDialled else { return }
         unnamedDialled.insert(id)
@@ -223,6 +232,9 @@ extension LinkTable.Link {
 
     /// Whether the other end is a node and not a client: this node dialled it, or it has sent a HANDSHAKE.
     package var isPeer: Bool { source.isFromPeer }
+
+    /// Whether the other end may send SUBSCRIBE. Peers that can be dialled get their transactions in other ways.
+    var maySubscribe: Bool { !isPeer || isTunnelOfNaivePeer }
 
     /// Whether the peer has identified itself as native.
     package var isNative: Bool {

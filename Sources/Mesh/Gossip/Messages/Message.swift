@@ -7,8 +7,13 @@ package enum Message {
     indirect case handshake(Handshake)
     /// The entry is the transaction's `data` on the tape. `isMissed` marks one that is sent in a reconciliation.
     case transaction(JSONEntry, isMissed: Bool)
+    /// A client asks for the node's transactions.
+    case subscribe(FeedStart)
     /// A summary of the sender's pool, as an invitation to compare.
     case digest(PoolSummary)
+    /// The sender gets its missing transactions from a faster peer now. On the wire this is a DIGEST with `"stop":true`,
+    /// because nodes of earlier releases close a link after a message of an unknown type.
+    case stop
     /// The sender's sixteen ranges below a prefix, in order.
     case summaries(IDPrefix, [PoolSummary])
     /// Everything that the sender has in a range.
@@ -107,6 +112,7 @@ package enum MessageType: String, CaseIterable, Sendable {
     case success = "SUCCESS"
     case error = "ERROR"
     case handshake = "HANDSHAKE"
+    case subscribe = "SUBSCRIBE"
     case digest = "DIGEST"
     case summaries = "SUMMARIES"
     case ids = "IDS"

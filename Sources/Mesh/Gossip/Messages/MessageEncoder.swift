@@ -19,8 +19,12 @@ package enum MessageEncoder {
 
     /// Appends `{"type":"ERROR","data":{"code":"…","info":"…"}}` to `output`.
     package static func appendError(_ rejection: Rejection, to output: inout [UInt8]) {
-        let error: JSONValue = ["code": .string(rejection.code), "info": .string(rejection.description)]
-        (["type": "ERROR", "data": error] as JSONValue).write(into: &output, .compact)
+        output += error(code: rejection.code, info: rejection.description)
+    }
+
+    /// Returns an ERROR message.
+    package static func error(code: String, info: String) -> [UInt8] {
+        encode(["type": "ERROR", "data": ["code": .string(code), "info": .string(info)]])
     }
 
     static func handshake(
@@ -94,6 +98,14 @@ package enum MessageEncoder {
 
     static func digest(_ pool: PoolSummary) -> [UInt8] {
         var bytes = Array(#"{"type":"DIGEST","data":"#.utf8)
+        append(pool, to: &bytes)
+        bytes.append(literal: "}")
+        return bytes
+    }
+
+    /// Encodes ``Message/stop``.
+    static func stop(_ pool: PoolSummary) -> [UInt8] {
+        var bytes = Array(#"{"type":"DIGEST","stop":true,"data":"#.utf8)
         append(pool, to: &bytes)
         bytes.append(literal: "}")
         return bytes

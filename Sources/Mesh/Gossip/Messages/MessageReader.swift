@@ -42,6 +42,8 @@ struct MessageReader {
         switch type {
         case .transaction, .success, .error: throw .unknownType(typeName)
         case .handshake: return .handshake(try body.handshake())
+        case .subscribe: return .subscribe(try body.feedStart())
+        case .digest where tape.member("stop", of: root) != nil: return .stop
         case .digest: return .digest(try body.summary(body.data, "data"))
         case .summaries: return .summaries(try body.prefix(), try body.ranges())
         case .ids: return .ids(try body.prefix(), try body.ids(body.member("ids"), "data.ids"))
@@ -127,6 +129,17 @@ struct MessageBody {
     private func strings(_ entry: JSONEntry?) -> [String] {
         guard let elements = entry.flatMap(tape.elements(of:)) else { return [] }
         return elements.compactMap(tape.string(of:))
+    }
+
+    // MARK: SUBSCRIBE
+
+    /// Reads `since`. Both it and `data` may be missing or null.
+    func feedStart() throws(MessageError) -> FeedStart {
+        guard let data, data.kind != .null else { return .first }
+        guard data.kind == .object else { throw bad("data", #"an object such as {"since":"now"}"#) }
+        guard let since = member("since"), since.kind != .null else { return .first }
+        guard let text = tape.string(of: since) else { throw bad("data.since", #"a cursor, or "now""#) }
+        return FeedStart(since: text)
     }
 
     // MARK: Names

@@ -94,6 +94,15 @@ extension GossipNode {
         requestEnded(address, reached: source != nil)
     }
 
+    /// Asks a node in another part of a split mesh to become a neighbour. Both nodes may have all the neighbours that
+    /// they want, so only the most urgent request can join the two parts.
+    mutating func insistOnNeighbourhood(with address: NodeAddress, now: Instant) {
+        noteCandidate(address)
+        scheduleRequest(address, for: .neighbour(.need), now: now)
+        // The address may have failed many times during the split, so its redial pause may be long.
+        if !addresses.isGivenUp(address) { addresses.redial(address, now: now) }
+    }
+
     /// Ends the request that a failed dial was made for, and looks for other neighbours.
     mutating func requestFailed(_ address: NodeAddress?, now: Instant) {
         if let address {

@@ -65,12 +65,20 @@ extension GossipNode {
             return []
         case (.handshake(let handshake), _):
             return received(handshake, on: link, now: now)
+        case (.subscribe(let start), _):
+            guard links[link]?.maySubscribe == true else {
+                return receivedUnreadable(.unknownType(MessageType.subscribe.rawValue), from: source)
+            }
+            return [.subscribe(link, start)]
         case (_, .unknown), (_, .naive):
             return refuse(source)
         // Comparing pools.
         case (.digest(let theirs), .native):
             antiEntropy.requestsHaveEnded(on: link)
             return compare(with: theirs, on: link, now: now)
+        case (.stop, .native):
+            transfers[link] = nil
+            return []
         case (.summaries(let prefix, let theirs), .native):
             return compare(prefix, with: theirs, on: link, now: now)
         case (.ids(let prefix, let theirs), .native):
@@ -149,8 +157,14 @@ extension GossipNode {
                 receivedNew(id, from: source, now: now)
                 batch.append(.new(id: id, text: arrival.text), source: source)
                 antiEntropy.received(id)
-                if case .reconciled(let link) = arrival.source { antiEntropy.found(on: link, now: now) }
+                if case .reconciled(let link) = arrival.source {
+                    antiEntropy.found(on: link, bytes: arrival.text.count, now: now)
+                    catchUp.fetched(poolCount: pool.count, now: now)
+                }
             case .success(let id):
+                if case .reconciled(let link) = arrival.source {
+                    antiEntropy.source.delivered(on: link, bytes: arrival.text.count)
+                }
                 batch.append(.duplicate(id: id, text: arrival.text), source: arrival.source)
                 actions += receivedDuplicate(id, from: arrival.source, now: now)
             }

@@ -143,7 +143,7 @@ package enum Rejection: Error, Equatable, Sendable, CustomStringConvertible {
         case .malformedMessage(let problem):
             "not a message: \(problem); expected {\"type\":\"TRANSACTION\",\"data\":{…}}"
         case .unknownType(let type):
-            "unknown message type \(type); expected HANDSHAKE or TRANSACTION"
+            "unknown message type \(type); expected HANDSHAKE, TRANSACTION or SUBSCRIBE"
         case .notAnObject:
             "the transaction's data is not a JSON object"
         case .tooLarge(let bytes, let limit):

@@ -113,7 +113,8 @@ package struct TrafficCounts: Equatable, Sendable {
         case .handshake: handshakes += 1
         case .digest: digests += 1
         case .summaries, .ids, .want, .have: reconciliationMessages += 1
-        case .success, .error, .tunnels, .graft, .prune, .walk, .shuffle, .leave, nil: otherMessages += 1
+        case .success, .error, .subscribe, .tunnels, .graft, .prune, .walk, .shuffle, .leave, nil:
+            otherMessages += 1
         }
     }
 

@@ -46,7 +46,8 @@ extension Simulator {
             case .close(let link, let reason):
                 if reason == .duplicate { traffic.duplicateLinks += 1 }
                 close(EndPoint(link))
-            case .peersChanged, .notice:
+            // The simulation has no readers, and all its naive nodes listen.
+            case .peersChanged, .notice, .subscribe, .openTunnel:
                 break
             }
         }

@@ -58,7 +58,7 @@ package struct Failure: Error, Equatable, Sendable {
         case .notFound: self = .oldDaemon
         case .badRequest: self.init(.usage, error.message)
         case .forbidden, .noSession, .methodNotAllowed, .conflict, .portInUse, .notStored, .rejected,
-            .unavailable, .internalError:
+            .unavailable, .internalError, .transactionNotFound, .unknownCursor:
             self.init(.failed, error.message)
         }
     }

@@ -5,7 +5,7 @@ import Testing
     @Test(arguments: Route.Operation.allCases)
     func theDaemonFindsTheOperationThatTheCallerNamed(_ operation: Route.Operation) throws {
         let route = try #require(Route.all.first { $0.operation == operation })
-        let name = route.pattern.contains("{name}") ? "node-2" : nil
+        let name = route.pattern.contains("{") ? "node-2" : nil
         let call = APICall(operation, on: name)
         #expect(Route.match(method: call.method, path: call.target) == .operation(operation, name: name))
     }

@@ -17,7 +17,8 @@ import Testing
             #expect(operation["operationId"]?.string == route.operation.rawValue)
             #expect(operation["summary"]?.string == route.summary)
             let names = operation["parameters"]?.array?.compactMap { $0["$ref"]?.string } ?? []
-            #expect(names == (route.pattern.contains("{name}") ? ["#/components/parameters/name"] : []))
+            let placeholders = ["name", "id"].filter { route.pattern.contains("{\($0)}") }
+            #expect(names == placeholders.map { "#/components/parameters/\($0)" })
         }
     }
 
@@ -63,6 +64,8 @@ import Testing
         status.wirePID = 2
         status.hasClient = true
         status.roles = [ClusterStatus.Role("peer")]
+        let otherPool = OtherPool(.keptFile, of: "node-3", transactions: 1, path: "/a", note: "")
+        status.otherPools = [otherPool]
         let progress = MeshProgress(ready: 1, nodes: 1, mesh: mesh)
         let event = ClusterEvent(
             cursor: 1,
@@ -91,7 +94,7 @@ import Testing
             ("ResetResult", ResetResult(isFormed: true, messageCursor: 1, eventCursor: 2).json),
             ("Event", event.json), ("MeshProgress", progress.json),
             ("NodeNames", names.json),
-            ("KeptPool", keptPool.json),
+            ("KeptPool", keptPool.json), ("OtherPool", otherPool.json),
             ("Comparison", comparison.json),
             ("ShellVariables", ShellVariables(environment: [:]).json), ("DownRequest", DownRequest(keep: true).json),
             ("NodeSurroundings", NodeSurroundings(directory: "/x", variables: [:]).json),

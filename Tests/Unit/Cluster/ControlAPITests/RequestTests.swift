@@ -41,8 +41,8 @@ import Testing
 @Suite struct RouteTests {
     @Test(arguments: Route.all)
     func everyRouteIsFoundByItsPattern(_ route: Route) {
-        let path = route.pattern.replacing("{name}", with: "node-1")
-        let name = route.pattern.contains("{name}") ? "node-1" : nil
+        let path = route.pattern.replacing("{name}", with: "node-1").replacing("{id}", with: "node-1")
+        let name = route.pattern.contains("{") ? "node-1" : nil
         #expect(Route.match(method: route.method, path: path) == .operation(route.operation, name: name))
     }
 

@@ -56,6 +56,21 @@ import Testing
         }
     }
 
+    @Test func aFileDoesNotGrowTooLargeToBeLoaded() throws {
+        let folder = try TemporaryFolder()
+        try folder.write("transactions.json", "[]\n")
+        var file = PoolFile(opened: try File.open(folder.path + "/transactions.json", .updating), end: 0)
+        file.capacityInBytes = 500
+        _ = try file.append(Self.node(submitting: 10).batch, .normal)
+        let stored = try folder.text("transactions.json")
+
+        #expect(throws: SystemCallError.self) { try file.append(Self.node(submitting: 1000).batch, .normal) }
+        #expect(throws: SystemCallError.self) { try file.recover() }
+        let isFull = file.isFull
+        #expect(isFull)
+        #expect(try folder.text("transactions.json") == stored)
+    }
+
     /// A device that takes bytes and refuses to bring them to a disk.
     @Test func appendThatCannotBeSynchronisedIsTakenBack() throws {
         var file = PoolFile(opened: try File.open("/dev/null", .updating), end: 0)

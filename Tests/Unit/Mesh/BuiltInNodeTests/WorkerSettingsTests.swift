@@ -150,7 +150,7 @@ import Testing
         let asked = ("Access-Control-Request-Method", "POST")
         let fields = CrossOrigin.preflightFields(for: request("OPTIONS", [origin, asked]))
         #expect(fields?["Access-Control-Allow-Methods"] == "GET, HEAD, POST")
-        #expect(fields?["Access-Control-Allow-Headers"] == "Authorization, Content-Type")
+        #expect(fields?["Access-Control-Allow-Headers"] == "Authorization, Content-Type, Last-Event-ID")
         #expect(CrossOrigin.preflightFields(for: request("OPTIONS", [origin])) == nil)
         #expect(CrossOrigin.preflightFields(for: request("OPTIONS", [asked])) == nil)
         #expect(CrossOrigin.preflightFields(for: request("POST", [origin, asked])) == nil)

@@ -73,7 +73,7 @@ struct ReconciliationTests {
                 let ids = positions.map { nodes[sender].pool[$0].id }
                 copies += ids.count
                 return ids.compactMap { texts[$0] }.map { #"{"type":"TRANSACTION","data":\#($0)}"# }
-            case .dial, .cancelDial, .close, .peersChanged, .notice:
+            case .dial, .cancelDial, .close, .peersChanged, .notice, .subscribe, .openTunnel:
                 return []
             }
         }
@@ -218,6 +218,10 @@ struct ReconciliationTests {
 
     @Test func aComparisonThatGoesOnKeepsItsPlaceAndAStalledOneLosesIt() throws {
         var node = try node(holding: 1, links: [link(1), link(2)])
+        // SourceChoiceTests has the races against a peer that is slow.
+        var limits = GossipLimits()
+        limits.speedMeasuringTime = .seconds(3_600)
+        node.antiEntropy = AntiEntropy(limits: limits)
         let more = MessageEncoder.digest(PoolSummary(count: 9, fingerprint: 1))
         let missed = Array(#"{"type":"TRANSACTION","missed":true,"data":{"b":1}}"#.utf8)
         let summaries = MessageEncoder.summaries(.all, Array(repeating: .empty, count: 16))

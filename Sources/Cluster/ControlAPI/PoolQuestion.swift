@@ -1,0 +1,72 @@
+import JSON
+
+/// A question that the daemon asks a built-in node about its pool, for a client of the control socket.
+///
+/// It travels over the node's link, because a private node has no port, and any port may demand a token.
+package enum PoolQuestion: Equatable, Sendable {
+    case lookUp(id: String)
+    /// Asks for one piece of the feed. The node keeps no state, so the daemon asks again for each further piece.
+    case readFeed(since: String, limit: Int, asEvents: Bool)
+
+    /// Returns nil for any other type of message.
+    init?(_ fields: FieldReader) throws(DocumentError) {
+        switch try fields.string("type") {
+        case "look_up":
+            self = .lookUp(id: try fields.string("id"))
+        case "read_feed":
+            self = .readFeed(
+                since: try fields.string("since"),
+                limit: try fields.integer("limit", in: 0...Int.max),
+                asEvents: try fields.bool("events")
+            )
+        default:
+            return nil
+        }
+    }
+
+    var json: JSONValue {
+        switch self {
+        case .lookUp(let id):
+            ["type": "look_up", "id": .string(id)]
+        case .readFeed(let since, let limit, let asEvents):
+            ["type": "read_feed", "since": .string(since), "limit": .integer(limit), "events": .bool(asEvents)]
+        }
+    }
+}
+
+/// The answer to a ``PoolQuestion``.
+///
+/// Unless it is a refusal, the next message on the link is a binary one with the bytes for the client. The daemon passes
+/// those on without reading them.
+package enum PoolAnswer: Equatable, Sendable {
+    case transaction
+    /// The cursors before and after the piece, its number of transactions, and how many more the pool has after it.
+    case piece(start: String, end: String, count: Int, remaining: Int)
+    case refused(APIError)
+
+    init(_ fields: FieldReader) throws(DocumentError) {
+        if fields.has("error") {
+            self = .refused(try APIError(fields))
+        } else if fields.has("start") {
+            self = .piece(
+                start: try fields.string("start"),
+                end: try fields.string("end"),
+                count: try fields.integer("count"),
+                remaining: try fields.integer("remaining")
+            )
+        } else {
+            self = .transaction
+        }
+    }
+
+    var json: JSONValue {
+        switch self {
+        case .transaction:
+            [:]
+        case .piece(let start, let end, let count, let remaining):
+            ["start": .string(start), "end": .string(end), "count": .integer(count), "remaining": .integer(remaining)]
+        case .refused(let error):
+            error.json
+        }
+    }
+}

@@ -1,0 +1,106 @@
+import Gossip
+import HTTP1
+import Hashing
+import Posix
+import Transport
+
+/// Answers the HTTP requests that read transactions: one of them, the feed, or the whole pool.
+extension Worker {
+    // MARK: One transaction
+
+    /// Returns the text of a stored transaction; nil if the pool has none with this id.
+    func transaction(withID text: String) throws(SystemCallError) -> [UInt8]? {
+        guard let id = TransactionID(hexadecimal: text), let location = node.pool.location(of: id), location.isStored
+        else { return nil }
+        return try readPool(at: location.offset, count: Int(location.count))
+    }
+
+    /// Returns why ``transaction(withID:)`` has found nothing.
+    func absence(ofTransaction text: String) -> String {
+        guard TransactionID(hexadecimal: text) != nil else {
+            return "\"\(text.prefix(80))\" is not the id of a transaction; an id has 64 hexadecimal digits"
+        }
+        let isBehind = node.catchUpGoal(now: loop.now) != nil
+        return "\(settings.name) has no transaction \(text)" + (isBehind ? ", but it is still catching up" : "")
+    }
+
+    func sendTransaction(withID id: String, on connection: Connection) {
+        do {
+            guard let text = try transaction(withID: id) else {
+                return connection.respondError(status: 404, code: "not_found", absence(ofTransaction: id))
+            }
+            connection.respond(.json, text + [UInt8(ascii: "\n")])
+        } catch {
+            poolCannotBeRead(error)
+            connection.respondError(status: 503, code: "unavailable", "cannot read transactions.json: \(error)")
+        }
+    }
+
+    // MARK: The feed
+
+    func beginFeed(_ head: HTTPRequestHead, on connection: Connection) {
+        let request: FeedRequest
+        do {
+            request = try FeedRequest(head)
+        } catch {
+            return connection.respondError(status: 400, code: "bad_request", error.description)
+        }
+        let start: Int
+        do {
+            start = try position(of: request.start)
+        } catch {
+            return connection.respondError(status: 409, code: UnknownCursor.code, error.description)
+        }
+        if let reason = refusalOfReader { return connection.respondError(status: 503, code: "unavailable", reason) }
+
+        let cursor = cursors.cursor(at: start, in: node.pool).description
+        connection.beginStream(feedFields(for: request, head, cursor: cursor), allowingPauses: true)
+        guard head.method != "HEAD" else { return connection.endStream() }
+        connection.stream(request.preamble(at: cursor))
+        let available = (request.follows ? Int.max : node.storedCount) - start
+        let positions = start..<start + min(request.limit, available)
+        let format: FeedFormat = request.wantsEvents ? .events : .lines
+        readers.add(FeedReader(connection, format: format, positions: positions, now: loop.now))
+    }
+
+    private func feedFields(for request: FeedRequest, _ head: HTTPRequestHead, cursor: String) -> HTTPFields {
+        var fields = HTTPFields([
+            ("Content-Type", request.contentType), ("Cache-Control", "no-store"), (FeedRequest.startField, cursor),
+            // Unless told otherwise, nginx holds a response back until a buffer is full.
+            ("X-Accel-Buffering", "no"),
+        ])
+        fields.add(ignored: head.queryNames(besides: FeedRequest.parameterNames))
+        if head.fields["Origin"] != nil { fields.add("Access-Control-Expose-Headers", FeedRequest.startField) }
+        return fields.readable(byOriginOf: head.fields)
+    }
+
+    // MARK: The whole pool
+
+    func sendPool(on connection: Connection) {
+        connection.beginStream(.json.readable(byOriginOf: connection.requestFields))
+        downloads[connection.id] = PoolDownload(end: poolFile.end)
+        continueDownload(on: connection)
+    }
+
+    func sendPoolHead(on connection: Connection) {
+        connection.beginStream(.json.readable(byOriginOf: connection.requestFields))
+        connection.endStream()
+    }
+
+    /// Sends the next pieces of the pool file until the connection's backlog is full.
+    func continueDownload(on connection: Connection) {
+        guard var download = downloads[connection.id] else { return }
+        do {
+            while connection.backlog < transport.limits.highMark, let piece = try download.next(from: poolFile) {
+                connection.stream(piece)
+            }
+        } catch {
+            poolCannotBeRead(error)
+            downloads[connection.id] = nil
+            connection.drop()
+            return
+        }
+        downloads[connection.id] = download.isDone ? nil : download
+        if download.isDone { connection.endStream() }
+    }
+}

@@ -6,6 +6,7 @@ import urllib.request
 
 import pytest
 
+from eventually import eventually
 from growing import fill, orders, type_advice
 
 pytestmark = pytest.mark.guards_data
@@ -86,3 +87,41 @@ def test_nodes_meet_whichever_known_peers_are_away(new_cluster, config, steps):
     cluster.do("send")
     cluster.wait_until_converged()
     assert {node["transactions"] for node in cluster.status()["nodes"] if node["state"] == "ready"} == {1}
+
+
+def test_a_node_leaves_a_slow_peer_for_a_fast_one(cluster):
+    cluster.do("up", 3)
+    cluster.do("stop", 3)
+    fill(cluster, {1: orders(COUNT), 2: orders(COUNT)})
+    # The slow link alone would need more than two minutes, and at first it is the only one.
+    cluster.do("link", 1, 3, "--rate", "10kB/s")
+    cluster.do("link", 2, 3, "--down")
+    cluster.do("start", 3)
+    eventually(lambda: cluster.node(3)["transactions"], "node-3 fetches from node-1")
+    cluster.do("heal", 2, 3)
+    cluster.wait_until_converged()
+    cluster.eventually_all_store(orders(COUNT))
+
+
+def test_a_new_transaction_does_not_wait_behind_a_catch_up(cluster):
+    cluster.do("up", 2)
+    cluster.do("link", 1, 2, "--rate", "20kB/s")
+    fill(cluster, {1: orders(COUNT)})
+    eventually(lambda: cluster.node(2)["transactions"], "node-2 is catching up")
+    cluster.do("send", '{"text":"fresh"}', "--node", 1)
+    eventually(lambda: {"text": "fresh"} in cluster.pool(2), "the new transaction arrives")
+    assert len(cluster.pool(2)) < COUNT / 2
+
+
+def test_the_halves_of_a_partial_mesh_meet_without_their_known_peers(new_cluster):
+    cluster = new_cluster("mesh: {topology: partial, degree: 4}")
+    for step in ["up 20", "stop 1 3", "partition 1-10 11-20", "restart 2 4-20", "send --node 2", "send --node 12"]:
+        cluster.do(*step.split())
+
+    def counts():
+        return {node["transactions"] for node in cluster.status()["nodes"] if node["state"] == "ready"}
+
+    eventually(lambda: counts() == {1}, "each half has its own transaction")
+    cluster.do("heal")
+    cluster.wait_until_converged()
+    assert counts() == {2}

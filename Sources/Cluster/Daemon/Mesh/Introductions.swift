@@ -3,18 +3,21 @@ import ControlAPI
 import EventLoop
 import Supervision
 
-/// Tells a built-in node whom to dial if its known peers have not led it to the others.
+/// Joins the parts of a split mesh, by telling built-in nodes whom to dial.
 ///
 /// known-peers.json is written once, and the nodes that it names may be stopped or gone by now. Only the daemon knows who
 /// runs. It waits until the mesh has stopped growing, so that the usual way in remains that of the protocol.
 final class Introductions {
     private static let delay: Duration = .milliseconds(100)
+    /// How long an introduction may take. After that the node gets another one, to another member.
+    private static let retryDelay: Duration = .seconds(2)
 
     private unowned let mesh: MeshWatch
     private let nodes: NodeRegistry
     private let loop: EventLoop
     private lazy var timer = DeadlineTimer(loop) { [unowned self] in introduceOutsiders() }
-    private var seen = (links: 0, ready: 0)
+    private var seen = (links: 0, ready: 0, faults: Faults())
+    private var round = 0
 
     init(_ mesh: MeshWatch, _ nodes: NodeRegistry, _ loop: EventLoop) {
         self.mesh = mesh
@@ -24,24 +27,36 @@ final class Introductions {
 
     /// Call this after each change of the mesh.
     func advance() {
-        let before = exchange(&seen, with: (mesh.current.formation.links, mesh.current.formation.readyCount))
+        let (formation, faults) = (mesh.current.formation, mesh.current.faults)
+        let before = exchange(&seen, with: (formation.links, formation.readyCount, faults))
         if seen != before { timer.set(after: Self.delay) }
     }
 
+    /// Introduces each node outside the largest part to a node in a larger part than its own. Behind a partition, that
+    /// need not be the largest one.
     private func introduceOutsiders() {
         let members = nodes.all.filter { $0.state == .ready && $0.settings.traits.discoversPeers }
         guard members.count > 1, !mesh.current.formation.isFormed else { return }
-        let names = mesh.current.formation.outsiders
-        let outsiders = members.filter { names.contains($0.name) }
-        // Behind a partition, a node can meet only other outsiders.
-        let hosts = members.filter { !names.contains($0.name) } + outsiders
-        for outsider in outsiders {
-            guard let host = hosts.first(where: { canDial($0, from: outsider) || canDial(outsider, from: $0) }) else {
-                continue
-            }
-            let (dialler, target) = canDial(host, from: outsider) ? (outsider, host) : (host, outsider)
-            dialler.driver.member?.send(.dial(address: target.settings.address))
+        let parts = mesh.current.formation.components(among: Set(members.map(\.name))).map {
+            $0.compactMap { nodes[$0] }
         }
+        round += 1
+        for (index, part) in parts.enumerated().dropFirst() {
+            for outsider in part {
+                guard let host = parts[..<index].lazy.compactMap({ self.host(for: outsider, in: $0) }).first else {
+                    continue
+                }
+                let (dialler, target) = canDial(host, from: outsider) ? (outsider, host) : (host, outsider)
+                dialler.driver.member?.send(.dial(address: target.settings.address))
+                timer.set(after: Self.retryDelay)
+            }
+        }
+    }
+
+    /// Returns another host for each outsider and in each round, so that neither depends on a single node.
+    private func host(for outsider: Node, in part: [Node]) -> Node? {
+        part.indices.lazy.map { part[($0 + outsider.number + self.round) % part.count] }
+            .first { canDial($0, from: outsider) || canDial(outsider, from: $0) }
     }
 
     private func canDial(_ target: Node, from dialler: Node) -> Bool {

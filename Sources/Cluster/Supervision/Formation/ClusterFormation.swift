@@ -214,12 +214,20 @@ extension ClusterFormation {
 
     /// Returns the ``outsiders`` if only these nodes count. The other nodes may still connect them.
     package func outsiders(among names: Set<String>?) -> Set<String> {
+        Set(components(among: names).dropFirst().joined())
+    }
+
+    /// Returns the ready nodes in groups that are not linked with each other, the largest first. Of groups with the same
+    /// size, that with the oldest node comes first.
+    ///
+    /// - Parameter names: the nodes that count; nil for all.
+    package func components(among names: Set<String>? = nil) -> [[String]] {
         var components: [Int: [Member]] = [:]
         _ = countComponents(withExcused: true) {
             if names?.contains($0.name) != false { components[$1, default: []].append($0) }
         }
         let ranked = components.values.sorted(on: { (-$0.count, $0.map(\.ordinal).min() ?? 0) }, by: <)
-        return Set(ranked.dropFirst().joined().map(\.name))
+        return ranked.map { $0.sorted(on: \.ordinal).map(\.name) }
     }
 
     /// Sets the nodes that need no link in a partial mesh.

@@ -13,8 +13,9 @@ extension Verb {
         operandCount: 0...2,
         options: [Add.isPrivate],
         details: """
-            The new nodes get the lowest free numbers. Returns when they have joined the mesh, and says so if they are still
-            fetching its transactions. ROLE is optional if only one role has several nodes.
+            The new nodes get the lowest free numbers. Returns when they have joined the mesh and have its transactions. If
+            fetching those takes more than a second, the command says so and returns. ROLE is optional if only one role has
+            several nodes.
             """,
         examples: [
             ("add", "one more node"), ("add 2 --private", "two nodes that accept no connections"),
@@ -46,6 +47,9 @@ extension Verb {
 enum Add {
     static let isPrivate = CommandOption("private", "add nodes that accept no connections and only dial others")
 
+    /// How long the command waits for the new nodes to fetch the mesh's transactions.
+    private static let timeToCatchUp: Duration = .seconds(1)
+
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let arguments = invocation.arguments
         let (role, count) = try operands(of: invocation)
@@ -70,8 +74,10 @@ enum Add {
         for note in news?.unapplied(paused: before.pausedNodes) ?? [] { invocation.console.note(note) }
         defer { ChangeNews.reportOldLists(client, invocation.console) }
         let progress = FormationProgress(wanted: wanted, before: before)
-        let cluster = try formation.wait(from: progress, added: added.names, until: invocation.deadlineForNodes())
-        try cluster.show(invocation)
+        let deadline = invocation.deadlineForNodes()
+        let cluster = try formation.wait(from: progress, added: added.names, until: deadline)
+        let endOfWait = min(deadline, MonotonicClock.now() + timeToCatchUp)
+        try formation.waitForPools(of: added.names, in: cluster, until: endOfWait).show(invocation)
     }
 
     /// Reads a role and a count, in either order.

@@ -18,6 +18,9 @@ extension Verb {
             fail at once if no wait can help: because a node has failed, or because your own program keeps its transactions
             elsewhere than in transactions.json. Programs that make no links count as formed once they are ready.
 
+            --converged also waits for a removed node to hand over its transactions. If a stopped or paused node was last seen
+            with more transactions than the others, the command succeeds and names that node.
+
             If hunt.yaml says how to read, --converged waits until the reads of all ready nodes show the same values, also
             for the keys that `bench broadcast` has written.
             """,
@@ -72,6 +75,9 @@ enum Wait {
             invocation.console.note(Shortfall(status).noLinks.message)
         }
         if condition.needsMesh, let note = status.noteOnIdleNodes { invocation.console.note(note) }
+        if condition.needsConverged {
+            for pool in status.otherPools { invocation.console.note(pool.note) }
+        }
         if condition.needsConverged, !status.hasPools {
             invocation.console.note("no values were compared; for that, say in hunt.yaml how to write and read")
         }

@@ -23,6 +23,9 @@ package struct Formation {
     private static let minStableUptime: Duration = .seconds(3)
     /// How long to wait for the next event once a node has failed. The others may need that node, and never get ready.
     private static let maxSilence: Duration = .seconds(3)
+    /// The longest pause between two looks at a node that is catching up, and how long all nodes may take to answer one.
+    private static let maxPauseForPools: Duration = .milliseconds(50)
+    private static let timeToReport: Duration = .milliseconds(500)
 
     /// Subscribes to events; create it before starting nodes, so that no event is missed.
     package init(_ client: ControlClient, _ console: Console) throws(Failure) {
@@ -91,6 +94,23 @@ package struct Formation {
             let purpose = "Start the nodes that it waits for with"
             let advice = jobs.isEmpty ? "\(purpose): supervisor \(verb)" : Advice.start(jobs).offered(purpose)
             throw Failure(.failed, node.stateText, advice: advice)
+        }
+        return cluster
+    }
+
+    /// Waits until these nodes of a formed mesh have caught up, or until the deadline, and returns the cluster's status then.
+    package func waitForPools(of names: [String], in formed: FormedCluster, until deadline: Instant) throws(Failure)
+        -> FormedCluster
+    {
+        var cluster = formed
+        var pause = Duration.zero
+        while cluster.status.nodes.contains(where: { $0.catchingUpTo != nil && names.contains($0.name) }) {
+            guard MonotonicClock.now() + pause < deadline else { break }
+            console.noteNews(in: try events.drain(until: MonotonicClock.now() + pause) ?? [])
+            // Nodes report a growing pool only now and then, unless they are asked.
+            let document = try client.statusDocument(syncingFor: Self.timeToReport)
+            cluster = try FormedCluster(document: document, duration: formed.duration)
+            pause = min(pause * 2 + .milliseconds(1), Self.maxPauseForPools)
         }
         return cluster
     }

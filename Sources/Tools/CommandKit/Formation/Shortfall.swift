@@ -45,7 +45,8 @@ package struct Shortfall {
         }
         lines += status.mesh.degree == nil && !status.mesh.isSparse ? missingLinks : separateParts
         if let hook = status.mesh.hook { lines.append("the hook `\(hook)` is still running") }
-        if includingPools, lines.isEmpty { lines += poolDifferences }
+        let handovers = status.otherPools.filter { $0.place == .handover }.map(\.note)
+        if includingPools, lines.isEmpty { lines += handovers.isEmpty ? poolDifferences : handovers }
         lines = status.faultLines + lines
         if lines.count > Self.maxLines { lines[Self.maxLines...] = ["and \(lines.count - Self.maxLines) more"] }
         return lines
@@ -56,7 +57,7 @@ package struct Shortfall {
     /// - Parameter event: what the mesh had to recover from, if anything.
     package func timeout(after event: String? = nil, includingPools: Bool = false) -> Failure {
         let goal = (includingPools ? "converged" : "formed") + (event.map { " after \($0)" } ?? "")
-        let details = (lines(includingPools: includingPools) + status.notes).map { "\n  " + $0 }.joined()
+        let details = (lines(includingPools: includingPools) + status.notes).distinct.map { "\n  " + $0 }.joined()
         return Failure(
             .timedOut,
             "timed out: the mesh has not \(goal); \(summary)\(details)",

@@ -28,6 +28,8 @@ extension Verb {
             Prints the id of each transaction once a node has stored it, or once your own program has received it as a
             TRANSACTION message. `-` reads transactions from standard input, one per line or as the array of a
             transactions.json; it names those that are refused, and sends the others. Without JSON it sends a valid sample.
+            If a built-in node exits before it has answered, the transactions go to another node, or to the same one after its
+            restart.
             For nodes that speak Maelstrom's protocol, JSON is the body of a request, and the command prints that of the reply.
 
             --trace shows how one transaction spreads: which node has it after how long, and from whom. Times begin with the

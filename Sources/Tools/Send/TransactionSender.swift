@@ -27,6 +27,8 @@ struct TransactionSender {
     private var storedCount = 0
     private var duplicateCount = 0
     private var failureCount = 0
+    /// How many of the failures may have been stored all the same, because their node exited before it answered.
+    private var uncertainCount = 0
 
     init(_ client: ControlClient, node: String?, _ invocation: Invocation) {
         self.client = client
@@ -116,7 +118,9 @@ struct TransactionSender {
         for (line, result) in zip(batch, try client.submit(batch: batch.map(\.text), to: node)) {
             switch result {
             case .success(let receipt): receipts.append(receipt)
-            case .failure(let error): refused(line.number, error.message)
+            case .failure(let error):
+                refused(line.number, error.message)
+                if error.mayBeStored { uncertainCount += 1 }
             }
         }
         try stored(receipts)
@@ -174,7 +178,19 @@ struct TransactionSender {
         // The status only chooses the wording. If the daemon does not answer, the user still has to see the count.
         let areRequests = (try? client.status())?.takesTransactions == false
         let all = ReadableText.count(failureCount + storedCount, areRequests ? "request" : "transaction")
-        let fate = areRequests ? "failed" : "\(failureCount == 1 ? "was" : "were") not stored"
-        throw Failure(storedCount == 0 ? .failed : .someOnly, "\(failureCount) of \(all) \(fate)")
+        let code: ExitCode = storedCount == 0 ? .failed : .someOnly
+        if areRequests { throw Failure(code, "\(failureCount) of \(all) failed") }
+        let refusedCount = failureCount - uncertainCount
+        var lines: [String] = []
+        if refusedCount > 0 {
+            lines.append("\(refusedCount) of \(all) \(refusedCount == 1 ? "was" : "were") not stored")
+        }
+        if uncertainCount > 0 {
+            lines.append(
+                "\(uncertainCount) of \(all) may or may not be stored, because a node exited before it answered"
+            )
+        }
+        let advice = "Send the same input again; the built-in node does not store a transaction twice"
+        throw Failure(code, lines.joined(separator: "\n"), advice: uncertainCount > 0 ? advice : nil)
     }
 }

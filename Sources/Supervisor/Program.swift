@@ -121,7 +121,7 @@ extension Verb {
     static let groups: [(title: String, verbs: [Verb])] = [
         ("Run a cluster", [.up, .add, .status, .down, .remove, .wait, .initialise, .config]),
         ("Watch it", [.ui, .top, .logs, .events, .messages, .record, .lesson]),
-        ("Work with nodes", [.send, .exec, .attach, .start, .stop, .restart, .restore]),
+        ("Work with nodes", [.send, .transactions, .exec, .attach, .start, .stop, .restart, .restore]),
         ("Break it", [.kill, .pause, .resume, .partition, .link, .rebind, .heal]),
         ("Test and measure", [.runCommand, .checkNode, .hunt, .maelstrom, .bench, .simulate]),
         ("Other verbs", [.export, .completions, .help, .version]),
@@ -139,7 +139,8 @@ extension Verb {
 
     /// Whether the verb changes nothing in the cluster.
     fileprivate var onlyLooks: Bool {
-        [Verb.status, .wait, .config, .ui, .top, .logs, .events, .messages, .record].contains { $0.name == name }
+        let verbs = [Verb.status, .wait, .config, .ui, .top, .logs, .events, .messages, .record, .transactions]
+        return verbs.contains { $0.name == name }
     }
 
     /// Whether the command falls back on built-in nodes in a directory without cluster.yaml.

@@ -1,0 +1,120 @@
+import Basics
+import CommandKit
+import ControlAPI
+import JSON
+import Posix
+
+// `transactions` prints what the built-in nodes have stored.
+//
+//     Transactions   reads the command line, and prints
+//     MeshReader     reads a node's feed through the daemon, and goes on with another node if that one goes away
+//     FeedEntry      takes one line of a feed apart
+
+extension Verb {
+    package static let transactions = Verb(
+        name: "transactions",
+        summary: "show the transactions that the mesh has stored",
+        operands: "[ID]",
+        operandCount: 0...1,
+        options: [Transactions.node, Transactions.lines, Transactions.follow],
+        details: """
+            Prints one transaction on each line, in the order in which one node has stored them. `send -` can read this
+            output. With an id that `send` has printed, the command prints only that transaction, and fails if no ready node
+            has it. With --json, each line of the list also has the transaction's id and its cursor.
+
+            -f goes on with new transactions until the cluster is taken down, or until --timeout. If the node goes away or
+            falls behind, the command continues with another one, and prints nothing twice. With --node, it waits for a stopped
+            node to return, and changes to another one only after `remove`. It fails if `down` comes before it has printed all.
+            """,
+        examples: [
+            ("transactions", "all of them"),
+            ("transactions -n 5 -f", "the last five, then each new one"),
+            ("transactions --node node-2", "those that node-2 has"),
+        ],
+        run: Transactions.run
+    )
+}
+
+enum Transactions {
+    static let node = CommandOption("node", value: "NODE", "the node to read from (the one with the most)")
+    static let lines = CommandOption("lines", letter: "n", value: "COUNT", "only the last transactions (all)")
+    static let follow = CommandOption("follow", letter: "f", "show new transactions as they are stored")
+
+    @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+        let arguments = invocation.arguments
+        let name = try arguments[node].map(invocation.node(named:))
+        let count = try arguments.numberOrAll(lines, of: invocation.verb) ?? .max
+        guard let id = arguments.operands.first else {
+            return try list(last: count, of: name, follows: arguments.has(follow), invocation)
+        }
+        if arguments.has(follow) || arguments.has(lines) {
+            throw .usage("an id names a single transaction, so it cannot go with -f or -n", of: invocation.verb)
+        }
+        try show(id, of: name, invocation)
+    }
+
+    private static func show(_ id: String, of node: String?, _ invocation: Invocation) throws(Failure) {
+        guard id.utf8.count == 64, id.allSatisfy(\.isHexDigit) else {
+            throw .usage(
+                "\"\(id)\" is not the id of a transaction; an id has 64 hexadecimal digits",
+                of: invocation.verb
+            )
+        }
+        let call = APICall(.transaction, on: id, ["node": node])
+        let text = try ControlClient(invocation).request(call, lacking: "not all nodes have answered").dropLast()
+        var output: [UInt8] = []
+        if invocation.wantsJSON { output += text } else { text.withUnsafeBytes { appendForSend($0, to: &output) } }
+        try print(output + [UInt8(ascii: "\n")], invocation.console)
+    }
+
+    private static func list(last count: Int, of node: String?, follows: Bool, _ invocation: Invocation) throws(Failure)
+    {
+        if follows { Readable.endWaitsWithReaderOfOutput() }
+        var reader = try MeshReader(from: node, invocation)
+        let printAll = { (entries: [FeedEntry]) throws(Failure) in try print(entries, invocation) }
+        if count < .max {
+            var last: [FeedEntry] = []
+            try reader.readStored { entries in
+                last += entries
+                if last.count / 2 > count { last.removeFirst(last.count - count) }
+            }
+            try printAll(last.suffix(count))
+        } else if !follows {
+            try reader.readStored(printAll)
+        }
+        if follows { try reader.follow(printAll) } else { reader.noteOtherPools() }
+    }
+
+    // MARK: Printing
+
+    private static func print(_ entries: [FeedEntry], _ invocation: Invocation) throws(Failure) {
+        let wantsJSON = invocation.wantsJSON
+        var output: [UInt8] = []
+        for entry in entries {
+            if wantsJSON { output += entry.line } else { entry.data.withUnsafeBytes { appendForSend($0, to: &output) } }
+            output.append(UInt8(ascii: "\n"))
+        }
+        if !output.isEmpty { try print(output, invocation.console) }
+    }
+
+    private static func print(_ lines: [UInt8], _ console: Console) throws(Failure) {
+        guard console.isScreen else { return try console.write(lines) }
+        try console.write(ReadableText.harmless(String(decoding: lines, as: UTF8.self)).utf8)
+    }
+
+    /// Appends a transaction so that `send -` stores the same one. `send` takes a line that looks like a TRANSACTION
+    /// message for such a message, and stores only its `data`. So a transaction of that form gets a message around it.
+    private static func appendForSend(_ text: UnsafeRawBufferPointer, to output: inout [UInt8]) {
+        guard looksLikeMessage(text) else { return output.append(contentsOf: text) }
+        output.append(literal: #"{"type":"TRANSACTION","data":"#)
+        output.append(contentsOf: text)
+        output.append(literal: "}")
+    }
+
+    private static func looksLikeMessage(_ text: UnsafeRawBufferPointer) -> Bool {
+        // Parsing every transaction would be slow. A quick look finds the type, unless escapes hide it.
+        let mayBeMessage = JSONPeek.string("type", in: text) != nil || text.contains(UInt8(ascii: "\\"))
+        guard mayBeMessage, let value = try? JSONValue(parsing: Array(text)) else { return false }
+        return value["type"] == "TRANSACTION" && value["data"] != nil
+    }
+}

@@ -122,7 +122,7 @@ struct ExportedNode: Equatable, Sendable {
 
     /// The command that succeeds in the container once the node is ready; nil if the image may have none.
     var containerCheck: [String]? {
-        isBuiltIn ? ["/node-worker", "--check", "/data"] : readiness ?? (hasShell ? portCheck : nil)
+        isBuiltIn ? ["/node-worker", "--ready", "/data"] : readiness ?? (hasShell ? portCheck : nil)
     }
 }
 

@@ -117,9 +117,8 @@ struct PodTemplate {
     private var probes: [String] {
         let settings = node.settings
         guard let ready = readinessCheck else { return [] }
-        // A full disk makes a built-in node unready, and a restart does not help.
-        let alive = node.isBuiltIn && node.isPublic ? "tcpSocket: {port: mesh}" : ready
-        let hangLimit = settings.hangLimit ?? (alive == ready ? nil : .seconds(30))
+        let alive = node.isBuiltIn ? livenessCheckOfBuiltInNode : ready
+        let hangLimit = settings.hangLimit ?? (node.isBuiltIn && node.isPublic ? .seconds(30) : nil)
         var probes = [probe("readiness", ready, limit: nil)]
         if hangLimit != nil || settings.startupLimit != nil {
             probes.append(probe("startup", alive, limit: settings.startupLimit ?? .day))
@@ -127,9 +126,14 @@ struct PodTemplate {
         return probes + (hangLimit.map { [probe("liveness", alive, limit: $0)] } ?? [])
     }
 
+    /// A built-in node is unready while it catches up or its disk is full, and a restart does not help with either.
+    private var livenessCheckOfBuiltInNode: String {
+        node.isPublic ? "tcpSocket: {port: mesh}" : "exec: {command: \(texts(["/node-worker", "--check", "/data"]))}"
+    }
+
     private var readinessCheck: String? {
         if node.readiness == nil, node.lifecycle.health == nil { return nil }
-        if node.isBuiltIn, node.isPublic { return "httpGet: {path: /healthz, port: mesh}" }
+        if node.isBuiltIn, node.isPublic { return "httpGet: {path: /readyz, port: mesh}" }
         if let check = node.containerCheck { return "exec: {command: \(texts(fillingInName(check)))}" }
         return node.settings.isReadyByPort ? "tcpSocket: {port: mesh}" : nil
     }

@@ -245,7 +245,7 @@ struct SystemdUnits {
 
     /// Returns a command that ends when the node is ready or has exited. Until then, systemd counts it as starting.
     private func waiting(for node: ExportedNode) -> [String]? {
-        let check = node.isBuiltIn ? ["node-worker", "--check", folder(of: node)] : node.readiness ?? node.portCheck
+        let check = node.isBuiltIn ? ["node-worker", "--ready", folder(of: node)] : node.readiness ?? node.portCheck
         return check.map {
             ["sh", "-c", #"until "$@" || ! kill -0 $MAINPID; do sleep 0.5; done </dev/null >/dev/null 2>&1"#, "sh"] + $0
         }

@@ -1,0 +1,2 @@
+mesh:
+  allowed_origins: ["http://localhost:8000"]

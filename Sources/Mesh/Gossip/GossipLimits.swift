@@ -66,21 +66,6 @@ package struct GossipLimits: Sendable {
     package var sessionTimeout: Duration = .milliseconds(250)
     package var sessionTimePerTransaction: Duration = .microseconds(10)
     package var maxSessionTimeout: Duration = .seconds(3)
-    /// How long a node measures the speed of the peer that it fetches from, before it judges that speed.
-    package var speedMeasuringTime: Duration = .seconds(1)
-    /// A peer counts as slow if the rest of a catch-up would take longer than this, unless it delivers
-    /// ``fastBytesPerSecond``.
-    package var tolerableCatchUpTime: Duration = .seconds(5)
-    package var fastBytesPerSecond = 4 << 20
-    /// How many other peers race against a slow one at a time, and for how long.
-    package var challengersPerRace = 3
-    package var raceTime: Duration = .seconds(2)
-    /// How long a peer that has lost a race waits for the next one.
-    package var pauseAfterRace: Duration = .seconds(20)
-    /// A node that has fetched nothing for this long is no longer in the middle of a transfer.
-    package var endOfFetching: Duration = .seconds(1)
-    /// The longest time that a new node waits for its first peer before it calls itself ready.
-    package var firstPeerTimeout: Duration = .seconds(5)
     /// How long to wait for the answer to WANT before asking another peer.
     package var wantTimeout: Duration = .seconds(1)
     /// Time to gather transactions of naive peers before announcing them to native ones.

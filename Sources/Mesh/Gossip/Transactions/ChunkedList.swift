@@ -1,3 +1,5 @@
+import Hashing
+
 /// A long list that grows without moving its elements. An array would copy them all each time it is full, and touch
 /// twice the memory.
 struct ChunkedList<Element: Sendable>: Sendable {
@@ -10,6 +12,13 @@ struct ChunkedList<Element: Sendable>: Sendable {
     subscript(index: Int) -> Element {
         get { chunks[index / Self.chunkCount][index % Self.chunkCount] }
         _modify { yield &chunks[index / Self.chunkCount][index % Self.chunkCount] }
+    }
+
+    /// Tells the processor to fetch an element into its cache.
+    func prepare(_ index: Int) {
+        chunks[index / Self.chunkCount].withUnsafeBufferPointer { chunk in
+            if let start = chunk.baseAddress { prefetch(start + index % Self.chunkCount) }
+        }
     }
 
     mutating func append(_ element: Element) {

@@ -44,8 +44,8 @@ struct RangeTree: Sendable {
     ///
     /// On one path, each step has to wait for memory before the next can begin. This method takes one step on every
     /// path before it takes the next, so that the waits overlap.
-    func prepare(for ids: some Sequence<TransactionID>) {
-        guard nodes.count > Self.maxCachedNodes else { return }
+    func prepare(for ids: some Collection<TransactionID>) {
+        guard nodes.count > Self.maxCachedNodes, ids.count > 1 else { return }
         var paths = ids.map { (id: $0, node: 0) }
         nodes.withUnsafeBufferPointer { nodes in
             guard let root = nodes.baseAddress else { return }
@@ -100,8 +100,10 @@ struct RangeTree: Sendable {
     private mutating func divide(_ leaf: Int, at depth: Int, among entries: Entries) {
         let firstChild = nodes.count
         nodes.append(contentsOf: repeatElement(Node(), count: 16))
+        let positions = positions(below: leaf)
+        for position in positions { entries.prepare(position) }
         // The oldest entry moves first, because `removeNewest` expects the newest one at the head of its list.
-        for position in positions(below: leaf).reversed() {
+        for position in positions.reversed() {
             let id = entries[position].id
             let child = firstChild + id.digit(depth)
             nodes[child].summary.add(id)

@@ -67,7 +67,7 @@ package struct GossipNode: Sendable {
     var reader: MessageReader
     var validator: TransactionValidator
     var antiEntropy: AntiEntropy
-    var catchUp: CatchUp
+    var catchUp = CatchUp()
     /// What the node still has to send to peers that lack transactions.
     package internal(set) var transfers: [LinkID: PoolTransfer] = [:]
     /// Decides which node forwards transactions between nodes that are not linked.
@@ -92,7 +92,6 @@ package struct GossipNode: Sendable {
         reader = MessageReader(limits: settings.limits)
         validator = TransactionValidator(limits: settings.limits)
         antiEntropy = AntiEntropy(limits: settings.limits)
-        catchUp = CatchUp(limits: settings.limits)
         relays = Relays(own: settings.identity, limits: settings.limits)
         neighbourhood = Neighbourhood(settings)
         tree = BroadcastTree(limits: settings.limits)

@@ -24,7 +24,7 @@ struct AntiEntropy: Sendable {
     /// arrive.
     private var wanted: [TransactionID: (link: LinkID, askedAt: Instant)] = [:]
     /// The peer from which the node fetches what it lacks.
-    var source: SourceChoice
+    var source = SourceChoice()
     /// Links whose comparison was postponed or cut short, and has to start again.
     private var unfinished: Set<LinkID> = []
     /// Whether a comparison has brought new transactions since the last scheduled one.
@@ -35,7 +35,6 @@ struct AntiEntropy: Sendable {
 
     init(limits: GossipLimits) {
         self.limits = limits
-        source = SourceChoice(limits: limits)
     }
 
     var nextDeadline: Instant {
@@ -124,7 +123,11 @@ struct AntiEntropy: Sendable {
     ///
     /// - Parameter lacking: how many more transactions the peer has than this node.
     mutating func admitComparison(on link: LinkID, lacking: Int, now: Instant) -> Bool {
-        !isPoolUnwritable && source.admit(link, lacking: lacking, now: now)
+        if isPoolUnwritable { return false }
+        // The timeout grows with the number of missing transactions. The current peer may be silent only because of
+        // high latency, and asking a second peer would then download all of them twice.
+        let timeout = min(limits.sessionTimeout + limits.sessionTimePerTransaction * lacking, limits.maxSessionTimeout)
+        return source.admit(link, lacking: lacking, timeout: timeout, now: now)
     }
 
     /// Schedules a new comparison over a link whose last one was postponed or cut short.

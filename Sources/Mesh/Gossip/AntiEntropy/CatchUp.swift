@@ -13,7 +13,11 @@ struct CatchUp: Sendable {
         let fetchedCount: Int
     }
 
-    private let limits: GossipLimits
+    /// The longest time that a new node waits for its first peer before it calls itself ready.
+    static let firstPeerTimeout: Duration = .seconds(5)
+    /// A node that has fetched nothing for this long is no longer in the middle of a transfer.
+    private static let maxPauseInTransfer: Duration = .seconds(1)
+
     /// The neighbours that were ahead. Goals that have been reached are removed only now and then.
     private var goals: [NodeIdentity: Goal] = [:]
     /// How many transactions comparisons have brought, and when the latest arrived.
@@ -24,14 +28,10 @@ struct CatchUp: Sendable {
     /// When the node stops waiting for its first neighbour; nil once it has had one.
     private var firstPeerDeadline: Instant? = .distantFuture
 
-    init(limits: GossipLimits) {
-        self.limits = limits
-    }
-
     // MARK: Events
 
     mutating func started(now: Instant) {
-        if firstPeerDeadline != nil { firstPeerDeadline = now + limits.firstPeerTimeout }
+        if firstPeerDeadline != nil { firstPeerDeadline = now + Self.firstPeerTimeout }
     }
 
     /// Records a new neighbour with the size of its pool.
@@ -79,6 +79,6 @@ struct CatchUp: Sendable {
     /// must be as long as the transfer so far, because a slow link delivers its pieces far apart.
     private func isFetching(now: Instant) -> Bool {
         guard let lastFetch else { return false }
-        return now - lastFetch <= min(lastFetch - start, limits.endOfFetching)
+        return now - lastFetch <= min(lastFetch - start, Self.maxPauseInTransfer)
     }
 }

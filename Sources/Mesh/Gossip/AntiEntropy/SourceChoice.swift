@@ -28,7 +28,17 @@ struct SourceChoice: Sendable {
         var entrants: [(link: LinkID, bytes: Int)]
     }
 
-    private let limits: GossipLimits
+    /// How long the node measures the speed of its source before it judges that speed.
+    private static let speedMeasuringTime: Duration = .seconds(1)
+    /// A source is slow if the rest of the catch-up would take longer than this, unless it delivers ``fastBytesPerSecond``.
+    private static let tolerableCatchUpTime: Duration = .seconds(5)
+    private static let fastBytesPerSecond = 4 << 20
+    /// How many other peers race against a slow source at a time, and for how long.
+    private static let challengersPerRace = 3
+    private static let raceTime: Duration = .seconds(2)
+    /// How long a peer that has lost a race waits for the next one.
+    private static let pauseAfterRace: Duration = .seconds(20)
+
     private var source: Source?
     private var race: Race?
     /// The links that have lost a race, and when each may enter another one.
@@ -36,20 +46,15 @@ struct SourceChoice: Sendable {
     /// The links whose peers were told to stop, and have not begun another comparison since.
     private var stopped: Set<LinkID> = []
 
-    init(limits: GossipLimits) {
-        self.limits = limits
-    }
-
     /// When to call ``endRaceIfDue(now:)``.
     var nextDeadline: Instant { race?.end ?? .distantFuture }
 
     /// Returns whether the node may start a comparison over this link, as the source or in a race.
     ///
-    /// - Parameter lacking: how many more transactions the peer has than this node.
-    mutating func admit(_ link: LinkID, lacking: Int, now: Instant) -> Bool {
-        // The timeout grows with the number of missing transactions. The source may be silent only because of high
-        // latency, and asking a second peer would then download all of them twice.
-        let timeout = min(limits.sessionTimeout + limits.sessionTimePerTransaction * lacking, limits.maxSessionTimeout)
+    /// - Parameters:
+    ///   - lacking: how many more transactions the peer has than this node.
+    ///   - timeout: how long the source may be silent before another peer replaces it.
+    mutating func admit(_ link: LinkID, lacking: Int, timeout: Duration, now: Instant) -> Bool {
         if let current = source, current.link != link, now - current.lastProgress < timeout {
             guard enterRace(link, lacking: lacking, now: now) else { return false }
         } else if source?.link == link {
@@ -95,13 +100,13 @@ struct SourceChoice: Sendable {
         if let next = losers[link], now < next { return false }
         if race == nil {
             guard let source, isSourceSlow(lacking: lacking, now: now) else { return false }
-            race = Race(end: now + limits.raceTime, entrants: [(source.link, 0)])
+            race = Race(end: now + Self.raceTime, entrants: [(source.link, 0)])
         }
-        guard let current = race, current.entrants.count <= limits.challengersPerRace,
+        guard let current = race, current.entrants.count <= Self.challengersPerRace,
             !current.entrants.contains(where: { $0.link == link })
         else { return false }
         // A peer that entered late would lose, however fast it is.
-        guard current.end - now > limits.raceTime / 2 else { return false }
+        guard current.end - now > Self.raceTime / 2 else { return false }
         race?.entrants.append((link, 0))
         return true
     }
@@ -109,14 +114,14 @@ struct SourceChoice: Sendable {
     /// Returns whether a race is worth its duplicates, and begins the next measurement.
     private mutating func isSourceSlow(lacking: Int, now: Instant) -> Bool {
         guard let measured = source, let start = measured.measuredSince else { return false }
-        guard now - start >= limits.speedMeasuringTime else { return false }
+        guard now - start >= Self.speedMeasuringTime else { return false }
         source?.measuredSince = now
         source?.transactions = 0
         source?.bytes = 0
         let seconds = (now - start).seconds
         // At this speed the limit is probably the node's own processor, which a race would only load further.
-        if Double(measured.bytes) / seconds >= Double(limits.fastBytesPerSecond) { return false }
-        let transactionsInTime = Double(measured.transactions) / seconds * limits.tolerableCatchUpTime.seconds
+        if Double(measured.bytes) / seconds >= Double(Self.fastBytesPerSecond) { return false }
+        let transactionsInTime = Double(measured.transactions) / seconds * Self.tolerableCatchUpTime.seconds
         return Double(lacking) > transactionsInTime
     }
 
@@ -130,7 +135,7 @@ struct SourceChoice: Sendable {
         guard winner.bytes > 0 else { return [] }
         let others = ended.entrants.map(\.link).filter { $0 != winner.link }
         for link in others {
-            losers[link] = now + limits.pauseAfterRace
+            losers[link] = now + Self.pauseAfterRace
             stopped.insert(link)
         }
         if source != nil { source = Source(winner.link, now: now) }

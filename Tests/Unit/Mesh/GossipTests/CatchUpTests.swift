@@ -6,7 +6,7 @@ import Testing
 @Suite("Knowing that a node is catching up")
 struct CatchUpTests {
     private func behind(by count: Int) -> CatchUp {
-        var catchUp = CatchUp(limits: GossipLimits())
+        var catchUp = CatchUp()
         catchUp.met(identity(2), holding: count, poolCount: 0, now: origin)
         return catchUp
     }
@@ -42,7 +42,7 @@ struct CatchUpTests {
     @Test func aNewNodeWaitsForItsFirstPeerButNotForEver() throws {
         let node = try startedNode(1, knownPeers: [2])
         #expect(node.awaitsFirstPeer(now: origin))
-        #expect(!node.awaitsFirstPeer(now: origin + GossipLimits().firstPeerTimeout))
+        #expect(!node.awaitsFirstPeer(now: origin + CatchUp.firstPeerTimeout))
         #expect(try !startedNode(1).awaitsFirstPeer(now: origin))
     }
 }

@@ -218,9 +218,9 @@ struct ReconciliationTests {
 
     @Test func aComparisonThatGoesOnKeepsItsPlaceAndAStalledOneLosesIt() throws {
         var node = try node(holding: 1, links: [link(1), link(2)])
-        // SourceChoiceTests has the races against a peer that is slow.
+        // With this timeout, all steps are over before the node judges the speed of the peer.
         var limits = GossipLimits()
-        limits.speedMeasuringTime = .seconds(3_600)
+        limits.sessionTimeout = .milliseconds(100)
         node.antiEntropy = AntiEntropy(limits: limits)
         let more = MessageEncoder.digest(PoolSummary(count: 9, fingerprint: 1))
         let missed = Array(#"{"type":"TRANSACTION","missed":true,"data":{"b":1}}"#.utf8)
@@ -228,14 +228,14 @@ struct ReconciliationTests {
         var now = origin
         #expect(node.received(more, on: link(1), now: now).count == 1)
         for progress in [summaries, MessageEncoder.ids(.all, []), missed] {
-            now = now + GossipLimits().sessionTimeout * 0.9
+            now = now + limits.sessionTimeout * 0.9
             _ = node.received(progress, on: link(1), now: now)
             node.store(now: now)
-            now = now + GossipLimits().sessionTimeout * 0.9
+            now = now + limits.sessionTimeout * 0.9
             #expect(node.received(more, on: link(2), now: now).isEmpty)
             _ = node.received(progress, on: link(1), now: now)
         }
-        now = now + GossipLimits().sessionTimeout * 1.1
+        now = now + limits.sessionTimeout * 1.1
         #expect(node.received(more, on: link(2), now: now).count == 1)
     }
 

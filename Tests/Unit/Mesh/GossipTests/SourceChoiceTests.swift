@@ -5,11 +5,11 @@ import Testing
 
 @Suite("The choice of the peer to fetch from")
 final class SourceChoiceTests {
-    private var choice = SourceChoice(limits: GossipLimits())
+    private var choice = SourceChoice()
     private var now = origin
 
     private func admits(_ number: UInt64, lacking: Int = 100_000) -> Bool {
-        choice.admit(link(number), lacking: lacking, now: now)
+        choice.admit(link(number), lacking: lacking, timeout: .seconds(3), now: now)
     }
 
     /// Lets time pass, in which each link delivers so many transactions of 200 bytes.

@@ -103,13 +103,9 @@ extension Digest256: CustomStringConvertible {
         }
     }
 
-    private func writeHexadecimal(to text: UnsafeMutableRawBufferPointer) {
-        for index in 0..<4 {
-            let word = word(index)
-            let (leading, trailing) = (Hexadecimal.digits(word >> 32), Hexadecimal.digits(word & 0xFFFF_FFFF))
-            text.storeBytes(of: leading.bigEndian, toByteOffset: 16 * index, as: UInt64.self)
-            text.storeBytes(of: trailing.bigEndian, toByteOffset: 16 * index + 8, as: UInt64.self)
-        }
+    /// Writes the 64 lower-case hexadecimal digits.
+    package func writeHexadecimal(to text: UnsafeMutableRawBufferPointer, at offset: Int = 0) {
+        for index in 0..<4 { Hexadecimal.write(word: word(index), to: text, at: offset + 16 * index) }
     }
 
     /// Returns nil unless the text has exactly 64 hexadecimal digits, in either case.

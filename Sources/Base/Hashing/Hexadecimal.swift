@@ -36,10 +36,10 @@ package enum Hexadecimal {
         }
     }
 
-    /// Appends all sixteen digits of a word, including leading zeros.
-    package static func append(word: UInt64, to output: inout [UInt8]) {
-        let text = (digits(word >> 32).bigEndian, digits(word & 0xFFFF_FFFF).bigEndian)
-        withUnsafeBytes(of: text) { output.append(contentsOf: $0) }
+    /// Writes all sixteen digits of a word, including leading zeros.
+    package static func write(word: UInt64, to text: UnsafeMutableRawBufferPointer, at offset: Int) {
+        text.storeBytes(of: digits(word >> 32).bigEndian, toByteOffset: offset, as: UInt64.self)
+        text.storeBytes(of: digits(word & 0xFFFF_FFFF).bigEndian, toByteOffset: offset + 8, as: UInt64.self)
     }
 
     /// Decodes two digits into each byte, and returns false if the text has anything but digits.

@@ -45,7 +45,7 @@ struct FeedPiece {
         Self.replaceCarriageReturns(in: &texts)
         let output = OutputChunk(capacity: size)
         var cursor = start
-        var head: [UInt8] = []
+        var head = FeedHead(format)
         let tail = format.tail
         texts.withUnsafeBytes { texts in
             for position in positions {
@@ -53,12 +53,11 @@ struct FeedPiece {
                 let textStart = Int(entry.location.offset - offset)
                 let text = UnsafeRawBufferPointer(rebasing: texts[textStart..<textStart + Int(entry.location.count)])
                 cursor.advance(over: entry.id)
-                head.removeAll(keepingCapacity: true)
-                format.appendHead(of: entry.id, cursor: cursor, to: &head)
+                head.fillIn(entry.id, cursor)
                 if format.isWebSocket {
-                    output.appendTextFrame(head, text, MessageEncoder.transactionTail, mask: nil)
+                    output.appendTextFrame(head.bytes, text, MessageEncoder.transactionTail, mask: nil)
                 } else {
-                    output.append(head)
+                    output.append(head.bytes)
                     output.append(text)
                     output.append(tail)
                 }

@@ -74,6 +74,8 @@ extension Worker {
         // Ending a response removes its reader, so go through a copy.
         let waiting = readers.all
         let firstInLine = readers.firstInLine
+        // Asking for this copies the whole node, which is too slow to do for each reader.
+        let storedCount = node.storedCount
         var firstPostponed: Int?
         var pieces: [FeedPiece] = []
         var hasMoreToSend = false
@@ -85,8 +87,9 @@ extension Worker {
                 if reader.connection.isDirty { hasMoreToSend = true }
                 continue
             }
-            if !sendNextPiece(to: reader, sharing: &pieces), firstPostponed == nil { firstPostponed = index }
-            if !reader.wantedPositions(storedCount: node.storedCount).isEmpty { hasMoreToSend = true }
+            let wanted = reader.wantedPositions(storedCount: storedCount)
+            if !sendPiece(of: wanted, to: reader, sharing: &pieces), firstPostponed == nil { firstPostponed = index }
+            if !reader.wantedPositions(storedCount: storedCount).isEmpty { hasMoreToSend = true }
         }
         if let firstPostponed { readers.firstInLine = firstPostponed }
         return hasMoreToSend
@@ -94,8 +97,7 @@ extension Worker {
 
     /// - Parameter pieces: the pieces that this turn has encoded so far.
     /// - Returns: false if the reader has to wait for the next turn.
-    private func sendNextPiece(to reader: FeedReader, sharing pieces: inout [FeedPiece]) -> Bool {
-        let wanted = reader.wantedPositions(storedCount: node.storedCount)
+    private func sendPiece(of wanted: Range<Int>, to reader: FeedReader, sharing pieces: inout [FeedPiece]) -> Bool {
         if wanted.isEmpty {
             if reader.format == .events, loop.now - reader.lastSentAt >= Self.commentInterval {
                 reader.sendComment(now: loop.now)

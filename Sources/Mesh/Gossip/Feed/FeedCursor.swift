@@ -17,6 +17,8 @@ package struct FeedCursor: Equatable, Sendable, CustomStringConvertible {
     /// An odd number whose bits look random: 2^64 divided by the golden ratio.
     private static let checksumFactor: UInt64 = 0x9E37_79B9_7F4A_7C15
     private static let digitsPerWord = 16
+    /// The length of every cursor's text: two words, with a hyphen between them.
+    static let textBytes = 2 * digitsPerWord + 1
 
     /// Creates the cursor before the first transaction of a node.
     package init(startOf node: String) {
@@ -43,16 +45,16 @@ package struct FeedCursor: Equatable, Sendable, CustomStringConvertible {
         checksum = (checksum &+ id.word0) &* Self.checksumFactor
     }
 
-    /// Appends the text of the cursor. It needs no escapes in JSON, in a URL or in a header field.
-    package func append(to output: inout [UInt8]) {
-        Hexadecimal.append(word: UInt64(nodeHash) << 32 | UInt64(position), to: &output)
-        output.append(UInt8(ascii: "-"))
-        Hexadecimal.append(word: checksum, to: &output)
+    /// Writes the text of the cursor. It needs no escapes in JSON, in a URL or in a header field.
+    func write(to text: UnsafeMutableRawBufferPointer, at offset: Int) {
+        Hexadecimal.write(word: UInt64(nodeHash) << 32 | UInt64(position), to: text, at: offset)
+        text[offset + Self.digitsPerWord] = UInt8(ascii: "-")
+        Hexadecimal.write(word: checksum, to: text, at: offset + Self.digitsPerWord + 1)
     }
 
     package var description: String {
-        var text: [UInt8] = []
-        append(to: &text)
+        var text = [UInt8](repeating: 0, count: Self.textBytes)
+        text.withUnsafeMutableBytes { write(to: $0, at: 0) }
         return String(decoding: text, as: UTF8.self)
     }
 }

@@ -1,7 +1,7 @@
 import Hashing
 import JSON
 
-/// How a reader gets its transactions. Each is sent as a head, the stored text, and a tail.
+/// How a reader gets its transactions. Each is sent as a ``FeedHead``, the stored text, and a tail.
 package enum FeedFormat: Sendable {
     /// `{"cursor":"…","id":"…","data":{…}}` on a line.
     case lines
@@ -11,29 +11,6 @@ package enum FeedFormat: Sendable {
     case messages
     /// A TRANSACTION message as naive peers get it.
     case plainMessages
-
-    /// Appends the bytes that stand before a transaction's text.
-    ///
-    /// - Parameter cursor: the cursor after the transaction.
-    package func appendHead(of id: TransactionID, cursor: FeedCursor, to output: inout [UInt8]) {
-        switch self {
-        case .lines:
-            output.append(literal: #"{"cursor":""#)
-        case .events:
-            output.append(literal: "id: ")
-            cursor.append(to: &output)
-            output.append(literal: "\ndata: {\"cursor\":\"")
-        case .messages:
-            output.append(literal: #"{"type":"TRANSACTION","cursor":""#)
-        case .plainMessages:
-            output.append(contentsOf: MessageEncoder.transactionHead)
-            return
-        }
-        cursor.append(to: &output)
-        output.append(literal: #"","id":""#)
-        id.appendHexadecimal(to: &output)
-        output.append(literal: #"","data":"#)
-    }
 
     /// The bytes that follow a transaction's text.
     package var tail: [UInt8] {
@@ -46,4 +23,49 @@ package enum FeedFormat: Sendable {
 
     /// Whether each transaction is a WebSocket message.
     package var isWebSocket: Bool { self == .messages || self == .plainMessages }
+}
+
+/// The bytes that stand before a transaction's text.
+///
+/// Only the cursor and the id differ between transactions, and their lengths are fixed. So one head serves many
+/// transactions, and only those digits are written again.
+package struct FeedHead {
+    package private(set) var bytes: [UInt8] = []
+    private var cursorOffsets: [Int] = []
+    private var idOffset: Int?
+
+    package init(_ format: FeedFormat) {
+        switch format {
+        case .lines:
+            bytes.append(literal: "{")
+        case .events:
+            bytes.append(literal: "id: ")
+            appendSpaceForCursor()
+            bytes.append(literal: "\ndata: {")
+        case .messages:
+            bytes.append(literal: #"{"type":"TRANSACTION","#)
+        case .plainMessages:
+            bytes = MessageEncoder.transactionHead
+            return
+        }
+        bytes.append(literal: #""cursor":""#)
+        appendSpaceForCursor()
+        bytes.append(literal: #"","id":""#)
+        idOffset = bytes.count
+        bytes += repeatElement(0, count: Digest256.hexadecimalCount)
+        bytes.append(literal: #"","data":"#)
+    }
+
+    private mutating func appendSpaceForCursor() {
+        cursorOffsets.append(bytes.count)
+        bytes += repeatElement(0, count: FeedCursor.textBytes)
+    }
+
+    /// - Parameter cursor: the cursor after the transaction.
+    package mutating func fillIn(_ id: TransactionID, _ cursor: FeedCursor) {
+        bytes.withUnsafeMutableBytes { [cursorOffsets, idOffset] text in
+            for offset in cursorOffsets { cursor.write(to: text, at: offset) }
+            if let idOffset { id.writeHexadecimal(to: text, at: idOffset) }
+        }
+    }
 }

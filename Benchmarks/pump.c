@@ -1,9 +1,10 @@
-// The load of the comparison with NATS. It knows no protocol, so both programs get the same client.
+// The load of the comparisons with NATS and Redis. It knows no protocol, so all programs get the same client.
 //
-//     pump SOCKET BYTES GOAL... < FILE
+//     pump ROUNDS SOCKET BYTES GOAL... < FILE
 //
-// Sends FILE to SOCKET, and ends when each GOAL has BYTES: a socket has received that many, or a file has that size.
-// SOCKET and each GOAL are inherited descriptors. Prints the seconds that have passed, and those of its own processor time.
+// Divides FILE into ROUNDS equal parts. Each round sends one part to SOCKET, and ends when each GOAL has BYTES more: a socket
+// has received that many, or a file has reached that size. SOCKET and each GOAL are inherited descriptors, and SOCKET may be a
+// GOAL too. For each round, prints the seconds that have passed, and those of its own processor time.
 
 #define _GNU_SOURCE
 #include <errno.h>
@@ -46,27 +47,36 @@ static long discard(struct pollfd socket) {
 }
 
 int main(int argc, char **argv) {
-    if (argc < 4) return 2;
-    int count = argc - 3, goals[count];
-    long wanted = atol(argv[2]), received[count];
+    if (argc < 5) return 2;
+    int rounds = atoi(argv[1]), count = argc - 4, goals[count], is_sender_a_goal = 0;
+    long bytes_per_round = atol(argv[3]), received[count];
     struct pollfd sockets[count + 1], *sender = &sockets[count];
+    sender->fd = atoi(argv[2]);
     for (int i = 0; i < count; i++) {
-        goals[i] = atoi(argv[3 + i]);
+        goals[i] = atoi(argv[4 + i]);
         received[i] = 0;
         sockets[i] = (struct pollfd){.fd = S_ISSOCK(status_of(goals[i]).st_mode) ? goals[i] : -1, .events = POLLIN};
+        if (goals[i] == sender->fd) is_sender_a_goal = 1;
     }
-    *sender = (struct pollfd){.fd = atoi(argv[1]), .events = POLLIN | POLLOUT};
     check(fcntl(sender->fd, F_SETFL, O_NONBLOCK) == 0, "fcntl");
-    off_t sent = 0, size = status_of(0).st_size;
-    double start = seconds(CLOCK_MONOTONIC);
-    for (int done = 0; done < count;) {
-        check(poll(sockets, count + 1, sent < size ? -1 : FILE_POLL_MS) >= 0, "poll");
-        discard(*sender);
-        for (int i = 0; i < count; i++) received[i] += discard(sockets[i]);
-        if (sender->revents & POLLOUT) check(sendfile(sender->fd, 0, &sent, BYTES_AT_ONCE) > 0 || errno == EAGAIN, "sendfile");
-        if (sent < size) continue;
-        sender->events = POLLIN;
-        while (done < count && (sockets[done].fd < 0 ? status_of(goals[done]).st_size : received[done]) >= wanted) done++;
+    off_t sent = 0, part = status_of(0).st_size / rounds;
+    for (int round = 1; round <= rounds; round++) {
+        off_t end = round * part;
+        long wanted = round * bytes_per_round;
+        sender->events = POLLIN | POLLOUT;
+        double start = seconds(CLOCK_MONOTONIC), used = seconds(CLOCK_PROCESS_CPUTIME_ID);
+        for (int done = 0; done < count;) {
+            check(poll(sockets, count + 1, sent < end ? -1 : FILE_POLL_MS) >= 0, "poll");
+            if (!is_sender_a_goal) discard(*sender);
+            for (int i = 0; i < count; i++) received[i] += discard(sockets[i]);
+            if (sender->revents & POLLOUT) {
+                size_t bytes = end - sent < BYTES_AT_ONCE ? end - sent : BYTES_AT_ONCE;
+                check(sendfile(sender->fd, 0, &sent, bytes) > 0 || errno == EAGAIN, "sendfile");
+            }
+            if (sent < end) continue;
+            sender->events = POLLIN;
+            while (done < count && (sockets[done].fd < 0 ? status_of(goals[done]).st_size : received[done]) >= wanted) done++;
+        }
+        printf("%.9f %.9f\n", seconds(CLOCK_MONOTONIC) - start, seconds(CLOCK_PROCESS_CPUTIME_ID) - used);
     }
-    printf("%f %f\n", seconds(CLOCK_MONOTONIC) - start, seconds(CLOCK_PROCESS_CPUTIME_ID));
 }

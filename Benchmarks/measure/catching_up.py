@@ -50,12 +50,12 @@ def _seconds(pools: list[list[str]], verb: str) -> float:
         return time.perf_counter() - start
 
 
-def _command(*words: str) -> bytes:
+def redis_command(*words: str) -> bytes:
     return (f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words)).encode()
 
 
 @contextmanager
-def _redis(port: int, *options: str) -> Iterator[Callable[[bytes], bytes]]:
+def redis_server(port: int, *options: str) -> Iterator[Callable[[bytes], bytes]]:
     """Runs a server, and yields a function that returns its one-line answer to a command."""
     with ExitStack() as stack:
         folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="redis-"))
@@ -75,13 +75,13 @@ def _redis(port: int, *options: str) -> Iterator[Callable[[bytes], bytes]]:
 
 def _redis_seconds(lines: list[str]) -> float:
     port = free_base_port(2) + 1
-    with _redis(port) as primary:
+    with redis_server(port) as primary:
         for first in range(0, len(lines), 1000):
-            primary(_command("SADD", "pool", *lines[first : first + 1000]))
+            primary(redis_command("SADD", "pool", *lines[first : first + 1000]))
         start = time.perf_counter()
-        with _redis(port + 1, "--replicaof", "127.0.0.1", str(port)) as replica:
+        with redis_server(port + 1, "--replicaof", "127.0.0.1", str(port)) as replica:
             complete = f":{len(lines)}".encode()
-            eventually(lambda: replica(_command("SCARD", "pool")) == complete, "the replica has all", TIMEOUT_SECONDS)
+            eventually(lambda: replica(redis_command("SCARD", "pool")) == complete, "the replica has all", TIMEOUT_SECONDS)
             return time.perf_counter() - start
 
 

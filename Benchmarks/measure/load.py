@@ -37,17 +37,22 @@ class Run:
 
 def pump(messages: Iterable[bytes], socket: int, goals: list[int], wanted_bytes: int) -> Run:
     """Sends the messages, and waits until each goal, the descriptor of a socket or a file, has so many bytes."""
+    return pump_in_rounds(1, messages, socket, goals, wanted_bytes)[0]
+
+
+def pump_in_rounds(rounds: int, messages: Iterable[bytes], socket: int, goals: list[int], wanted_bytes: int) -> list[Run]:
+    """Sends the messages in equal parts. After each part, waits until each goal has so many bytes more."""
     with tempfile.TemporaryDirectory(prefix="pump-") as folder, open(os.memfd_create("messages"), "wb") as file:
         if (program := compiled("throughput", REPOSITORY / "Benchmarks/pump.c", Path(folder))) is None:
             raise RuntimeError("the load needs a C compiler")
         file.writelines(messages)
         file.flush()
-        command = [str(word) for word in (program, socket, wanted_bytes, *goals)]
+        command = [str(word) for word in (program, rounds, socket, wanted_bytes, *goals)]
         try:
             output = subprocess.check_output(command, stdin=file, pass_fds=[socket, *goals], timeout=TIMEOUT_SECONDS)
         except subprocess.SubprocessError as error:
             raise RuntimeError(f"not all messages have arrived: {error}") from None
-    return Run(*map(float, output.split()))
+    return [Run(*map(float, line.split())) for line in output.splitlines()]
 
 
 @dataclass

@@ -97,7 +97,7 @@ class NatsCluster(Mesh):
         return [process.pid for process in self._processes]
 
 
-class _Client:
+class Client:
     """A connection to a server that has been greeted."""
 
     def __init__(self, port: int) -> None:
@@ -126,9 +126,8 @@ class _Subscribers:
 
     def __init__(self, cluster: NatsCluster) -> None:
         self._selector = selectors.DefaultSelector()
-        self._clients = [_Client(cluster.port(number)) for number in range(1, cluster.nodes + 1)]
+        self._clients = [Client(cluster.port(number)) for number in range(1, cluster.nodes + 1)]
         self._received = dict.fromkeys(self._clients, 0)
-        self._message = len(f"MSG {SUBJECT} 1 {TRANSACTION_BYTES}\r\n") + TRANSACTION_BYTES + len("\r\n")
         for client in self._clients:
             client.socket.sendall(f"SUB {SUBJECT} 1\r\n".encode())
             client.flush()
@@ -138,17 +137,17 @@ class _Subscribers:
     def wait(self, count: int, timeout: float = 120) -> None:
         """Returns once each has received so many messages in all; raises RuntimeError when one has received more."""
         deadline = time.monotonic() + timeout
-        while any(received < count * self._message for received in self._received.values()):
+        while any(received < count * DELIVERY_BYTES for received in self._received.values()):
             if not (ready := self._selector.select(max(0, deadline - time.monotonic()))):
                 raise TimeoutError(f"not all NATS subscribers had {count} messages within {timeout:g} s")
             for key, _ in ready:
                 self._received[key.data] += len(key.fileobj.recv(1 << 18))
-        if any(received != count * self._message for received in self._received.values()):
+        if any(received != count * DELIVERY_BYTES for received in self._received.values()):
             raise RuntimeError(f"NATS subscribers received other than {count} messages: {list(self._received.values())}")
 
     def time_burst(self, publisher: socket.socket, count: int) -> Run:
         sockets = [client.socket.fileno() for client in self._clients]
-        return pump([_PUBLICATION] * count, publisher.fileno(), sockets, count * self._message)
+        return pump([PUBLICATION] * count, publisher.fileno(), sockets, count * DELIVERY_BYTES)
 
     def __enter__(self) -> _Subscribers:
         return self
@@ -159,14 +158,16 @@ class _Subscribers:
             client.socket.close()
 
 
-_PUBLICATION = f"PUB {SUBJECT} {TRANSACTION_BYTES}\r\n".encode() + b"x" * TRANSACTION_BYTES + b"\r\n"
+PUBLICATION = f"PUB {SUBJECT} {TRANSACTION_BYTES}\r\n".encode() + b"x" * TRANSACTION_BYTES + b"\r\n"
+#: The size of one message as a subscriber gets it.
+DELIVERY_BYTES = len(f"MSG {SUBJECT} 1 {TRANSACTION_BYTES}\r\n") + TRANSACTION_BYTES + len("\r\n")
 
 
 def throughput(nodes: int) -> Contender:
     """Times messages from the first byte published, on one connection, until a subscriber at each server has all."""
 
     def send(count: int) -> Run:
-        with NatsCluster(nodes) as cluster, _Subscribers(cluster) as subscribers, _Client(cluster.port(1)).socket as publisher:
+        with NatsCluster(nodes) as cluster, _Subscribers(cluster) as subscribers, Client(cluster.port(1)).socket as publisher:
             return subscribers.time_burst(publisher, count)
 
     return Contender(f"messages received at all {nodes} nodes", NatsCluster.program, send)
@@ -176,10 +177,10 @@ def latency(nodes: int, count: int) -> Figure:
     """Milliseconds from publishing one message until a subscriber at each server has it, with nothing else going on."""
     samples = []
     with NatsCluster(nodes) as cluster, _Subscribers(cluster) as subscribers:
-        publisher = _Client(cluster.port(1)).socket
+        publisher = Client(cluster.port(1)).socket
         for number in range(1, count + 1):
             start = time.perf_counter()
-            publisher.sendall(_PUBLICATION)
+            publisher.sendall(PUBLICATION)
             subscribers.wait(number)
             samples.append((time.perf_counter() - start) * 1000)
         publisher.close()
@@ -205,7 +206,7 @@ class JetStreamCluster(NatsCluster):
         }
         deadline = time.monotonic() + 60
         while True:  # until the servers have elected a leader
-            publisher = _Publisher(self.port(1))
+            publisher = Publisher(self.port(1))
             answer = publisher.ask("$JS.API.STREAM.CREATE.bench", json.dumps(configuration).encode())
             # Messages are lost until the first server knows the stream's leader.
             is_ready = answer and "error" not in json.loads(answer) and b'"seq":' in publisher.ask(SUBJECT, b"first")
@@ -217,7 +218,7 @@ class JetStreamCluster(NatsCluster):
             time.sleep(0.1)
 
 
-class _Publisher(_Client):
+class Publisher(Client):
     """Publishes to a stream and counts the acknowledgements, which come once most replicas have a message."""
 
     #: How many messages may wait for their acknowledgement, as in NATS' own libraries.
@@ -241,6 +242,12 @@ class _Publisher(_Client):
         except TimeoutError:
             return b""
         return received.split(b"\r\n")[1]
+
+    def call(self, operation: str, request: dict[str, object]) -> None:
+        """Calls JetStream's API, and raises RuntimeError unless that succeeds."""
+        answer = self.ask(f"$JS.API.{operation}", json.dumps(request).encode())
+        if not answer or "error" in json.loads(answer):
+            raise RuntimeError(f"JetStream has refused {operation}: {answer.decode()}")
 
     def publish(self, count: int) -> None:
         """Returns once so many messages are acknowledged."""
@@ -266,7 +273,7 @@ def durable_throughput(nodes: int) -> Contender:
     """Times messages from the first byte published, on one connection, until all are acknowledged."""
 
     def send(count: int) -> Run:
-        with JetStreamCluster(nodes) as cluster, closing(_Publisher(cluster.port(1))) as publisher:
+        with JetStreamCluster(nodes) as cluster, closing(Publisher(cluster.port(1))) as publisher:
             return Run.of(lambda: publisher.publish(count))
 
     return Contender(f"messages stored on 3 of {nodes} nodes", JetStreamCluster.program, send)
@@ -276,7 +283,7 @@ def durable_latency(nodes: int, count: int) -> Figure:
     """Milliseconds from publishing one message until its acknowledgement, with nothing else going on."""
     samples = []
     with JetStreamCluster(nodes) as cluster:
-        publisher = _Publisher(cluster.port(1))
+        publisher = Publisher(cluster.port(1))
         for _ in range(count):
             start = time.perf_counter()
             publisher.publish(1)

@@ -1,4 +1,7 @@
-"""Readers get every acknowledged transaction while nodes are killed, cut off, added and removed, in a seeded order."""
+"""Readers get every acknowledged transaction while nodes are killed, cut off, added and removed, in a seeded order.
+
+SEEDS=3,4,5 runs other seeds.
+"""
 
 import http.client
 import json

@@ -24,7 +24,8 @@ extension Verb {
 
             -f goes on with new transactions until the cluster is taken down, or until --timeout. If the node goes away or
             falls behind, the command continues with another one, and prints nothing twice. With --node, it waits for a stopped
-            node to return, and changes to another one only after `remove`. It fails if `down` comes before it has printed all.
+            node to return, and changes to another one only after `remove`. It fails if the cluster is taken down before it has
+            printed every transaction.
             """,
         examples: [
             ("transactions", "all of them"),
@@ -36,7 +37,7 @@ extension Verb {
 }
 
 enum Transactions {
-    static let node = CommandOption("node", value: "NODE", "the node to read from (the one with the most)")
+    static let node = CommandOption("node", value: "NODE", "the node to read from (the one with the most transactions)")
     static let lines = CommandOption("lines", letter: "n", value: "COUNT", "only the last transactions (all)")
     static let follow = CommandOption("follow", letter: "f", "show new transactions as they are stored")
 

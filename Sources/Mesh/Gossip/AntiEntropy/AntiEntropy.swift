@@ -38,7 +38,8 @@ struct AntiEntropy: Sendable {
     }
 
     var nextDeadline: Instant {
-        min(comparisonDue, nextIdleComparison, announceAt, source.nextDeadline)
+        // With more than three arguments, `min` would allocate an array in every turn.
+        min(min(comparisonDue, nextIdleComparison), min(announceAt, source.nextDeadline))
     }
 
     private var comparisonDue: Instant {

@@ -436,14 +436,40 @@ def port_that_is_bound_again(kind):
         end.bind(("127.0.0.1", own))
 
 
+def ports_of_closed_connections():
+    """Returns the local ports of the TCP sockets that no process has open any more, such as those in TIME_WAIT."""
+    rows = []
+    for table in "/proc/net/tcp", "/proc/net/tcp6":
+        with open(table) as file:
+            rows += [line.split() for line in file.readlines()[1:]]
+    return {int(row[1].split(":")[1], 16) for row in rows if row[9] == "0"}
+
+
+def connect_from_an_unused_port(port):
+    """Returns a connected client with SO_REUSEPORT whose port no closed connection has.
+
+    Linux gives one source port to several connections if their destinations differ. About once in 150 times, it picks the port
+    of a connection that an earlier sequence has left in TIME_WAIT. Nobody can bind that port, with or without the wire.
+    """
+    first_line = len(lines)
+    while True:
+        blocked = ports_of_closed_connections()
+        client = End(1, V4, TCP)
+        client.setsockopt(SOCKET, S.SO_REUSEPORT, 1)
+        client.connect((HOST_2, port))
+        if call(1, client.name, "getsockname", ())[1] not in blocked:
+            return client
+        client.close()
+        ends.remove(client)
+        del lines[first_line:]
+
+
 @for_each()
 def listener_on_the_port_of_a_connection():
     server, port = bound(2, TCP, "0.0.0.0")
     server.listen()
-    client, own = End(1, V4, TCP), End(1, V4, TCP)
-    for end in client, own:
-        end.setsockopt(SOCKET, S.SO_REUSEPORT, 1)
-    client.connect((HOST_2, port))
+    client, own = connect_from_an_unused_port(port), End(1, V4, TCP)
+    own.setsockopt(SOCKET, S.SO_REUSEPORT, 1)
     own.bind(client.getsockname())
     own.listen()
 

@@ -14,8 +14,10 @@ final class Blackhole {
         try listener.bind(to: dialled.asPeer.with(port: 0))
         try listener.listen(backlog: 0)
         address = try listener.localAddress()
-        first = try StreamSocket.make(for: address)
-        second = try StreamSocket.make(for: address)
+        // These two fill the queue. Linux may give their source ports to connections of programs too, and a program must
+        // still be able to listen on the port of its own connection, as for hole punching.
+        first = try StreamSocket.makeSharing(for: address)
+        second = try StreamSocket.makeSharing(for: address)
         _ = try first.connect(to: address)
         _ = try second.connect(to: address)
     }

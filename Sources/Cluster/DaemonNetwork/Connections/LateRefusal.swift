@@ -22,7 +22,7 @@ final class LateRefusal {
         }
         let source = local.unmapped.asSource(towards: dial.dialled.ipFamily.loopback)
         family = source.ipFamily
-        let socket = try StreamSocket.make(for: source)
+        let socket = try StreamSocket.makeSharing(for: source)
         try socket.bind(source: source)
         try socket.resetWhenClosed()
         try socket.setHopLimit(Self.hops.ignored, over: family)

@@ -120,7 +120,8 @@ def test_a_mesh_that_a_crash_has_split_is_not_formed(shop):
     shop.configure(roles={"hub": {"command": "python3 once.py", "port": 7100}, "peer": {"command": "python3 once.py hub", "nodes": 2}})
     shop.say("up")
     os.kill(shop.cluster.status()["nodes"][0]["pid"], signal.SIGKILL)
-    eventually(lambda: "split since hub has crashed" in shop.cluster.do("status"), "the split is reported")
+    eventually(lambda: (hub := shop.cluster.node(1))["restarts"] == 1 and hub["state"] == "ready", "the hub is back")
+    assert "split since hub has crashed" in shop.cluster.do("status")
     assert not shop.cluster.status()["mesh"]["formed"]
     shop.say("restart", "peer")
     shop.say("wait")

@@ -38,6 +38,8 @@ final class RelayedLinks {
     private var history = LinkHistory()
     /// The process of each node, to notice its exit even if the next one starts at once.
     private var pids: [String: Int32] = [:]
+    /// The nodes whose process has exited, and that have no new one yet.
+    private var exited: Set<String> = []
     private var ready: Set<String> = []
     private lazy var expiry = DeadlineTimer(loop) { [unowned self] in expire { _ in false } }
 
@@ -182,21 +184,22 @@ final class RelayedLinks {
         }
         if let before = pids[name], before != pid {
             history.exited(name, now: loop.now)
-            closeImpairedConnections(of: name)
+            exited.insert(name)
             uplinkDrops[name] = nil
             downlinkDrops[name] = nil
             expire { $0.from == name || $0.to == name }
         }
+        if pid != nil, exited.remove(name) != nil { forgetConnections(ofEarlierProcess: name) }
         pids[name] = pid
     }
 
-    /// Forgets the connections of a process that has exited, if a fault keeps their end from the peer. They must not count
-    /// as links of the node's next process.
-    private func closeImpairedConnections(of node: String) {
-        if endpoints.faults.isEmpty { return }
+    /// Forgets the connections of a process that has exited, so that they do not count as links of the node's next one.
+    ///
+    /// The wire keeps such a connection until the peer closes its end too. A peer that never reads from it does not, and
+    /// a fault may keep the exit from the peer.
+    private func forgetConnections(ofEarlierProcess node: String) {
         for (id, connection) in connections where connection.ends.from == node || connection.ends.to == node {
-            let peer = connection.ends.from == node ? connection.ends.to : connection.ends.from
-            if endpoints.faults.impairment(from: node, to: peer) != .none { closed(id) }
+            closed(id)
         }
     }
 

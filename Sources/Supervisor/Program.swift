@@ -79,7 +79,8 @@ enum Program {
             // before they print the names of those nodes.
             if [Verb.remove.name, Verb.down.name].contains(verb.name) { console.labels?.read() }
             invocation.console = console
-            try invocation.checkAmbiguousNames(deletes: verb.name == Verb.remove.name)
+            // `start` runs a job again if the operand is a job's number, and that may overwrite data.
+            try invocation.checkAmbiguousNames(isDestructive: verb.destroys || verb.name == Verb.start.name)
         }
         if verb.destroys { try invocation.refuseIgnoredParts() }
         if verb.usesDefaultNodes(arguments) { invocation.noteProjectAbove(typed: words) }

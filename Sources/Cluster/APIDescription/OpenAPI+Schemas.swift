@@ -32,9 +32,9 @@ extension OpenAPI {
             "NodeNames": object(
                 [
                     "nodes": list(text), "skipped": list(text), "taken_back": list(text), "restarted": list(text),
-                    "kept_pools": list(reference("KeptPool")), "notes": list(text),
+                    "kept_pools": list(reference("KeptPool")), "notes": list(text), "skipped_jobs": list(text),
                 ],
-                optional: ["skipped", "taken_back", "restarted", "kept_pools", "notes"]
+                optional: ["skipped", "taken_back", "restarted", "kept_pools", "notes", "skipped_jobs"]
             ),
             "KeptPool": object(["node": text, "reason": text, "path": text, "command": text]),
             "NodeResults": results(of: "Node"), "NodeWithDiskResults": results(of: "NodeWithDisk"),
@@ -176,7 +176,10 @@ extension OpenAPI {
         "maelstrom_id", "slow_start", "nat", "gateway", "region", "uplink_bytes_per_second",
         "downlink_bytes_per_second", "role", "index",
         "label", "waits_for", "keep_data", "on_request", "job", "done", "published", "catching_up_to", "problems",
+        "job_kind", "pending", "edited",
     ]
+
+    private static var jobKind: JSONValue { words(["once", "always", "true"]) }
 
     private static var node: JSONObject {
         [
@@ -193,7 +196,7 @@ extension OpenAPI {
             "uptime_seconds": optional("number"), "cpu_seconds": optional("number"),
             "memory_bytes": optional("integer"), "directory": text, "maelstrom_id": text, "id": optional("string"),
             "role": text, "index": count, "waits_for": list(text), "job": flag, "done": flag, "keep_data": flag,
-            "on_request": flag, "label": text,
+            "on_request": flag, "label": text, "job_kind": jobKind, "pending": flag, "edited": list(text),
             "published": list(object(["port": count, "to": count])),
             "nat": text, "gateway": text, "region": text, "uplink_bytes_per_second": count,
             "downlink_bytes_per_second": count,
@@ -231,10 +234,11 @@ extension OpenAPI {
                 "name": text, "role": text, "out_of_date": list(text), "changed": list(text), "kept": list(text),
                 "old_lists": list(text), "variables": list(text), "changed_variables": list(text),
                 "guessed_since_ms": count, "variables_known": flag, "job": flag, "keep_data": flag,
+                "job_kind": jobKind, "built_in": flag,
             ],
             optional: [
                 "role", "old_lists", "variables", "changed_variables", "guessed_since_ms", "variables_known", "job",
-                "keep_data",
+                "keep_data", "job_kind", "built_in",
             ]
         )
         return object(

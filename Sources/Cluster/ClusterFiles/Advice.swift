@@ -1,12 +1,17 @@
 import Basics
 import ClusterConfig
 import ControlAPI
+import Supervision
 
 /// A node, as far as ``Advice`` has to know it.
 package protocol AdvisedNode {
     var name: String { get }
     var role: String? { get }
     var isJob: Bool { get }
+    /// Nil for a server, and if the daemon is too old to tell.
+    var jobKind: JobKind? { get }
+    /// Whether the node is known to run the built-in program, which keeps all its data on the disk.
+    var comesWithSupervisor: Bool { get }
     /// Whether `keep_data` protects its folder.
     var keepsData: Bool { get }
     /// The jobs that may run again if the node is made anew. Only the daemon knows them.
@@ -17,11 +22,16 @@ extension AdvisedNode {
     package var laterJobs: [any AdvisedNode] { [] }
 }
 
-extension NodeStatus: AdvisedNode {}
+extension NodeStatus: AdvisedNode {
+    package var comesWithSupervisor: Bool { false }
+}
+
 extension Comparison.Node: AdvisedNode {}
 
 /// A command that a message tells the user to type. It prints itself together with what it deletes and which jobs it runs.
 package struct Advice {
+    private static let lossOfMemory = "may lose data that is only in memory"
+
     private let command: String
     private var consequences: [String] = []
 
@@ -37,29 +47,46 @@ package struct Advice {
     package func then(_ next: String) -> Advice { Advice(command: "\(command) && \(next)", consequences: consequences) }
 
     /// - Parameter count: the number of nodes in the cluster, so that the command can say `all`.
-    package static func start(_ nodes: [any AdvisedNode], of count: Int? = nil) -> Advice {
-        Advice(command: "supervisor start \(operands(nodes, of: count))", consequences: effect("runs", onJobsIn: nodes))
+    package static func start(_ nodes: [any AdvisedNode], of count: Int? = nil, updating: Bool = false) -> Advice {
+        Advice(
+            command: "supervisor start \(operands(nodes, of: count))" + (updating ? " --update" : ""),
+            consequences: effect("runs", onJobsIn: nodes)
+        )
     }
 
     package static func stop(_ nodes: [any AdvisedNode]) -> Advice {
         Advice(command: "supervisor stop \(operands(nodes))", consequences: effect("cuts short", onJobsIn: nodes))
     }
 
-    package static func restart(_ nodes: [any AdvisedNode], of count: Int? = nil, option: String? = nil) -> Advice {
-        Advice(
-            command: "supervisor restart \(operands(nodes, of: count))" + (option.map { " --\($0)" } ?? ""),
-            consequences: effect("runs", onJobsIn: nodes)
+    /// Restarts nodes. Several members of a role restart one after the other, so that they can pass their data on.
+    package static func restart(_ nodes: [any AdvisedNode], of count: Int? = nil, updating: Bool = false) -> Advice {
+        let peers = peers(among: nodes)
+        let options = (updating ? " --update" : "") + (peers.isEmpty ? "" : " --rolling")
+        let loss = peers.allSatisfy(\.comesWithSupervisor) ? [] : [lossOfMemory]
+        return Advice(
+            command: "supervisor restart \(operands(nodes, of: count))\(options)",
+            consequences: effect("runs", onJobsIn: nodes) + loss
         )
     }
 
     /// Restarts all nodes of a cluster but its jobs.
-    package static func restartServers(among all: [any AdvisedNode], option: String? = nil) -> Advice {
-        restart(all.allSatisfy(\.isJob) ? all : all.filter { !$0.isJob }, of: all.count, option: option)
+    package static func restartServers(among all: [any AdvisedNode], updating: Bool = false) -> Advice {
+        restart(all.allSatisfy(\.isJob) ? all : all.filter { !$0.isJob }, of: all.count, updating: updating)
     }
 
-    /// The same for a caller that does not know the cluster's nodes.
-    package static func restartAll(option: String) -> Advice {
-        Advice(command: "supervisor restart all --\(option)", consequences: ["runs any job again"])
+    /// Restarts all nodes, for a caller that does not know the cluster's nodes.
+    package static func restartAll(updating: Bool = false) -> Advice {
+        Advice(
+            command: "supervisor restart all\(updating ? " --update" : "") --rolling",
+            consequences: ["runs any job again that lacks `job: once`", lossOfMemory]
+        )
+    }
+
+    /// Returns the servers that have the same role as another one of these nodes.
+    package static func peers(among nodes: [any AdvisedNode]) -> [any AdvisedNode] {
+        let servers = nodes.filter { !$0.isJob }
+        let roles = Dictionary(grouping: servers, by: \.role)
+        return servers.filter { roles[$0.role, default: []].count > 1 }
     }
 
     package static func update(outOfDate nodes: [any AdvisedNode], resuming: Bool = false) -> Advice {
@@ -80,10 +107,10 @@ package struct Advice {
         let command = "supervisor remove \(operands(nodes))" + (needsForce ? " --force" : "")
         if keepingFolders { return Advice(command: command + " --keep") }
         let loss = "deletes the data in \(NodeName.text(of: nodes.map(\.name)))"
-        return Advice(
-            command: command,
-            consequences: [loss] + effect("lets a later `up` repeat", onJobsIn: nodes + nodes.flatMap(\.laterJobs))
-        )
+        // The store, not the job's own folder, decides whether a job with `job: once` runs again.
+        let repeated = nodes.filter { $0.jobKind != .once } + nodes.flatMap(\.laterJobs)
+        let unexpected = repeated.filter { $0.jobKind != .always }
+        return Advice(command: command, consequences: [loss] + effect("lets a later `up` repeat", onJobsIn: unexpected))
     }
 
     /// Removes a node by its bare number, for a caller that knows nothing else about it.

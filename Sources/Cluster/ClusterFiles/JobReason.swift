@@ -5,6 +5,8 @@ package enum JobReason: Equatable {
     case first, requested, unfinished
     case changed([String])
     case newStore(String)
+    /// The job has `job: always`, and the request is an `up`, or an update that starts a later role.
+    case always
 
     package func announcement(of job: any AdvisedNode) -> String {
         let clause =
@@ -14,6 +16,7 @@ package enum JobReason: Equatable {
             case .unfinished: ", because it is not done"
             case .changed(let names):
                 " again, because \(ReadableText.few(names)) \(names.count == 1 ? "has" : "have") changed"
+            case .always: ", because it has `job: always`"
             case .newStore(let role): " again, because \(role) is made anew"
             }
         return "running the job \(job.role ?? job.name)\(clause)"

@@ -39,6 +39,15 @@ package struct NamedPaths: Sendable {
         for line in Self.lines(of: layout.path(of: "hunt.yaml")) { add(line, from: layout.directory) }
     }
 
+    /// Looks at the command and the `env` of one node, whose placeholders have to be filled in.
+    init(of node: NodeSettings, in layout: Layout) {
+        let folder = node.workingPath(in: layout)
+        for value in node.environment.values { add(value, from: folder) }
+        // In a variable, an absolute path usually leads to tools or to a home folder, which many programs share.
+        absolute = []
+        for word in node.worker.command { add(word, from: folder) }
+    }
+
     /// Whether one of them leads to this canonical path.
     package func contains(_ path: String) -> Bool {
         absolute.union(relative).contains { Directory.resolved($0) == path }

@@ -32,7 +32,9 @@ final class Cluster {
         handle: { [unowned self] in route($0) },
         settle: { [unowned self] in settle() }
     )
-    private(set) lazy var gate: StartGate = StartGate(nodes, parts.loop) { [unowned self] in queue.requestSettling() }
+    private(set) lazy var gate: StartGate = StartGate(nodes, parts.loop, onceJobs) { [unowned self] in
+        queue.requestSettling()
+    }
     private var recordedProgress: MeshProgress?
     private(set) lazy var saver = StateSaver(
         loop: parts.loop,
@@ -43,7 +45,7 @@ final class Cluster {
     private(set) lazy var hooks = Hooks(parts, gate, store, saver)
     private(set) lazy var faults = ClusterFaults(nodes, parts.events, saver) { [unowned self] in handle($0) }
     private(set) lazy var comparer = Comparer(parts, store, platform)
-    private(set) lazy var adding = Adding(parts, update, hooks, executor)
+    private(set) lazy var adding = Adding(parts, update, hooks, executor, onceJobs)
     private(set) lazy var shutdown = Shutdown(disposal, marks, executor, parts.waiters) { [unowned self] in handle($0) }
     private var nodes: NodeRegistry { parts.nodes }
     private(set) lazy var disposal = Disposal(parts, store, platform)
@@ -93,6 +95,8 @@ final class Cluster {
     }
 
     var marks: DataMarks { DataMarks(nodes: nodes, comparer: comparer, layout: parts.layout) }
+
+    private var onceJobs: OnceJobs { parts.onceJobs }
 
     var requests: NodeRequests {
         NodeRequests(
@@ -149,6 +153,7 @@ final class Cluster {
             hosts: parts.plan.separateHosts
         )
         record.isSetUp = nodes.isSetUp
+        if nodes.all.first?.role != nil { record.readyHooks = nodes.readyHooks.commands }
         return record
     }
 
@@ -266,6 +271,7 @@ final class Cluster {
                     at: parts.loop.now
                 )
             }
+        case .succeeded: if node.jobKind == .once { onceJobs.noteSuccess(of: node) }
         case .removed: disposal.finishRemoval(of: node)
         }
     }

@@ -27,7 +27,8 @@ struct ChangeNews {
         let doubts = [doubt, adopted.isEmpty ? nil : variables].compactMap(\.self)
         if !comparison.unresolved.isEmpty {
             let words = ReadableText.few(comparison.unresolved.map(ReadableText.harmless))
-            return "restarted no node, but cannot follow \(words) in the command; name the nodes' files under `sources`"
+            return
+                "restarted no node, but cannot follow \(words) in the command; name the nodes' files under \(comparison.placeOfSources)"
         }
         return "found no change" + (doubts.isEmpty ? "" : ", but " + doubts.joined(separator: ", and "))
     }
@@ -60,7 +61,7 @@ struct ChangeNews {
     var otherVariables: [String] {
         groups(of: nil, by: \.variables).map { nodes, items in
             let (keep, their) = nodes.count == 1 ? ("keeps", "its") : ("keep", "their")
-            let restart = Advice.restart(nodes, of: comparison.nodes.count, option: "update")
+            let restart = Advice.restart(nodes, of: comparison.nodes.count, updating: true)
             return "this shell \(Self.differences(in: items)); \(nodes.text) \(keep) the variables of \(their) start\n"
                 + restart.offered("To pass on those of this shell")
         }
@@ -107,7 +108,7 @@ struct ChangeNews {
         let lists = ReadableText.few(nodes.flatMap(\.oldLists).distinct)
         let problem = "\(nodes.text) still \(nodes.count == 1 ? "has" : "have") the earlier members in \(lists)"
         let purpose = "Unless your program finds its members itself, renew the lists with"
-        return ["\(problem)\n" + Advice.restart(nodes, option: "update").offered(purpose)]
+        return ["\(problem)\n" + Advice.restart(nodes, updating: true).offered(purpose)]
     }
 
     /// Prints ``oldLists`` after a command has added or removed nodes.
@@ -130,7 +131,7 @@ struct ChangeNews {
             let advice = Advice.update(outOfDate: [], resuming: !paused.isEmpty)
             return keys.isEmpty ? [] : [advice.offered("\(comparison.file) has changed: \(keys). To apply that")]
         }
-        return behind.map { nodes, items in
+        let lines = behind.map { nodes, items in
             let (are, them) = nodes.count == 1 ? ("is", "it") : ("are", "them")
             let isPaused = nodes.contains { paused.contains($0.name) }
             let advice = Advice.update(outOfDate: comparison.nodes.filter { !$0.outOfDate.isEmpty }, resuming: isPaused)
@@ -138,6 +139,20 @@ struct ChangeNews {
                 + (items.count > 5 ? " and \(items.count - 5) more" : "")
                 + advice.offered(". To restart \(them)")
         }
+        return lines + [noteOnRestartingAtOnce(paused: paused)].compactMap(\.self)
+    }
+
+    /// Warns that an update would restart several members of a role at once; nil if it would not, or if that is harmless.
+    private func noteOnRestartingAtOnce(paused: [String]) -> String? {
+        let servers = comparison.nodes.filter { !$0.outOfDate.isEmpty && !$0.isJob }
+        if Advice.peers(among: servers).allSatisfy(\.comesWithSupervisor) { return nil }
+        let warning =
+            "that update restarts several members of a role at once, so data that is only in memory may be lost"
+        // Nodes get new ports or a new role only together, and a paused node would hold up the others.
+        let mustRestartTogether = servers.contains { !Set($0.outOfDate).isDisjoint(with: ["port", "ports", "role"]) }
+        if mustRestartTogether || !paused.isEmpty { return warning }
+        let rolling = Advice.restart(servers, of: comparison.nodes.count, updating: true)
+        return "\(warning)\n" + rolling.offered("Or restart one at a time")
     }
 
     /// Names the nodes beyond a count, and those whose role is gone. `up` removes none of them.

@@ -8,16 +8,26 @@ import Posix
 struct OtherSources {
     let comparison: Comparison
     let layout: Layout
+    /// Whether only the jobs are of interest, as for a plain `up`, which leaves running servers alone.
+    var isOnlyAboutJobs = false
+
+    /// The nodes that may use more files than the daemon has found.
+    private var guessedNodes: [Comparison.Node] {
+        comparison.nodes.filter { $0.guessedSince != nil && ($0.isJob || !isOnlyAboutJobs) }
+    }
 
     /// Searches the project. Returns what has changed since the nodes started, and what the search cannot know.
     ///
     /// - Parameter buildStart: when this command began to build, if there is a build.
     func search(buildStart: Timestamp) -> (notes: [String], doubt: String?) {
-        guard let start = comparison.nodes.compactMap(\.guessedSince).min() else { return (notesOnPatterns, nil) }
+        guard !guessedNodes.isEmpty, let start = comparison.nodes.compactMap(\.guessedSince).min() else {
+            return (notesOnPatterns, nil)
+        }
         let (project, record) = (ProjectSources(around: layout.directory), SourceRecord(layout))
         var doubt = record.exists ? nil : "cannot tell this time whether a source was deleted"
         if project.tree.isCut {
-            doubt = "\(project.root) is too large to be searched; name the nodes' files under `sources`"
+            doubt =
+                "\(project.root) is too large to be searched; name the nodes' files under \(comparison.placeOfSources)"
         }
         do {
             let changes = try record.update(to: project, findingChangesAfter: Int64(start)).filter { path, time in
@@ -27,7 +37,8 @@ struct OtherSources {
             }
             let outputs = ReadableText.few(comparison.outputs.filter { changes[$0] != nil }.map(layout.name))
             if !outputs.isEmpty {
-                doubt = "left out \(outputs), which the nodes seem to write; `sources` overrides that"
+                doubt =
+                    "left out \(outputs), which the nodes seem to write; \(comparison.placeOfSources) overrides that"
             }
             return (notesOnPatterns + notes(about: changes), doubt)
         } catch {
@@ -39,14 +50,14 @@ struct OtherSources {
     ///
     /// - Parameter changes: the time of each change, in milliseconds since 1970.
     func notes(about changes: [String: Int64]) -> [String] {
-        guard let start = comparison.nodes.compactMap(\.guessedSince).min() else { return [] }
+        guard let start = guessedNodes.compactMap(\.guessedSince).min() else { return [] }
         let known = Set(comparison.paths + comparison.outputs)
         // A copy of the template is compared whole, but the user's node-1 is not.
         let compared = ([comparison.file, "hunt.yaml"] + comparison.templates.filter { !ClusterPlan.isOriginal($0) })
             .map { File.normalised(layout.path(of: $0)) }
         let others = changes.filter { $1 > start && !known.contains($0) && !compared.contains(where: $0.isWithin) }
         guard let latest = others.values.max() else { return [] }
-        let nodes = comparison.nodes.filter { $0.guessedSince ?? .max < latest }
+        let nodes = guessedNodes.filter { $0.guessedSince ?? .max < latest }
         // Suggest a separate `restart` for each job. Running a job again may overwrite data, so the user has to be able
         // to restart the servers without it.
         let groups = [nodes.filter { !$0.isJob }] + nodes.filter(\.isJob).map { [$0] }
@@ -55,16 +66,19 @@ struct OtherSources {
         }
         let names = others.keys.map { ReadableText.harmless(layout.name(of: $0)) }.sorted()
         let (have, them) = names.count == 1 ? ("has", "it") : ("have", "them")
+        let choice =
+            nodes.contains(where: \.isJob) ? "\nA job with `job: once` or `job: always` needs no such list" : ""
         return [
             "\(ReadableText.few(names)) \(have) changed; the supervisor cannot tell whether \(nodes.text) "
                 + "\(nodes.count == 1 ? "uses" : "use") \(them)\n"
-                + "List the nodes' files under `sources` in \(comparison.file)" + advice.joined()
+                + "In \(comparison.file), list each file under \(comparison.placeOfSources(for: nodes))"
+                + advice.joined() + choice
         ]
     }
 
     /// Names the patterns without a match, which are probably misspelt.
     private var notesOnPatterns: [String] {
-        if comparison.problem != nil { return [] }
+        if comparison.problem != nil || isOnlyAboutJobs { return [] }
         return comparison.sources.flatMap { texts in
             let patterns = SourcePatterns(texts, in: layout.directory)
             let tree = SourceTree(patterns)

@@ -55,7 +55,8 @@ final class SourceWatch {
         let paths = ([layout.path(of: scope.file)] + templates + named).map(File.normalised).distinct
         let others = paths.filter { root.map($0.isWithin) != true }.map { $0 == directory ? $0 : layout.name(of: $0) }
         return ReadableText.list([root].compactMap(\.self) + others)
-            + (sources.isCut ? " (too many files to watch them all; list only the nodes' files under `sources`)" : "")
+            + (sources.isCut
+                ? " (too many files to watch them all; list only the nodes' files under \(scope.placeOfSources))" : "")
     }
 
     /// Returns what has changed since the last call.

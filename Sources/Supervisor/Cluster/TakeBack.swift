@@ -95,6 +95,8 @@ struct TakeBack {
     private func note(on node: NodeRecord) -> String {
         let taken = "took \(node.name) back\(node.role.map { " as \($0.name)" } ?? "")"
         guard node.isDone else { return "\(taken) with its data" + Self.warning(in: layout) }
+        // The other kinds of job do not depend on the record of their last run.
+        guard plan.role(named: node.role?.name)?.job == .whenChanged else { return taken }
         return
             "\(taken), and counts it as done. If the job had not finished, run it with: supervisor start \(node.name)"
     }

@@ -166,6 +166,7 @@ enum Up {
     }
 
     /// - Parameter before: how the cluster has differed from its files; nil if this command has started the daemon.
+    /// - Parameter isFollowUp: true for a second update within one `up`, which must not run each job with `job: always` again.
     private static func grow(
         _ daemon: DaemonStart.RunningDaemon,
         to count: Int?,
@@ -173,11 +174,12 @@ enum Up {
         before: Comparison?,
         beganAt beginning: Timestamp,
         _ watch: Watch?,
-        _ invocation: Invocation
+        _ invocation: Invocation,
+        isFollowUp: Bool = false
     ) throws(Failure) {
         let (client, console) = (daemon.client, invocation.console)
         let formation = try Formation(client, console)
-        let amount = count.map(AddNodes.Amount.upTo) ?? .configured
+        let amount: AddNodes.Amount = isFollowUp ? .present : count.map(AddNodes.Amount.upTo) ?? .configured
         // A new daemon has this command's variables already.
         let request = AddNodes(amount, environment: before.map { _ in CurrentProcess.environment() })
         let added = try client.addNodes(request, updates: updates(invocation))
@@ -188,42 +190,56 @@ enum Up {
         added.notes.forEach(console.note)
         let updatesOnce = updates(invocation) && watch == nil
         var reported: Set<String> = []
+        var hasStartedNodes = !names.isEmpty
+        var surplus: [String] = []
         if hadNodes || !added.takenBack.isEmpty || watch != nil,
             let after = try client.compare(isExact: true, withLists: updatesOnce)
         {
             let news = ChangeNews(comparison: after)
             reported = after.outOfDate
+            // A job with `job: always` runs although nothing has changed.
+            hasStartedNodes = after.nodes.contains { $0.jobKind != .always && names.contains($0.name) }
             // A new daemon may have taken over paused nodes.
             let status = after.outOfDate.isEmpty && after.settings.isEmpty ? nil : try client.status()
             let unapplied = news.unapplied(paused: status?.pausedNodes ?? [])
             var notes =
                 news.restarts(of: added.restarted) + news.renewals(of: Array(Set(names).subtracting(added.restarted)))
             notes += news.newVariables(of: names)
-            let others = OtherSources(comparison: after, layout: client.layout)
-            let search = updates(invocation) ? others.search(buildStart: beginning) : nil
-            let remarks = news.oldLists + (search.map { $0.notes + news.otherVariables } ?? [])
+            let others = OtherSources(comparison: after, layout: client.layout, isOnlyAboutJobs: !updates(invocation))
+            let search = others.search(buildStart: beginning)
+            let remarks = news.oldLists + search.notes + (updates(invocation) ? news.otherVariables : [])
             let standing = news.keptFiles(of: updates(invocation) ? nil : names) + unapplied
-            if updatesOnce, names.isEmpty, unapplied.isEmpty, let before {
-                let noChange = (remarks + standing).isEmpty ? news.noChange(doubt: search?.doubt) : nil
+            if updatesOnce, !hasStartedNodes, unapplied.isEmpty, let before {
+                let noChange = (names + remarks + standing).isEmpty ? news.noChange(doubt: search.doubt) : nil
                 notes += [ChangeNews(comparison: before).appliedSettings ?? noChange].compactMap(\.self)
             }
             // Without a file, `nodes` is only a default.
             let hasCount = count != nil || (try? FileInfo(at: client.layout.path(of: after.file))) != nil
-            for note in notes + remarks + standing + (hasCount ? news.surplus(over: count) : []) { console.note(note) }
+            if hasCount { surplus = news.surplus(over: count) }
+            for note in notes + remarks + standing { console.note(note) }
             try watch?.follow(after)
             watch?.standingNotes = standing
         }
         for note in DotEnv.notes(about: names, in: client.layout) { console.note(note) }
-        defer { if before != nil, !updatesOnce, !names.isEmpty { ChangeNews.reportOldLists(client, console) } }
+        defer { if before != nil, !updatesOnce, hasStartedNodes { ChangeNews.reportOldLists(client, console) } }
         // Under --watch nobody waits for the mesh: a program with a mistake shows it in the logs, and may be mended.
-        if watch != nil || invocation.arguments.has(noWait) { return try NodeReport(names, "started").show(invocation) }
+        if watch != nil || invocation.arguments.has(noWait) {
+            surplus.forEach(console.note)
+            return try NodeReport(names, "started").show(invocation)
+        }
         let progress = try progress(of: amount, starting: names, isNew: !hadNodes, client)
-        let cluster = try formation.wait(from: progress, until: invocation.deadlineForNodes())
+        let outcome = Result { () throws(Failure) in
+            try formation.wait(from: progress, until: invocation.deadlineForNodes())
+        }
+        // This advice names nodes, and those of a renamed role have their new names only once they have started.
+        if !isFollowUp { surplus.forEach(console.note) }
+        let cluster = try outcome.get()
         // A job may have generated the code of a running server.
         if hadNodes, cluster.status.nodes.contains(where: { $0.isJob && names.contains($0.name) }),
             let latest = try client.compare(isExact: true), !latest.outOfDate.isSubset(of: reported)
         {
-            if updatesOnce, latest.nodes.allSatisfy({ !$0.isJob || $0.outOfDate.isEmpty }) {
+            // One more round is enough. A job with `job: always` may write that code anew at each run.
+            if updatesOnce, !isFollowUp, latest.nodes.allSatisfy({ !$0.isJob || $0.outOfDate.isEmpty }) {
                 return try grow(
                     daemon,
                     to: count,
@@ -231,7 +247,8 @@ enum Up {
                     before: latest,
                     beganAt: beginning,
                     watch,
-                    invocation
+                    invocation,
+                    isFollowUp: true
                 )
             }
             ChangeNews(comparison: latest).unapplied(paused: cluster.status.pausedNodes).forEach(console.note)

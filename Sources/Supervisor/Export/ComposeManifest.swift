@@ -100,7 +100,7 @@ struct ComposeManifest {
             node.isBuiltIn
             ? ["<<: *built-in"]
             : [
-                "entrypoint: \(texts(node.containerCommand))",
+                "entrypoint: \(texts(entrypoint(of: node)))",
                 "working_dir: \(node.directory.map { text($0) } ?? "/data")",
             ]
         if !node.isBuiltIn, !node.hasShell {
@@ -115,6 +115,14 @@ struct ComposeManifest {
             "restart: \(Self.restart(node.settings))", "stop_signal: \(node.hasShell ? .terminate : stop.signal)",
             "stop_grace_period: \(stop.timeout.roundedUpToSeconds)s", "environment:",
         ] + variables.map { "  \($0.name.yamlScalar): \(text($0.value))" }
+    }
+
+    /// Compose runs a finished job again at each `up`, so a job with `job: once` has to remember its success itself.
+    private func entrypoint(of node: ExportedNode) -> [String] {
+        guard node.settings.job == .once else { return node.containerCommand }
+        let file = "/data/\(ExportedNode.doneFile)"
+        let script = #"[ -e \#(file) ] || { "$@" && : > \#(file); }"#
+        return node.containerCommand(running: ["sh", "-c", script, "sh"] + node.command)
     }
 
     private func names(of node: ExportedNode) -> [String] {

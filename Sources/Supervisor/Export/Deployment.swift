@@ -115,8 +115,14 @@ struct ExportedNode: Equatable, Sendable {
         return ["grep", "-Eqs", ":\(port) [0:]+ 0[7A]"] + ["tcp", "tcp6", "udp", "udp6"].map { "/proc/net/\($0)" }
     }
 
+    /// The file in its own folder by which a job with `job: once` knows that it has succeeded.
+    static let doneFile = ".supervisor-done"
+
     /// The command of the node's container.
-    var containerCommand: [String] {
+    var containerCommand: [String] { containerCommand(running: command) }
+
+    /// Returns the command of a container that runs the node's program through another command.
+    func containerCommand(running command: [String]) -> [String] {
         hasShell ? FirstProcess.command(running: command, stoppedBy: lifecycle.stop.signal, isJob: isJob) : command
     }
 

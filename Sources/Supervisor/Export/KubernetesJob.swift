@@ -1,6 +1,6 @@
 import ClusterConfig
 
-/// The object that runs one node of a role with `job: true` on Kubernetes.
+/// The object that runs one node of a job on Kubernetes.
 struct KubernetesJob {
     /// Kubernetes starts a Job together with the database that it needs. The delay before a retry doubles from 10 s, so
     /// this gives the database about ten minutes.

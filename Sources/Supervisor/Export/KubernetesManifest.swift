@@ -192,7 +192,11 @@ struct KubernetesManifest {
         let secrets = deployment.variableFiles.map {
             "kubectl create secret generic \(name)-\($0.name)\(option) --from-env-file \(ReadableText.forShell($0.path))"
         }
-        let jobs = sets.filter(\.isJob).flatMap(\.pods).map { "kubectl delete\(option) job/\($0)" }
+        let runsOnce = { (set: NodeSet) in set.nodes[0].settings.job == .once }
+        let jobs = sets.filter { $0.isJob && !runsOnce($0) }.flatMap(\.pods).map { "kubectl delete\(option) job/\($0)" }
+        let keptJobs = sets.filter(runsOnce).flatMap(\.pods).map {
+            "# Do not delete job/\($0), or it runs again. If kubectl cannot change it, the other objects are still applied."
+        }
         let forwards = zip(deployment.nodes, sets.flatMap(\.pods)).filter { !$0.0.published.isEmpty }.map { node, pod in
             let ports = node.sortedPublished.map { "\($0.outer):\($0.inner)" }
             return "kubectl port-forward\(option) pod/\(pod) \(ports.joined(separator: " "))"
@@ -201,7 +205,7 @@ struct KubernetesManifest {
             + jobs.commented(
                 "Kubernetes refuses to change a Job. Delete it before you apply a change, which runs it again:"
             )
-            + forwards.commented("A published port is open at your loopback while its command runs:")
+            + keptJobs + forwards.commented("A published port is open at your loopback while its command runs:")
     }
 
     private var secretCommands: String {

@@ -59,7 +59,7 @@ enum NodeSetting: String, CaseIterable {
         case (.terminal, .systemd): fate(lacking, if: node.worker.usesTerminal)
         case (.reports, _): fate(lacking, if: node.worker.reports)
 
-        case (.job, _): fate(.noted(Self.noteOnJobs(on: engine)), if: node.isJob)
+        case (.job, _): node.job.map { Self.fate(ofJob: $0, on: engine) } ?? .exported
         // Every engine keeps a server's data until the user deletes it. The note on jobs says what becomes of theirs.
         case (.keptData, _): .exported
         case (.directory, _), (.publish, .systemd): .notedElsewhere
@@ -149,11 +149,24 @@ enum NodeSetting: String, CaseIterable {
         )
     }
 
-    private static func noteOnJobs(on engine: Engine) -> String {
-        switch engine {
-        case .kubernetes: "later roles do not wait for a Job, and its /data is not kept"
-        case .compose: "each `docker compose up` runs it again, so make it safe to run twice"
-        case .systemd: "systemd runs it again at each boot, so make it safe to run twice"
+    private static func fate(ofJob kind: JobKind, on engine: Engine) -> Fate {
+        let onKubernetes = "later roles do not wait for a Job, and its /data is not kept"
+        let onOldData = "it also runs in a new deployment with a restored store, and when you add it to a deployment"
+        return switch (kind, engine) {
+        case (.whenChanged, .kubernetes): .noted(onKubernetes)
+        case (.whenChanged, .compose): .noted("each `docker compose up` runs it again, so make it safe to run twice")
+        case (.whenChanged, .systemd): .noted("systemd runs it again at each boot, so make it safe to run twice")
+        case (.always, .kubernetes):
+            .noted("\(onKubernetes); with `always`, it runs again only after you delete the Job")
+        case (.always, .compose): .exported
+        case (.always, .systemd):
+            .noted("with `always`, systemd runs it at each boot, but not when you restart a later role")
+        case (.once, .kubernetes):
+            .noted("\(onKubernetes); with `once`, it runs whenever the Job is created, so \(onOldData)")
+        case (.once, .compose):
+            .noted("with `once`, a shell in its image records the success in the job's own volume, so \(onOldData)")
+        case (.once, .systemd):
+            .noted("with `once`, a file in the job's own folder records the success, so \(onOldData)")
         }
     }
 

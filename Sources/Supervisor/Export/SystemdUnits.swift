@@ -123,7 +123,9 @@ struct SystemdUnits {
         let copies = nodes.flatMap(\.variableFiles).distinct.map {
             "install -D --mode 600 \(ReadableText.forShell($0.path)) /etc/\(name)/\($0.name)"
         }
-        let jobs = nodes.filter(\.isJob).map { "systemctl restart \(unit(of: $0))" }
+        let jobs = nodes.filter(\.isJob).map { job in
+            (doneFile(of: job).map { "rm -f \($0) && " } ?? "") + "systemctl restart \(unit(of: job))"
+        }
         let wanted = nodes.map { unit(of: $0) } + nodes.flatMap(proxies).map(\.socket)
         let lastFirst = nodes.filter { !$0.isJob }.reversed().map { unit(of: $0) }.joined(separator: " ")
         let comment = """
@@ -180,6 +182,7 @@ struct SystemdUnits {
             Wants=\((["network-online.target"] + input).joined(separator: " "))
             After=\(earlier.joined(separator: " "))
             \(jobs.isEmpty ? "" : "Requires=\(jobs.joined(separator: " "))")
+            \(doneFile(of: node).map { "ConditionPathExists=!\($0)" } ?? "")
             StartLimitIntervalSec=\(isRetriedJob ? "infinity" : span(lifecycle.limit?.within ?? .zero))
             StartLimitBurst=\((isRetriedJob ? node.settings.retriesOfJob : lifecycle.limit?.count ?? 0) + 1)
             """
@@ -188,6 +191,7 @@ struct SystemdUnits {
             \(node.isJob ? "Type=oneshot\nRemainAfterExit=yes" : "")
             ExecStart=\(words(node.isBuiltIn ? ["node-worker", folder(of: node)] : absolute(node.command, of: node)))
             \(waiting(for: node).map { "ExecStartPost=\(words($0))" } ?? "")
+            \(doneFile(of: node).map { "ExecStartPost=\(words(["touch", $0]))" } ?? "")
             TimeoutStartSec=\(node.settings.startupLimit.map(span) ?? "infinity")
             \(variables.map { "Environment=\(quoted("\($0.name)=\($0.value)"))" }.joined(separator: "\n"))
             \(node.variableFiles.map { "EnvironmentFile=/etc/\(name)/\($0.name)" }.joined(separator: "\n"))
@@ -203,6 +207,11 @@ struct SystemdUnits {
             \(node.isBuiltIn ? Self.settingsOfBuiltInNode : settings(ofProgramIn: node))
             """
         return head.withoutBlankLines + "\n" + service.withoutBlankLines
+    }
+
+    /// Returns the file that keeps a job with `job: once` from running at each boot; nil for any other node.
+    private func doneFile(of node: ExportedNode) -> String? {
+        node.settings.job == .once ? "\(folder(of: node))/\(ExportedNode.doneFile)" : nil
     }
 
     /// A dynamic user has no home, and since systemd 257 may run no file of its folder.

@@ -33,7 +33,7 @@ extension ComposeRole {
         guard port == nil else { return }
         section.addGap(
             "\(source.name):\(service.position.line) names no port for \(service.name): a server needs `port` in place of "
-                + "`health`, a task that ends needs `job: true`, and a worker needs no change"
+                + "`health`, a task that ends needs `job: once` or `job: always`, and a worker needs no change"
         )
     }
 

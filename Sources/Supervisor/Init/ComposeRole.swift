@@ -88,7 +88,16 @@ struct ComposeRole {
             section.addGap("the earlier roles have all \(Self.maxNodes) nodes that a cluster may have: change `nodes`")
         }
         if nodeCount != 1 { section.set("nodes", "\(nodeCount)") }
-        if isJob { section.set("job", "true") }
+        if isJob { translateJob() }
+    }
+
+    /// Compose runs every job at each `up`, so the file does not say whether this one is a seed or a migration.
+    private mutating func translateJob() {
+        section.set("job", "once")
+        section.addGap(
+            "\(source.name):\(service.position.line) has the job \(service.name): keep `job: once` if it must run only "
+                + "on a new store, like a seed, or write `job: always` to run it at every `up`, like a migration"
+        )
     }
 
     private mutating func translateDependencies() {

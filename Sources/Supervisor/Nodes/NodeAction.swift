@@ -32,7 +32,7 @@ struct NodeAction: Sendable {
     @Sendable func run(_ invocation: Invocation) throws(Failure) {
         let selection = try NodeSelection(invocation)
         let client = try ControlClient(invocation)
-        var names = try names(of: selection, client)
+        var names = try names(of: selection, client, invocation)
         if operation == .rebind, case .all = selection {
             // If no node has a NAT, the daemon's refusal for the first one says what to write.
             let behindNAT = try client.status().nodes.filter { $0.nat != nil && !$0.isJob }.map(\.name)
@@ -48,18 +48,37 @@ struct NodeAction: Sendable {
         try report.show(invocation)
     }
 
-    /// Returns the selected nodes, without the jobs that `all` leaves out. A job gets no faults, and needs its name to be
-    /// started if it is done or has `nodes: 0`.
-    func names(of selection: NodeSelection, _ client: ControlClient) throws(Failure) -> [String] {
-        if let typed = selection.typedNames { return typed }
-        return try client.status().nodes.filter { node in
-            switch operation {
-            case .stop: true
-            case .restart: !node.runsOnRequest
-            case .start: !node.runsOnRequest && !node.isDone
-            default: !node.isJob || node.state == .paused
-            }
-        }.map(\.name)
+    /// Returns the nodes to act on: the selected ones, and in an update the jobs with `job: always` that come before them.
+    func names(of selection: NodeSelection, _ client: ControlClient, _ invocation: Invocation) throws(Failure)
+        -> [String]
+    {
+        let updates = startsNodes && invocation.arguments.has(ChangeNews.option)
+        if let typed = selection.typedNames, !updates { return typed }
+        let nodes = try client.status().nodes
+        // The daemon reports a file with an error when it matters.
+        let plan = nodes.contains(where: \.isJob) ? try? client.layout.loadPlan() : nil
+        let selected = selection.typedNames ?? nodes.filter { isPartOfAll($0, plan) }.map(\.name)
+        guard updates, let plan else { return selected }
+        let starting = nodes.filter { selected.contains($0.name) && (operation == .restart || $0.pid == nil) }
+        let earlierRoles = Set(starting.flatMap { plan.role(named: $0.role)?.prerequisites ?? [] })
+        let roles = plan.roles.filter { $0.job == .always && $0.nodes > 0 && earlierRoles.contains($0.name ?? "") }
+        // `--rolling` follows this order.
+        let jobs = roles.sorted(on: \.prerequisites.count).flatMap { role in nodes.filter { $0.role == role.name } }
+        return (jobs.map(\.name) + selected).distinct
+    }
+
+    /// Returns whether `all` includes a node. A job gets no faults. It needs its name to be started if it is done or has
+    /// `nodes: 0`, and to run again if it has `job: once`.
+    ///
+    /// - Parameter plan: what cluster.yaml says now. `job: once` protects the data as soon as the user has saved it.
+    private func isPartOfAll(_ node: NodeStatus, _ plan: ClusterPlan?) -> Bool {
+        let runsOnce = node.jobKind == .once || plan?.role(named: node.role)?.job == .once
+        return switch operation {
+        case .stop: true
+        case .restart: !node.runsOnRequest && !runsOnce
+        case .start: runsOnce ? node.isPending : !node.runsOnRequest && !node.isDone
+        default: !node.isJob || node.state == .paused
+        }
     }
 
     private var startsNodes: Bool { operation == .start || operation == .restart }
@@ -94,7 +113,8 @@ struct NodeAction: Sendable {
         let jobs = before.nodes.filter {
             $0.isJob && names.contains($0.name) && (operation == .restart || operation == .start && $0.pid == nil)
         }
-        jobs.map(JobReason.requested.announcement).distinct.forEach(console.note)
+        let announcements = jobs.map { ($0.jobKind == .always ? JobReason.always : .requested).announcement(of: $0) }
+        announcements.distinct.forEach(console.note)
         var report = try begin(on: names, in: before, client, until: deadline)
         if !report.done.isEmpty { try wait(for: &report, Self.byName(before), watch, until: deadline) }
         return report

@@ -117,7 +117,7 @@ enum Restart {
         guard invocation.arguments.has(rolling) else { return try action.run(invocation) }
         let selection = try NodeSelection(invocation)
         let client = try ControlClient(invocation)
-        let names = try action.names(of: selection, client)
+        let names = try action.names(of: selection, client, invocation)
         let action = try action.prepared(client, invocation)
         var all = NodeReport([], action.participle)
         for name in names {

@@ -1,3 +1,4 @@
+import Basics
 import ClusterFiles
 import CommandKit
 import ControlAPI
@@ -18,7 +19,7 @@ extension TemporaryMesh {
         _ = try daemon(invocation.console).start()
         let client = try ControlClient(layout, DaemonWaiter(invocation, layout, signals))
         let formation = try Formation(client, invocation.console)
-        _ = try client.addNodes(AddNodes(.configured))
+        try client.addNodes(AddNodes(.configured)).noteSkippedJobs(on: invocation.console)
         do {
             return try formation.wait(from: FormationProgress(wanted: plan.nodes), until: invocation.deadlineForNodes())
                 .status
@@ -35,5 +36,16 @@ extension TemporaryMesh {
             _ = try daemon(console).start(isForStopping: true).shutDown(keep: false)
         }
         try delete()
+    }
+}
+
+extension NodeNames {
+    /// Says which jobs do not run in a temporary cluster. The other notes of the response are meant for `up`.
+    package func noteSkippedJobs(on console: Console) {
+        if skippedJobs.isEmpty { return }
+        console.note(
+            "the copy does not run \(ReadableText.list(skippedJobs)): with `job: once`, a job runs only on an empty store, "
+                + "and the copy of your files may already have data"
+        )
     }
 }

@@ -103,6 +103,28 @@ class TestJobs:
         result = export("kubernetes")
         assert specs(result, "Job")["migrate-1"]["backoffLimit"] == 6 and "6 retries" in result.stderr
 
+    def test_under_compose_a_job_with_once_runs_until_it_has_succeeded(self, export, tmp_path):
+        config = "template: none\nroles: {seed: {job: once, command: [mkdir, first/second]}}"
+        entrypoint = services(export("compose", config))["seed-1"]["entrypoint"]
+        command = [word.replace("$$", "$").replace("/data", str(tmp_path)) for word in entrypoint]
+        assert subprocess.run(command, cwd=tmp_path, check=False).returncode == 1
+        (tmp_path / "first").mkdir()
+        assert [subprocess.run(command, cwd=tmp_path, check=False).returncode for _ in range(2)] == [0, 0]
+        assert (tmp_path / "first/second").exists()
+
+    def test_no_engine_is_told_to_repeat_a_job_with_once(self, export):
+        config = self.job().replace("job: true", "job: once")
+        done = "/var/lib/mesh/seed-1/.supervisor-done"
+        assert {f"ConditionPathExists=!{done}", f"ExecStartPost=touch {done}"} <= unit(export("systemd", config), "seed-1.service")
+        manifest = export("kubernetes", config).stdout
+        assert "kubectl delete job" not in manifest and "Do not delete job/seed-1" in manifest
+
+    @pytest.mark.parametrize("engine", ENGINES)
+    def test_the_notes_say_how_each_kind_differs(self, export, engine):
+        once, always = (export(engine, SHOP.replace("job: true", f"job: {kind}")).stderr for kind in ("once", "always"))
+        assert "also runs in a new deployment with a restored store" in once
+        assert ("with `always`" in always) == (engine != "compose")
+
     def test_retries_have_an_end(self, export):
         config = self.job("restart: {policy: on-failure, limit: {count: 3}}")
         assert services(export("compose", config))["seed-1"]["restart"] == "on-failure:3"

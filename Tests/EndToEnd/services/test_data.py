@@ -4,6 +4,7 @@ import glob
 import os
 import re
 import socket
+import sys
 
 import pytest
 import yaml
@@ -83,6 +84,47 @@ def test_a_new_mark_needs_no_update(filled, value):
     change(filled, "cache", keep_data=value)
     filled.say("down")
     assert filled.path("node-2").exists()
+
+
+@pytest.mark.parametrize("key", ["keep-data", "keepData", "keep data", "kep_data", "keep_date", "KEEP_DATA", "keep"])
+def test_down_keeps_the_data_if_the_key_is_misspelt(project, key):
+    project.configure(worker={}, roles={"db": SERVER})
+    project.say("up")
+    change(project, "db", **{key: True})
+    assert "did you mean keep_data?" in project.say("config", code=4)
+    project.say("down")
+    assert project.path("node-1").exists()
+
+
+def test_a_key_of_the_logs_is_not_taken_for_keep_data(project):
+    project.configure(worker={}, roles={"db": SERVER})
+    project.say("up")
+    project.configure(logs={"keep": 3}, unknown=1)
+    project.say("down")
+    assert project.cluster.leftovers() == []
+
+
+def test_a_role_without_any_file_is_renamed_too(project):
+    project.path("data").mkdir()
+    project.configure(worker={}, roles={"db": SERVER | {"directory": "data"}})
+    project.say("up")
+    rename(project, "db", "store")
+    assert "the nodes of db now have the role store" in project.say("up", "--update")
+    rename(project, "store", "third")
+    change(project, "third", command="sleep 600 -- 1")
+    assert "may replace store" in project.say("up", "--update", code=1)
+    assert len(project.cluster.pids()) == 1
+
+
+def test_only_the_roles_that_down_deletes_are_said_to_move(project):
+    web = SERVER | {"command": "sleep 700"}
+    project.configure(worker={}, roles={"db": SERVER | {"keep_data": True}, "web": web})
+    project.say("up")
+    project.configure(roles={"cache": SERVER | {"command": "sleep 800"}} | project.settings["roles"])
+    moves = re.findall(r"the role (\w+) has moved .* gets the port (\d+)", project.say("up", "--update"))
+    project.say("down")
+    project.say("up")
+    assert moves == [("web", str(node["port"])) for node in project.cluster.status()["nodes"] if node["role"] == "web"]
 
 
 @pytest.mark.parametrize("nodes", ["1", "all"])
@@ -200,21 +242,74 @@ def test_a_copy_names_the_files_of_a_running_server(shop):
     assert f"node-1 of your cluster is writing {shop.path('app.db')}" in shop.say("run", "--", "true")
 
 
-@pytest.mark.long
-def test_a_row_in_the_postgresql_of_the_guide_survives_everything(shop, monkeypatch):
-    def query(role, statement):
-        return shop.cluster.do("exec", role, "psql", "-h", "localhost", "-U", "app", "shop", "-Atc", statement)
+def psql(shop, role, statement):
+    return shop.cluster.do("exec", role, "psql", "-h", "localhost", "-U", "app", "shop", "-Atc", statement)
 
-    monkeypatch.setenv("PATH", ":".join([os.environ["PATH"], *glob.glob("/usr/lib/postgresql/*/bin")]))
+
+@pytest.fixture
+def postgresql(shop, monkeypatch):
+    """The role of the guide, with its name."""
+    monkeypatch.setenv("PATH", ":".join([os.path.dirname(sys.executable), os.environ["PATH"], *glob.glob("/usr/lib/postgresql/*/bin")]))
     # PostgreSQL runs as another user, who has to pass through pytest's private folders.
     for folder in shop.path("node-1").parents:
         if "pytest-of-" in str(folder):
             folder.chmod(folder.stat().st_mode | 0o001)
-    recipe = (REPOSITORY / "docs/guide/from-compose.md").read_text().partition("### PostgreSQL")[2].split("```")[1]
-    seed = {"job": True, "after": "db", "command": "psql -h db -U app shop -c 'drop table if exists t; create table t (a int)'"}
-    shop.configure(worker={}, roles=yaml.safe_load(recipe.removeprefix("yaml")) | {"seed": seed})
+    return yaml_of_guide("### PostgreSQL")
+
+
+def yaml_of_guide(heading):
+    block = (REPOSITORY / "docs/guide/from-compose.md").read_text().partition(heading)[2].split("```")[1]
+    return yaml.safe_load(block.removeprefix("yaml"))
+
+
+ALEMBIC_ENV = """\
+from alembic import context
+from sqlalchemy import create_engine
+with create_engine("postgresql+pg8000://app@db/shop").begin() as connection:
+    context.configure(connection=connection)
+    context.run_migrations()
+"""
+
+
+def revision(number, statement):
+    earlier = repr(str(number - 1)) if number > 1 else None
+    return f"from alembic import op\nrevision, down_revision = '{number}', {earlier}\ndef upgrade(): op.execute({statement!r})\n"
+
+
+@pytest.mark.long
+def test_the_jobs_of_the_guide_apply_a_pulled_migration_and_keep_a_row(shop, postgresql):
+    shop.write("alembic.ini", "[alembic]\nscript_location = migrations\n")
+    shop.write("migrations/env.py", ALEMBIC_ENV)
+    shop.write("migrations/versions/1.py", revision(1, "create table orders (item text)"))
+    shop.write("models.py", "import pg8000.native\nrun = pg8000.native.Connection('app', host='db', database='shop').run\n")
+    shop.write("seed.py", "from models import run\nrun('truncate orders')\nrun(\"insert into orders values ('sample')\")\n")
+    shop.write(".env", "LOG_LEVEL=info\n")
+    shop.configure(worker={"env_file": ".env"}, roles=postgresql | yaml_of_guide("## Migrations and seeds"))
     shop.say("up")
-    query("db", "insert into t values (7)")
+    psql(shop, "db", "insert into orders values ('mine')")
+    edits = [
+        lambda: shop.write(".env", "LOG_LEVEL=debug\n"),
+        lambda: shop.write("models.py", shop.path("models.py").read_text() + "def greeting(): pass\n"),
+        lambda: shop.write("seed.py", shop.path("seed.py").read_text() + "print('done')\n"),
+        lambda: shop.configure(sources=["*.py"]),
+        lambda: rename(shop, "seed", "samples"),
+        lambda: change(shop, "samples", command="python3 -u seed.py"),
+    ]
+    for edit in edits:
+        edit()
+        for verb in "up --update", "restart all", "down", "up":
+            shop.say(*verb.split())
+    shop.write("migrations/versions/2.py", revision(2, "alter table orders add price int default 7"))
+    shop.say("up")
+    assert psql(shop, "db", "select * from orders") == "sample|7\nmine|7\n"
+
+
+@pytest.mark.long
+def test_a_row_in_the_postgresql_of_the_guide_survives_everything(shop, postgresql):
+    seed = {"job": True, "after": "db", "command": "psql -h db -U app shop -c 'drop table if exists t; create table t (a int)'"}
+    shop.configure(worker={}, roles=postgresql | {"seed": seed})
+    shop.say("up")
+    psql(shop, "db", "insert into t values (7)")
     shop.say("down")
     shop.say("up")
     rename(shop, "db", "store")
@@ -226,4 +321,4 @@ def test_a_row_in_the_postgresql_of_the_guide_survives_everything(shop, monkeypa
     shop.say("run", "--", "true")
     eventually(lambda: kill(shop.cluster.processes()) or not shop.cluster.processes(), "all processes have exited")
     shop.say("up")
-    assert query("store", "select * from t") == "7\n"
+    assert psql(shop, "store", "select * from t") == "7\n"

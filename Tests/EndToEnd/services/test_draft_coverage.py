@@ -40,7 +40,7 @@ SETTINGS = [
     ("hostname: h", "hostname: h"),
     ("networks: {n: {aliases: [c]}}", "hostname: c"),
     ("links: [b]", "after: [b]"),
-    ("depends_on: {b: {condition: service_completed_successfully}}", "job: true"),
+    ("depends_on: {b: {condition: service_completed_successfully}}", "job: once"),
     ("depends_on: {b: {condition: service_healthy}}", "has no health check for b"),
     ("depends_on: {b: {condition: new}}", "this condition is unknown"),
     ("scale: 2", "nodes: 2"),

@@ -43,7 +43,8 @@ services:
 """,
     )
     result = json.loads(fresh.cluster.do("init", "--from", "deploy/compose.yaml", "--json"))
-    assert [gap["role"] for gap in result["gaps"]] == ["the_leader", "worker"]
+    assert [gap["role"] for gap in result["gaps"]] == ["the_leader", "seed", "worker"]
+    assert "keep `job: once`" in result["gaps"][1]["text"] and "`job: always`" in result["gaps"][1]["text"]
     refusal = fresh.say("up", code=4)
     assert all(gap["text"] in refusal for gap in result["gaps"])
     assert not fresh.path("node-1").exists()

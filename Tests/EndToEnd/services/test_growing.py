@@ -52,8 +52,8 @@ def test_a_folded_role_grows_and_one_command_tells_the_others(folded):
     assert labels(folded) == ["gateway", "raft-0", "raft-1", "raft-2", "raft-3"]
     assert "the role peer already has 4 nodes" in folded.say("up", 3, code=1)
 
-    [advice] = re.findall(r"supervisor (restart .*)", folded.say("add"))
-    assert advice == "restart gateway raft-0 raft-1 raft-2 raft-3 --update"
+    [advice] = re.findall(r"may lose data that is only in memory\): supervisor (restart .*)", folded.say("add"))
+    assert advice == "restart gateway raft-0 raft-1 raft-2 raft-3 --update --rolling"
     assert folded.cluster.do("exec", "peer4", "printenv", "ID", "PORT", "STATE").split() == ["4", "7104", "data/peer4/state"]
     assert folded.path("data/peer4").is_dir()
     folded.say(*advice.split())
@@ -88,11 +88,17 @@ def test_single_roles_accept_their_size_and_warn_of_a_twin(shop):
     assert "b-2 starts with the same command and variables as b-1" in shop.say("add", "b")
 
 
-def test_a_host_name_that_is_another_nodes_number_never_removes_the_wrong_node(shop):
+def test_a_host_name_that_is_another_nodes_number_never_harms_the_wrong_node(shop):
     shop.configure(roles={"web": {}, "node": {"hostname": "node-{{index}}", "nodes": 2}}, mesh={"links": "none"})
     shop.say("up")
     assert labels(shop) == ["web", "node_1", "node_2"]
-    assert "the host of that name has the number 3" in shop.say("restart", "node-2")
+    assert "the host of that name has the number 3" in shop.say("status", "node-2")
+    pids = shop.cluster.pids()
+    for verb in "kill", "stop", "restart", "start", "pause", "partition":
+        assert "the host of that name has the number 3; nothing was changed" in shop.say(verb, "node-2", code=2)
+    shop.say("kill", "node-2..node-3", code=2)
+    assert shop.cluster.pids() == pids
+    shop.say("restart", 2)
     assert "supervisor remove 3" in shop.say("remove", "node-2", code=2)
     shop.say("remove", "node_2")
     assert labels(shop) == ["web", "node"]

@@ -108,4 +108,4 @@ def test_the_files_that_a_job_seeds_do_not_make_it_run_again(shop):
 
 def test_a_role_that_ends_is_told_of_jobs(shop):
     shop.configure(roles={"seed": {"command": "echo seeded"}})
-    assert "add `job: true` to the role seed" in shop.say("up", code=1)
+    assert "add `job: once` or `job: always` to the role seed" in shop.say("up", code=1)

@@ -125,6 +125,14 @@ roles:
 """
 
 
+class Seeded(TwoRoles):
+    """The seed fails if it runs a second time, and the peers then cannot start."""
+
+    config = TwoRoles.config.replace("after: [hub]", "after: [hub, seed]") + """\
+  seed: {job: once, after: [hub], command: [mkdir, seeded]}
+"""
+
+
 class Etcd(Program):
     name = process = "etcd"
     fixed_port, distance = 2379, 1000

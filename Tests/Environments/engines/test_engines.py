@@ -12,7 +12,7 @@ import pytest
 
 from engines import ENGINES, Kubernetes
 from machine import eventually, guide, servers, shell
-from programs import PROGRAMS, Mixed
+from programs import PROGRAMS, Mixed, Seeded
 
 
 @pytest.fixture(scope="session", params=ENGINES)
@@ -117,3 +117,11 @@ def test_a_cluster(engine, program, cluster):
 def test_a_private_node_and_one_without_websocket_join(engine, program, cluster):
     engine.deploy(program)
     eventually(lambda: program.peers(engine.address("node-1")) == ["node-2", "node-3"], "node-1 has both as peers")
+
+
+@pytest.mark.parametrize("program", [Seeded()], ids=["seeded"])
+def test_a_job_with_once_does_not_run_at_the_next_start(engine, program, cluster):
+    engine.deploy(program)
+    cluster.write("first")
+    engine.restart()
+    cluster.expect("first")

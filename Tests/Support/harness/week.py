@@ -2,6 +2,10 @@
 
 The model knows only what the user knows: their files, what they have typed, what the supervisor has printed, and a
 journal that their programs write.
+
+In some weeks all jobs have `job: true`. In the others the user has chosen: the migration has `job: always`, and the jobs
+that overwrite the store have `job: once`. Those weeks also restore backups, lose folders, take the store out of the
+file for a while, and use `up --watch`.
 """
 
 from __future__ import annotations
@@ -11,6 +15,7 @@ import os
 import random
 import re
 import shutil
+import signal
 import subprocess
 from pathlib import Path
 
@@ -27,7 +32,7 @@ note() {
 } 2> /dev/null
 """
 JOB = 'note begins\nwhile [ -d "$OUT/hold-KIND" ]; do sleep 0.02; done\n%s\nnote ends\n'
-OVERWRITE = 'true > "$OUT/store/rows"'
+OVERWRITE = '[ $store = down ] || true > "$OUT/store/rows"'
 PROGRAMS = {
     "db": """\
 exec 9> .lock; flock -n 9 || note twice
@@ -42,18 +47,21 @@ note begins; sleep 0.05; exec sleep 600
     "extra": "note begins; exec sleep 600\n",
 }
 JOBS = {"migrate", "seed", "refill"}
+CHOSEN_KINDS = {"migrate": "always", "seed": "once", "refill": "once"}
 AFTER = {"migrate": "db", "seed": "migrate", "refill": "db", "web": "seed"}
 VERBS = (
     "up|up|up|up --update|up --update|up --update|down|down --keep|down --volumes|down --remove-orphans|add {web}|"
     "add {refill}|stop {node}|stop all|start {node}|start all|restart {node}|restart {node} --update|restart all|"
     "kill {node}|pause {node}|resume all|remove {node}|remove {node} --keep|remove {node} --force|run -- true|add {refill}"
 ).split("|")
+EDITS = "comment value code command rename rename order role branch directory path sources page".split()
 MAX_ADVICE_DEPTH = 3
 
 
 class Week:
-    def __init__(self, cluster: Cluster, seed: int, is_marked: bool) -> None:
+    def __init__(self, cluster: Cluster, seed: int, is_marked: bool, has_chosen: bool) -> None:
         self.cluster, self.chance, self.is_marked = cluster, random.Random(seed), is_marked
+        self.has_chosen = has_chosen
         self.top, self.out = cluster.directory, cluster.directory.parent / "out"
         (self.out / "bin").mkdir(parents=True)
         shutil.copy("/bin/sh", self.out / "bin/sh")
@@ -73,12 +81,19 @@ class Week:
         self.requested: set[str] = set()
         self.may_start_empty = True
         self.store = ""
+        #: The stores that have had their seed, or of which the supervisor has said that it does not seed them.
+        self.seeded: set[str] = set()
+        #: The store of the latest backup, the folder that it came from, and its rows.
+        self.backup: tuple[str, Path, list[str]] | None = None
 
     def play(self, steps: int) -> None:
         self.save()
         self.type("up")
+        weights = {self.edit: 9, self.command: 9, self.crash: 2, self.save_during_job: 1}
+        if self.has_chosen:
+            weights |= {self.back_up_or_restore: 4, self.delete_folder: 2, self.work_without_store: 1, self.watch: 1}
         for _ in range(steps):
-            self.chance.choices([self.edit, self.command, self.crash, self.save_during_job], [9, 9, 2, 1])[0]()
+            self.chance.choices(list(weights), list(weights.values()))[0]()
         self.type("up --update")
 
     def require(self, holds: object, promise: str) -> None:
@@ -95,7 +110,7 @@ class Week:
         for kind in self.kinds:
             self.write(f"{kind}.sh", (PRELUDE + PROGRAMS[kind]).replace("KIND", kind).replace("VERSION", str(self.versions[kind])))
             role = {"command": ["env", f"WORD={self.words[kind]}", "sh", f"../{kind}.sh"], "env_file": ".env"}
-            role |= {"job": True} if kind in JOBS else {"health": {"check": "none"}}
+            role |= {"job": CHOSEN_KINDS[kind] if self.has_chosen else True} if kind in JOBS else {"health": {"check": "none"}}
             role |= {"nodes": {"web": 2, "refill": 0}.get(kind, 1)} | self.keys[kind]
             if AFTER.get(kind) in self.kinds:
                 role["after"] = [self.names[AFTER[kind]]]
@@ -107,9 +122,9 @@ class Week:
         self.write("cluster.yaml", f"# {self.comment}\n{json.dumps(common | {'roles': roles})}")
         self.write(".env", f"# {self.comment}\nCOLOUR={self.colour}\n")
 
-    def edit(self) -> None:
+    def edit(self, choices: list[str] = EDITS) -> None:
         serial, kind = len(self.story), self.chance.choice([*self.kinds, "db"])
-        what = self.chance.choice("comment value code command rename rename order role branch directory path sources page".split())
+        what = self.chance.choice(choices)
         self.story.append(f"edit: {what} ({kind})")
         match what:
             case "comment":
@@ -172,6 +187,90 @@ class Week:
         self.run("up --update")
         self.check("up")
 
+    def stop_everything(self) -> None:
+        self.run("down --keep")
+        eventually(lambda: not self.cluster.processes(), "the daemon has exited")
+        self.check("down")
+
+    def back_up_or_restore(self) -> None:
+        self.stop_everything()
+        saved = self.out / "backup"
+        if self.backup is None:
+            if self.store in self.seeded and self.store in self.stores():
+                self.story.append("back up the store")
+                shutil.copytree(self.stores()[self.store], saved)
+                self.backup = (self.store, self.stores()[self.store], list(self.rows.get(self.store, [])))
+            return
+        store, folder, rows = self.backup
+        self.backup = None
+        if folder.name.startswith("node-") != ("directory" not in self.keys["db"]):
+            return shutil.rmtree(saved)
+        self.story.append("delete the whole cluster, and restore the backup")
+        self.run("down --volumes")
+        eventually(lambda: not self.cluster.processes(), "the daemon has exited")
+        for old in [*self.top.glob("node-*"), *self.stores().values()]:
+            shutil.rmtree(old, ignore_errors=True)
+        target = self.top / str(self.keys["db"].get("directory", folder.name))
+        shutil.rmtree(target, ignore_errors=True)
+        saved.rename(target)
+        self.store, self.rows, self.may_start_empty = store, {store: rows}, False
+        # A folder records the name that its role had, so after a rename it would come back as the node of a deleted role.
+        if recorded := re.search(r"^role (\S+)", "".join(file.read_text() for file in target.glob(".supervisor-id")), re.MULTILINE):
+            self.names["db"] = recorded[1]
+        self.save()
+        self.type("up --recover" if recorded else "up")
+
+    def delete_folder(self) -> None:
+        self.stop_everything()
+        folders = {kind: self.top / f"node-{number}" for number, kind in self.folders().items()}
+        victim = self.chance.choice([*folders, "state"])
+        self.story.append(f"delete the folder of {victim}")
+        shutil.rmtree(folders.get(victim, self.top / ".supervisor"), ignore_errors=True)
+        if victim == "db":
+            self.rows = {store: rows for store, rows in self.rows.items() if store in self.stores()}
+            self.may_start_empty = True
+        if victim == "state":
+            # The folders record their roles, and with the state the supervisor has lost its way to follow a rename.
+            for kind, folder in folders.items():
+                self.names[kind] = (folder / ".supervisor-id").read_text().split()[-2]
+            self.save()
+        self.type("up --recover" if victim == "state" else "up")
+
+    def work_without_store(self) -> None:
+        kinds, self.kinds = self.kinds, [kind for kind in self.kinds if kind != "db"]
+        self.story.append("edit: take the store out of the file")
+        self.save()
+        for _ in range(3):
+            self.type(self.chance.choice(["up", "up --update", "down", "restart all"]))
+        self.kinds = kinds
+        self.story.append("edit: put the store back")
+        self.save()
+
+    def watch(self) -> None:
+        if self.type("up --update") != 0 or any(node["state"] == "paused" for node in self.nodes()):
+            return
+        output = self.out / "watch.log"
+        self.story.append("$ supervisor up --watch")
+        with output.open("w") as file:
+            watch = subprocess.Popen(self.cluster.command("up", "--watch"), env=self.variables, stdout=file, stderr=file)
+        try:
+            eventually(lambda: "Ctrl-C" in output.read_text() and ["ends", "migrate"] in [line[:2] for line in self.journal()], "the watch runs")
+            self.check("up")
+            for _ in range(2):
+                self.edit(["comment", "value", "code", "command", "sources", "page"])
+                self.versions["web"] = len(self.story)
+                self.save()
+                code = f"{self.versions['web']},{self.words['web']},{self.colour}"
+                eventually(lambda code=code: any(line[1] == "web" and line[3] == code for line in self.journal()), "web has the save")
+                self.require(["ends", "migrate"] in [line[:2] for line in self.journal()], "web restarts without its migration")
+                self.check("watch")
+        finally:
+            watch.send_signal(signal.SIGINT)
+            watch.wait()
+            self.story.append(output.read_text())
+        eventually(lambda: not self.cluster.processes(), "the daemon has exited")
+        self.check("watch")
+
     def run(self, verb: str) -> tuple[int, str]:
         # The programs of a copy get a journal of their own.
         variables = self.variables | ({"OUT": str(self.out / "bin")} if verb.startswith("run") else {})
@@ -185,8 +284,10 @@ class Week:
         chosen = {kind for number, kind in self.folders().items() if {"all", number, f"node-{number}"} & set(words)}
         chosen |= {re.split("[_-]", word)[0] for word in words} & set(PROGRAMS)
         if name in ("start", "restart", "add") and verb != "start all":
-            chosen = chosen - ({"refill"} if "all" in words else set()) | {word.split("_")[0] for word in words}
+            left_out = {"refill", "seed"} if self.has_chosen else {"refill"}
+            chosen = chosen - (left_out if "all" in words else set()) | {word.split("_")[0] for word in words}
             self.requested |= {job for job in chosen & JOBS if advice is None or re.search(f"runs the job.*{job}", advice)}
+        known_stores = set(self.stores())
         code, said = self.run(verb)
         is_allowed = not self.is_marked or "--volumes" in words or "--force" in words
         if code == 0 and name in ("down", "remove") and "--keep" not in words and (advice is None or "data" in advice):
@@ -196,7 +297,11 @@ class Week:
                 self.rows = {store: rows for store, rows in self.rows.items() if store in self.stores() or "db" not in gone}
                 self.may_start_empty |= "db" in gone
         self.may_start_empty |= name == "remove" and "--keep" in words and "db" in chosen
-        self.check(name)
+        ended = self.check("update" if name != "up" and "--update" in words else name)
+        if self.has_chosen and name == "up" and code == 0 and "seed" in self.kinds and "db" in self.kinds:
+            self.check_work_of_up(ended, said, is_new_store=self.store not in known_stores)
+        if self.has_chosen and re.search("not running the job seed", said):
+            self.seeded.add(self.store)
         if depth < MAX_ADVICE_DEPTH:
             self.follow_advice(verb, said, depth + 1)
         return code
@@ -257,12 +362,13 @@ class Week:
         eventually(are_settled, "the cluster comes to rest")
         return nodes
 
-    def check(self, verb: str) -> None:
+    def check(self, verb: str) -> set[str]:
+        """Checks what has happened since the last call, and returns the jobs that have ended."""
         nodes, lines = self.settled_nodes(), self.journal()
         self.lines_read += len(lines)
         self.story += ["    " + " ".join(line) for line in lines]
         self.check_starts(lines, is_ordered=verb == "up" and "db" in self.kinds)
-        self.check_jobs(lines)
+        self.check_jobs(lines, verb)
         # A request stays open while its job waits for another node, or for the next `up`.
         self.requested -= {line[1] for line in lines} | {node["role"].split("_")[0] for node in nodes if node.get("done")} - {"refill"}
         stores = self.stores()
@@ -278,6 +384,13 @@ class Week:
             if kind == "db":
                 self.rows.setdefault(self.store, []).append(str(len(self.story)))
                 (stores[self.store] / "rows").write_text(" ".join(self.rows[self.store]))
+        return {line[1] for line in lines if line[0] == "ends"}
+
+    def check_work_of_up(self, ended: set[str], said: str, is_new_store: bool) -> None:
+        self.require("migrate" in ended, "`up` has not run the migration")
+        self.require("seed" in ended or not is_new_store, "a new store has not got its seed")
+        is_told = "not running the job seed" in said and ": supervisor start " in said
+        self.require(self.store in self.seeded or is_told, "the store lacks its seed, and nobody has said so")
 
     def check_starts(self, lines: list[list[str]], is_ordered: bool) -> None:
         for index, (event, kind, node, code, store, state) in enumerate(lines):
@@ -291,14 +404,22 @@ class Week:
                 is_early = kind == "web" and any(later[1] in ("migrate", "seed") for later in lines[index:])
                 self.require(not is_early, "a server starts before its jobs are done")
 
-    def check_jobs(self, lines: list[list[str]]) -> None:
+    def check_jobs(self, lines: list[list[str]], verb: str) -> None:
         for job in JOBS:
             events = [line[0] for line in lines if line[1] == job]
             self.require(events.count("begins") == events.count("ends"), "a job was cut short")
-        runs = [(kind, code, store) for event, kind, _, code, store, _ in lines if event == "ends"]
-        for job, code, store in runs:
-            has_reason = job in self.requested or job != "refill" and self.done.get(job) != (code, store)
-            self.require(has_reason, f"the job {job} has run without a reason")
+        runs = [(kind, code, store, state) for event, kind, _, code, store, state in lines if event == "ends"]
+        for job, code, store, state in runs:
+            if not self.has_chosen:
+                has_reason = job != "refill" and self.done.get(job) != (code, store)
+            elif job == "migrate":
+                has_reason = verb in ("up", "update", "watch") or store not in self.seeded
+            else:
+                # Without any store, the seed belongs to a new cluster, and has nothing to overwrite.
+                has_reason = job == "seed" and (store not in self.seeded or state == "down" and "db" not in self.kinds)
+            self.require(has_reason or job in self.requested, f"the job {job} has run without a reason")
             self.done[job] = (code, store)
-            if job != "migrate" and store in self.rows:
+            if job == "seed" and state == "up":
+                self.seeded.add(store)
+            if job != "migrate" and state == "up" and store in self.rows:
                 self.rows[store] = []

@@ -18,7 +18,7 @@ struct NodeSettingTests {
         case .lists: ["lists"]
         case .hooks: ["hooks.commands", "hooks.timeout", "hooks.build", "hooks.buildTimeout"]
         case .gossip: ["mesh.knownPeers", "mesh.topology", "mesh.degree", "mesh.durability", "mesh.allowedOrigins"]
-        case .job: ["isJob", "runsOnRequest"]
+        case .job: ["job", "runsOnRequest"]
         case .keptData: ["keepsData"]
         case .publish: ["worker.publish"]
         case .directory: ["worker.directory"]

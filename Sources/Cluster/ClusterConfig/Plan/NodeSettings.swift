@@ -130,8 +130,10 @@ package struct NodeSettings: Equatable, Sendable {
     package var role: NodeRole?
     /// The roles whose nodes start before this one, and stop after it.
     package var prerequisites: Set<String>
-    /// Whether the node runs to its end, and is no member of the mesh.
-    package var isJob = false
+    /// When the node runs, if it is a job; nil for a server.
+    package var job: JobKind?
+    /// Whether the node runs to its end. A job is not a member of the mesh.
+    package var isJob: Bool { job != nil }
     /// Whether the node is a job whose role has `nodes: 0`.
     package var runsOnRequest = false
     /// `localhost`, or the node's own address with separate hosts.
@@ -243,7 +245,7 @@ extension ClusterPlan {
             name: name,
             role: role,
             prerequisites: kind.prerequisites,
-            isJob: kind.isJob,
+            job: kind.job,
             runsOnRequest: kind.isJob && kind.nodes == 0,
             host: host,
             port: port,

@@ -16,12 +16,14 @@ package struct RolePlan: Equatable, Sendable {
     package var hooks: HookPlan
     /// The nodes' place in the network, unless `overrides` gives them another.
     package var network = NodeOverride()
-    /// Whether its nodes run to their end, instead of serving.
-    package var isJob = false
+    /// When its nodes run, if they run to their end; nil if they are servers.
+    package var job: JobKind?
     /// The roles that `after` names.
     package var after: [String] = []
     /// Those roles, and all that they come after.
     package var prerequisites: Set<String> = []
+
+    package var isJob: Bool { job != nil }
 
     /// The commands that run in its nodes in addition to their program, each with its key in cluster.yaml.
     package var commands: [(key: String, command: [String])] {

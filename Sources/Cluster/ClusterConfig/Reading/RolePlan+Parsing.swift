@@ -6,7 +6,10 @@ extension RolePlan {
         [
             ("nodes", "How many nodes of this role `up` starts."),
             ("after", "The roles whose nodes have to be ready before this one first starts."),
-            ("job", "The nodes run to their end, and later roles start when they have succeeded."),
+            (
+                "job",
+                "The nodes run to their end before later roles start: `once` for a new store, `always` at every `up`."
+            ),
             ("template", "The folder that each node's folder is copied from, or none."),
             (
                 "sources",
@@ -93,8 +96,29 @@ extension RolePlan {
         readiness = health.command("ready", example: "[etcdctl, endpoint, health]") ?? readiness
         hooks = HookPlan(inRole: section, defaults: hooks)
         network = NodeOverride(networkIn: section, default: true)
-        if section.value("job", as: .boolean) == true { becomeJob(section) }
+        job = Self.jobKind(in: section)
+        if isJob { becomeJob(section) }
         section.reportGaps()
+    }
+
+    /// Reads the key `job`, which takes a word or a boolean. Returns nil for a server.
+    private static func jobKind(in section: ConfigSection) -> JobKind? {
+        section.record(.scalar(.boolean), of: "job")
+        let kinds = ConfigValueKind<JobKind?>(
+            expectation: "once, always, true or false",
+            schema: { .words([JobKind.once.rawValue, JobKind.always.rawValue]) },
+            parse: { scalar in
+                switch scalar.resolved {
+                case .boolean(true): .some(.whenChanged)
+                case .boolean(false): .some(nil)
+                case .string(JobKind.once.rawValue): .some(.once)
+                case .string(JobKind.always.rawValue): .some(.always)
+                default: nil
+                }
+            },
+            hint: \.ambiguity
+        )
+        return section.value("job", as: kinds, default: nil)
     }
 
     /// Drops the inherited settings that are meant for servers, and reports those that the role sets itself.
@@ -102,7 +126,6 @@ extension RolePlan {
         func refuse(_ problem: String, at node: YAMLNode?) {
             if let node { section.problems.report("\(section.path) is a job, which \(problem)", at: node.position) }
         }
-        isJob = true
         if worker.command == NodeProgram.builtIn, section.node(ConfigSection.gapKey.key) == nil {
             refuse("needs a `command`", at: section.node("job"))
         }

@@ -19,3 +19,19 @@ extension Comparison {
 
     package var templates: [String] { roles.isEmpty ? [template] : Set(roles.map(\.template)).sorted() }
 }
+
+extension Comparison {
+    /// Names the key `sources` in the place where the user should write it for some of these nodes.
+    ///
+    /// With roles, the key belongs in a role. At the top level the jobs would inherit it, and an edit of a server's code
+    /// would then run a job with `job: true` again.
+    package func placeOfSources(for candidates: [Node]) -> String {
+        let roles = candidates.compactMap(\.role).distinct
+        if roles.count == 1 { return "`sources` in the role \(roles[0])" }
+        if roles.count > 1 { return "`sources` in the role that needs it (\(roles.joined(separator: " or ")))" }
+        return self.roles.isEmpty ? "`sources`" : "`sources` in the role that needs it"
+    }
+
+    /// The place of `sources` for the nodes whose files the supervisor has to guess.
+    package var placeOfSources: String { placeOfSources(for: nodes.filter { $0.guessedSince != nil }) }
+}

@@ -16,14 +16,28 @@ enum GitListing {
     /// Lists a repository's files. A submodule or nested repository appears as one entry, without its files.
     /// Returns nil if git is not installed, exits with an error, or times out.
     static func entries(in top: String, until deadline: Instant) -> [(path: String, isTracked: Bool)]? {
-        (try? output(in: top, until: deadline))?.split(separator: 0).map { line in
+        (try? output(of: arguments, in: top, until: deadline))?.split(separator: 0).map { line in
             // A line is `TAG PATH`. The tag of an untracked file is `?`, and the path of a repository may end in a slash.
             let name = line.dropFirst(2).dropLast(line.last == UInt8(ascii: "/") ? 1 : 0)
             return (Directory.path(of: String(decoding: name, as: UTF8.self), in: top), line.first != UInt8(ascii: "?"))
         }
     }
 
-    private static func output(in top: String, until deadline: Instant) throws -> [UInt8]? {
+    /// Returns the paths of the files below a folder that git tracks, and that nobody has changed since. Returns none if
+    /// the folder is not in a repository, or if git fails.
+    static func unchangedFiles(in folder: String, until deadline: Instant) -> Set<String> {
+        let arguments = ["-c", "core.fsmonitor=false", "ls-files", "-z", "-t", "--cached", "--modified"]
+        let lines = (try? output(of: arguments, in: folder, until: deadline))?.split(separator: 0) ?? []
+        func paths(tagged tag: Unicode.Scalar) -> [String] {
+            lines.filter { $0.first == UInt8(ascii: tag) }.map {
+                Directory.path(of: String(decoding: $0.dropFirst(2), as: UTF8.self), in: folder)
+            }
+        }
+        // A changed file is listed twice: with H as a tracked file, and with C as a changed one.
+        return Set(paths(tagged: "H")).subtracting(paths(tagged: "C"))
+    }
+
+    private static func output(of arguments: [String], in top: String, until deadline: Instant) throws -> [UInt8]? {
         let silence = try File.open("/dev/null", .reopening)
         let request = SpawnRequest(
             command: "git",

@@ -7,7 +7,7 @@ package enum NameHint: Sendable {
     /// A format such as YAML, XML, HTML or SQL. Such a file is usually written by hand, but a program may generate it.
     case markup
     case json, output
-    /// Editors and interpreters leave such a file beside the user's files.
+    /// Editors, interpreters and the supervisor leave such a file beside the user's files.
     case litter
     case other
 
@@ -32,7 +32,8 @@ package enum NameHint: Sendable {
         let name = File.split(path).name
         let ending = name.utf8.lastIndex(of: UInt8(ascii: ".")).map { name[$0...].dropFirst() } ?? ""
         // Vim tests whether it may write to a folder with a file called 4913.
-        if ["__pycache__", "4913"].contains(name) || name.hasPrefix(".#") || name.hasPrefix("#") && name.hasSuffix("#")
+        if ["__pycache__", "4913", NodeTemplate.pendingJobsFile].contains(name) || name.hasPrefix(".#")
+            || name.hasPrefix("#") && name.hasSuffix("#")
             || ["~", "___jb_tmp___", "___jb_old___"].contains(where: name.hasSuffix)
         {
             self = .litter
@@ -55,6 +56,20 @@ package enum NameHint: Sendable {
     /// Whether a job ignores the file, unless `sources` names it. A job may seed a JSON file that the servers then
     /// write to.
     package static func isIgnoredByJobs(_ path: String) -> Bool { path.hasSuffix(".json") }
+
+    /// Returns whether a server might keep its data in a file of this name. That is true for any name, except for those
+    /// of programs, of settings, and of the files that most projects have.
+    static func couldBeData(_ path: String) -> Bool {
+        let hint = NameHint(path)
+        if hint.isProgramOrSettings || hint == .litter { return false }
+        let name = File.split(path).name.lowercased()
+        let beginnings = [
+            ".git", ".dockerignore", ".env", "cluster.yaml", "compose.", "docker-compose.", "dockerfile", "go.mod",
+            "go.sum", "hunt.yaml", "license", "procfile", "readme", "requirements",
+        ]
+        let endings = [".css", ".html", ".md", ".sql"]
+        return !beginnings.contains(where: name.hasPrefix) && !endings.contains(where: name.hasSuffix)
+    }
 
     package static func isLog(_ path: String) -> Bool { path.hasSuffix(".log") }
 

@@ -154,7 +154,7 @@ package struct WatchState {
                 noteGivingUp(path, hasStartedNodes ? "restarting" : "building")
             } else if streaks[path] == Self.maxEchoes.untracked {
                 notes.append(
-                    "\(layout.name(of: path)) keeps changing; if the nodes write it, list only your other files under `sources`"
+                    "\(layout.name(of: path)) keeps changing; if the nodes write it, list only your other files under \(placeOfSources)"
                 )
             }
         }
@@ -180,7 +180,9 @@ package struct WatchState {
         explained.insert(path)
         notes.append(
             "no longer \(activity) for \(layout.name(of: path)), which the nodes seem to write. "
-                + "If that is wrong, name it under `sources`"
+                + "If that is wrong, name it under \(placeOfSources)"
         )
     }
+
+    private var placeOfSources: String { comparison?.placeOfSources ?? "`sources`" }
 }

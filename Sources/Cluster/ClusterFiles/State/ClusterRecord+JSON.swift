@@ -16,7 +16,7 @@ extension ClusterRecord {
         // The same holds for their inputs, apart from each node's own `.env`.
         var inputs: [RecordedInputs] = []
         for case let shared? in nodes.lazy.map(\.sharedInputs) where !inputs.contains(shared) { inputs.append(shared) }
-        return [
+        var members: JSONObject = [
             "schema": .integer(Self.schema), "version": .string(version), "directory": .string(directory),
             "boot_id": .string(bootID), "name": .string(name),
             "nodes": .array(nodes.map { $0.json(among: configurations, inputs) }), "faults": faults.json,
@@ -27,6 +27,8 @@ extension ClusterRecord {
                 inputs.map { .variables(Dictionary($0.map { ($0.text, $1.text) }) { first, _ in first }) }
             ),
         ]
+        members["ready_hooks"] = readyHooks.map(JSONValue.variables)
+        return .object(members)
     }
 }
 
@@ -52,6 +54,7 @@ extension NodeRecord {
         members["working_directory"] = workingDirectory.map(JSONValue.string)
         if isMarked { members["keep_data"] = true }
         if isDone { members["done"] = true }
+        members["command_of_last_run"] = commandOfLastRun.map(JSONValue.strings)
         return aliases.json(addedTo: members)
     }
 }
@@ -128,6 +131,7 @@ extension ClusterRecord {
         bootID = try reader.string("boot_id")
         name = try reader.string("name")
         isSetUp = try reader.optional("set_up", reader.bool) ?? false
+        readyHooks = try reader.optional("ready_hooks", reader.object)?.variables()
         nodes = []
         let configurations = try reader.optional("configurations", reader.strings) ?? []
         let inputs = try (reader.optional("inputs", reader.objects) ?? []).map { files throws(DocumentError) in
@@ -163,6 +167,7 @@ extension NodeRecord {
         aliases = try NodeAliases(reader)
         workingDirectory = try reader.optional("working_directory", reader.string)
         isDone = try reader.optional("done", reader.bool) ?? false
+        commandOfLastRun = try reader.optional("command_of_last_run", reader.strings)
         isMarked = try reader.optional("keep_data", reader.bool) ?? false
         port = try reader.integer("port", in: 1...65_535)
         isPrivateByRequest = try reader.bool("private")

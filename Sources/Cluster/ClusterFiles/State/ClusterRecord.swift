@@ -26,6 +26,8 @@ package struct ClusterRecord: Equatable, Sendable {
     package var hosts: HostBlock?
     /// Whether the hook `setup` has succeeded.
     package var isSetUp = false
+    /// The roles whose hook `ready` has succeeded, each with the hook's command; nil in records before 0.26.0.
+    package var readyHooks: [String: String]?
 
     package init(
         directory: String,
@@ -150,6 +152,8 @@ package struct NodeRecord: Equatable, Sendable {
     package var configuration: String?
     /// The files and variables that the node's latest process started with; nil in the state of earlier releases.
     package var inputs: RecordedInputs?
+    /// The command with which a job has last run, if ``configuration`` has another one by now.
+    package var commandOfLastRun: [String]?
 
     package init(
         number: Int,

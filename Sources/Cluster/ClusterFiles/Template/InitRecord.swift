@@ -67,7 +67,9 @@ package struct InitRecord {
     /// Copies the node's files that are not as the template has made them.
     package func saveFiles(besides template: [NodeFile]) throws(SystemCallError) {
         let originals = Dictionary(template.map { ($0.path, $0) }) { first, _ in first }
-        let own = [NodeTemplate.idFile, NodeTemplate.filesRecord, NodeTemplate.initRecord]
+        let own = [
+            NodeTemplate.idFile, NodeTemplate.filesRecord, NodeTemplate.initRecord, NodeTemplate.pendingJobsFile,
+        ]
         try Tree.deleteAny(copies)
         try Directory.create(copies, mode: 0o700)
         try Self.copy(from: folder, to: copies) { file throws(SystemCallError) in
@@ -94,6 +96,13 @@ package struct InitRecord {
     package func restoreFiles() throws(SystemCallError) {
         guard try FileInfo.ifExists(at: copies) != nil else { return }
         try Self.copy(from: copies, to: folder) { _ in false }
+    }
+
+    /// Replaces the record of another folder by a copy of this one.
+    package func copy(over other: InitRecord) throws(SystemCallError) {
+        try Tree.deleteAny(other.path)
+        try Self.empty.create(in: other.folder)
+        try Self.copy(from: path, to: other.path) { _ in false }
     }
 
     private func path(of stage: Stage) -> String { "\(path)/\(stage.rawValue)" }

@@ -80,6 +80,8 @@ package struct NodeNames: Equatable, Sendable {
     package var keptPools: [KeptPool]
     /// Sentences for the user: which jobs run and why, and which nodes wait for them.
     package var notes: [String] = []
+    /// The roles with `job: once` that do not run, because their stores may have data.
+    package var skippedJobs: [String] = []
 
     package init(
         _ names: [String],
@@ -103,6 +105,7 @@ package struct NodeNames: Equatable, Sendable {
         restarted = try fields.optional("restarted", fields.strings) ?? []
         keptPools = try fields.keptPools()
         notes = try fields.optional("notes", fields.strings) ?? []
+        skippedJobs = try fields.optional("skipped_jobs", fields.strings) ?? []
     }
 
     package var json: JSONValue {
@@ -111,6 +114,7 @@ package struct NodeNames: Equatable, Sendable {
         ]
         if !takenBack.isEmpty { document["taken_back"] = .array(takenBack.map(JSONValue.string)) }
         if !notes.isEmpty { document["notes"] = .strings(notes) }
+        if !skippedJobs.isEmpty { document["skipped_jobs"] = .strings(skippedJobs) }
         if !restarted.isEmpty { document["restarted"] = .strings(restarted) }
         if !keptPools.isEmpty { document["kept_pools"] = .array(keptPools.map(\.json)) }
         return .object(document)

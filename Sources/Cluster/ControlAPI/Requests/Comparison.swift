@@ -1,4 +1,5 @@
 import JSON
+import Supervision
 
 /// The body of the requests that read cluster.yaml, apart from ``AddNodes``.
 package struct ShellVariables: Equatable, Sendable {
@@ -27,6 +28,10 @@ package struct Comparison: Equatable, Sendable {
         package var name: String
         package var role: String?
         package var isJob = false
+        /// Nil for a server, and in the response of a daemon before 0.26.0.
+        package var jobKind: JobKind?
+        /// Whether the node runs the built-in program, which keeps all its data on the disk.
+        package var comesWithSupervisor = false
         package var keepsData = false
         /// What has changed since the node was started.
         package var outOfDate: [String] = []
@@ -130,6 +135,8 @@ package struct Comparison: Equatable, Sendable {
             compared.areVariablesKnown = try node.optional("variables_known", node.bool) ?? true
             compared.keepsData = try node.optional("keep_data", node.bool) ?? false
             compared.isJob = try node.optional("job", node.bool) ?? false
+            compared.jobKind = try node.optional("job_kind", node.string).flatMap(JobKind.init)
+            compared.comesWithSupervisor = try node.optional("built_in", node.bool) ?? false
             compared.guessedSince = try node.optionalInteger("guessed_since_ms", in: 0...Int.max)
             return compared
         }
@@ -147,6 +154,8 @@ package struct Comparison: Equatable, Sendable {
             if !node.areVariablesKnown { members["variables_known"] = false }
             if node.keepsData { members["keep_data"] = true }
             if node.isJob { members["job"] = true }
+            members["job_kind"] = node.jobKind.map { .string($0.rawValue) }
+            if node.comesWithSupervisor { members["built_in"] = true }
             members["guessed_since_ms"] = node.guessedSince.map(JSONValue.integer)
             members["role"] = node.role.map(JSONValue.string)
             return .object(members)

@@ -13,8 +13,14 @@ package struct NodeStatus: Equatable, Sendable {
     package var label: String?
     /// Whether the node runs to its end. A job is `starting` while it runs, and `stopped` when it is done.
     package var isJob = false
-    /// Whether the latest run of a job has succeeded.
+    /// When the job runs; nil for a server, and in the status of a daemon before 0.26.0.
+    package var jobKind: JobKind?
+    /// Whether the latest run of a job has succeeded, or the job was skipped because its store is not new.
     package var isDone = false
+    /// Whether the node is a job with `job: once` that has not succeeded yet, and that its new store still needs.
+    package var isPending = false
+    /// What has changed since a job with `job: once` has finished.
+    package var edited: [String] = []
     /// Whether `keep_data` protects its folder.
     package var keepsData = false
     /// Whether the node is a job that runs only when a request names it.
@@ -107,6 +113,9 @@ package struct NodeStatus: Equatable, Sendable {
         index = try fields.optionalInteger("index")
         label = try fields.optional("label", fields.string)
         isJob = try fields.optional("job", fields.bool) ?? false
+        jobKind = try fields.optional("job_kind", fields.string).flatMap(JobKind.init)
+        isPending = try fields.optional("pending", fields.bool) ?? false
+        edited = try fields.optional("edited", fields.strings) ?? []
         keepsData = try fields.optional("keep_data", fields.bool) ?? false
         runsOnRequest = try fields.optional("on_request", fields.bool) ?? false
         isDone = try fields.optional("done", fields.bool) ?? false
@@ -185,6 +194,9 @@ package struct NodeStatus: Equatable, Sendable {
         if runsOnRequest { members["on_request"] = true }
         members["job"] = isJob ? .bool(true) : .none
         members["done"] = isJob ? .bool(isDone) : .none
+        members["job_kind"] = jobKind.map { .string($0.rawValue) }
+        if isPending { members["pending"] = true }
+        if !edited.isEmpty { members["edited"] = .strings(edited) }
         if !published.isEmpty { members["published"] = .publishedPorts(published) }
         if !waitsFor.isEmpty { members["waits_for"] = .strings(waitsFor) }
         members["catching_up_to"] = catchingUpTo.map(JSONValue.integer)

@@ -37,7 +37,11 @@ final class StatusReport {
         guard measuring ?? measuresByDefault else { return done(status(since: sync)) }
         whenMeasured { [self] in
             var status = status(since: sync)
-            for (index, node) in nodes.enumerated() { status.nodes[index].traffic = traffic(of: node) }
+            for (index, node) in nodes.enumerated() {
+                status.nodes[index].traffic = traffic(of: node)
+                status.nodes[index].edited = comparer.edits(ofFinished: node)
+            }
+            status.notes += Self.notes(onEditedJobsAmong: status.nodes)
             done(status)
         }
     }
@@ -47,6 +51,7 @@ final class StatusReport {
             platform.measureMemory(of: [node])
             var status = status(of: node, NodeLabels(parts.nodes.aliases))
             status.traffic = traffic(of: node)
+            status.edited = comparer.edits(ofFinished: node)
             done(status)
         }
     }
@@ -56,7 +61,7 @@ final class StatusReport {
         let names = nodes.filter(\.driver.isOutdated).map(\.name)
         if names.isEmpty { return nil }
         return "messages, --rate, --drop and --silent need a newer program than that of \(ReadableText.few(names)); "
-            + Advice.restartServers(among: nodes, option: "rolling").offered("start it with")
+            + Advice.restartServers(among: nodes).offered("start it with")
     }
 
     /// Names the built-in nodes that have outlived an upgrade from 0.21.0 or earlier; nil if there are none.
@@ -69,7 +74,7 @@ final class StatusReport {
         return
             "the program of \(ReadableText.few(old.map(\.name))) is of an earlier release, which guards its pool neither "
             + "against edits nor against other clusters\n"
-            + Advice.restartServers(among: nodes, option: "rolling").offered("Replace it with")
+            + Advice.restartServers(among: nodes).offered("Replace it with")
     }
 
     /// Names the nodes of one role that have separate hosts, and yet the same host name; nil if there are none.
@@ -89,8 +94,19 @@ final class StatusReport {
         }
     }
 
+    private static func notes(onEditedJobsAmong nodes: [NodeStatus]) -> [String] {
+        let edited = nodes.filter { !$0.edited.isEmpty }
+        return edited.compactMap(\.role).distinct.map { role in
+            let jobs = edited.filter { $0.role == role }
+            let edits = ReadableText.few(jobs.flatMap(\.edited).distinct)
+            return "the job \(role) has been edited (\(edits)); with `job: once`, it does not run again by itself\n"
+                + Advice.start(jobs, updating: true).offered("If your data needs the change, type")
+        }
+    }
+
     private func status(of node: Node, _ labels: NodeLabels) -> NodeStatus {
         var status = node.status()
+        if node.jobKind == .once, !node.isDone { status.isPending = parts.onceJobs.isPending(node) }
         if node.role != nil { status.label = labels.label(of: node.name) }
         let admission = parts.nodes.admission
         if let reason = admission.reasonToWait(of: node) {

@@ -72,11 +72,13 @@ struct Admission<Node: AdmissionCandidate> {
     /// Returns the nodes of earlier roles that keep a node from starting.
     ///
     /// A role that has never started needs them all ready. Later, as after `down --keep`, a node waits only for those that
-    /// are on their way. A node that has run waits only for those that the same request starts.
+    /// are on their way. A node that has run waits only for those that the same request starts. A job with
+    /// `job: always` waits at each run as at its first, because `up` may start it while its store recovers from a crash.
     func awaited(by node: Node) -> [Node] {
         if node.planned.prerequisites.isEmpty { return [] }
         let companions = agenda.starts(awaitedBy: node.planned.number)
-        if node.hasRun, companions.isEmpty { return [] }
+        let hasRun = node.hasRun && node.planned.job != .always
+        if hasRun, companions.isEmpty { return [] }
         let earlier = nodes.filter { node.planned.comesAfter($0.planned) }
         guard role(of: node).contains(where: { $0.hasRun || [.founder, .member].contains($0.membership) }) else {
             return earlier.filter { !staysReady($0) || awaitsHookOfRole($0) }
@@ -87,8 +89,8 @@ struct Admission<Node: AdmissionCandidate> {
             // A node that comes back only for its users' last writes is stopped before the earlier roles.
             if agenda.action(for: node.planned.number) != nil, other.state == .ready { return false }
             if companions.contains(other.planned.number) { return !staysReady(other) }
-            if other.planned.isJob { return !node.hasRun && !other.isDone }
-            return !node.hasRun && [.created, .starting, .backoff].contains(other.state)
+            if other.planned.isJob { return !hasRun && !other.isDone }
+            return !hasRun && [.created, .starting, .backoff].contains(other.state)
         }
     }
 

@@ -84,11 +84,15 @@ final class Hooks {
             if problem == nil { for node in admitted { node.advance(to: membership) } }
             saver.changed()
             guard hook == .readyOfRole else { return }
+            if problem == nil { nodes.readyHooks.noteSuccess(of: node.planned) }
             // If this daemon is killed while the next role starts, the next one must not run the hook again.
             saver.saveChanges()
             gate.reconsider()
         }
     }
+
+    /// Whether the node's folder has the files of the hook `setup`.
+    func hasSetupFiles(_ node: Node) -> Bool { ids.isSetUp(node.stored) }
 
     private func setUp() {
         guard let first = nodes.all.first(where: nodes.admission.awaitsSetup) else { return }

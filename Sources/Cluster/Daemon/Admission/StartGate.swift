@@ -11,6 +11,7 @@ final class StartGate {
 
     private let nodes: NodeRegistry
     private let loop: EventLoop
+    private let onceJobs: OnceJobs
     private var waiting: [(node: Node, id: SpawnID)] = []
     private lazy var portCheck = DeadlineTimer(loop) { [unowned self] in reconsider() }
     /// The nodes whose old processes hold ports that others may need.
@@ -24,9 +25,10 @@ final class StartGate {
     /// False once the cluster is going down.
     var isOpen = true
 
-    init(_ nodes: NodeRegistry, _ loop: EventLoop, reconsider: @escaping () -> Void) {
+    init(_ nodes: NodeRegistry, _ loop: EventLoop, _ onceJobs: OnceJobs, reconsider: @escaping () -> Void) {
         self.nodes = nodes
         self.loop = loop
+        self.onceJobs = onceJobs
         self.reconsider = reconsider
     }
 
@@ -34,7 +36,7 @@ final class StartGate {
     ///
     /// A restart that need not wait takes no timer and no turn of the loop.
     func admit(_ node: Node, _ id: SpawnID) {
-        if node.isWanted, mayStart(node) { node.spawn(id) } else { waiting.append((node, id)) }
+        if node.isWanted, mayStart(node) { start(node, id) } else { waiting.append((node, id)) }
     }
 
     /// Creates the processes that no longer have to wait.
@@ -47,7 +49,7 @@ final class StartGate {
         while let index = waiting.firstIndex(where: { !$0.node.isWanted || mayStart($0.node) }) {
             let (node, id) = waiting.remove(at: index)
             if node.isWanted {
-                node.spawn(id)
+                start(node, id)
             } else {
                 node.spawnFailed(id, .permanent("the request to start it was withdrawn"))
             }
@@ -77,6 +79,11 @@ final class StartGate {
     func refuse(_ node: Node, _ reason: String) {
         guard let index = waiting.firstIndex(where: { $0.node === node }) else { return }
         node.spawnFailed(waiting.remove(at: index).id, .permanent(reason))
+    }
+
+    /// Every process starts here, so no request, restart or reset can run a job with `job: once` by mistake.
+    private func start(_ node: Node, _ id: SpawnID) {
+        if onceJobs.admit(node) { node.spawn(id) } else { node.skipRun(id) }
     }
 
     private func mayStart(_ node: Node) -> Bool {

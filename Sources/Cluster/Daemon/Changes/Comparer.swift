@@ -16,6 +16,8 @@ struct Drift {
     /// The node needs these programs to start, but they no longer exist.
     var missing: [String] = []
     var files = FileChanges()
+    /// What has changed since a job with `job: once` has started. Such changes do not make it run again.
+    var edits: [String] = []
     /// The node's program uses these files and folders.
     var paths: [String] = []
     /// The command names these files, and they have appeared while a node ran.
@@ -143,6 +145,8 @@ final class Comparer {
             }
             compareInputs(of: &drift, with: start, in: latest)
             if drift.wanted.isJob { drift.narrowToJob(startedWith: start.settings, in: layout) }
+            let hasRunAsJob = start.settings.isJob && (node.isDone || node.isRunningJob)
+            if drift.wanted.job == .once, hasRunAsJob, !drift.wanted.runsOnRequest { drift.setAsideEdits(since: start) }
             return drift
         }
     }
@@ -244,13 +248,17 @@ final class Comparer {
             compared.oldLists = keysWithOldLists(of: node) + lacking.files.rendered.incidental.map(\.path)
         }
         compared.isJob = node.planned.isJob
+        compared.jobKind = drift.wanted.job
+        compared.comesWithSupervisor = node.comesWithSupervisor
         compared.keepsData = node.keepsData
         compared.changedVariables = node.ledger.renewal.variables
         guard keepsProcess(node) || node.state == .failed || node.hasFinished, !node.planned.traits.comesWithSupervisor
         else { return compared }
         compared.variables = node.isJob ? [] : drift.variables
         compared.areVariablesKnown = !node.hasProcess || node.started?.isOfEarlierDaemon == false
-        if drift.wanted.sources == nil, !drift.wanted.runsOnRequest {
+        // With `job: once` or `job: always`, it does not matter which files a job uses.
+        let followsFiles = drift.wanted.job == nil || drift.wanted.job == .whenChanged && !drift.wanted.runsOnRequest
+        if drift.wanted.sources == nil, followsFiles {
             let since = node.started?.time ?? (node.isDone ? node.history.exitedAt : nil)
             compared.guessedSince = since.map { Int($0.milliseconds) }
         }
@@ -293,14 +301,34 @@ final class Comparer {
         (keepsProcess(node) ? node.started?.configuration : nil) ?? node.configuration
     }
 
+    // MARK: For the status
+
     /// Returns the name of the configuration file if it is invalid, or if some of its settings are not in force.
     func unappliedFile() -> String? {
+        guard let latest = latestForStatus(),
+            latest.plan.allRoles.map(\.nodes) == applied.current.plan.allRoles.map(\.nodes)
+        else { return layout.configName }
+        return unappliedKeys(of: latest).isEmpty ? nil : layout.configName
+    }
+
+    /// Returns what has changed since a job with `job: once` has finished; nothing if the files cannot be compared.
+    func edits(ofFinished job: Node) -> [String] {
+        guard job.isDone, job.jobKind == .once, let latest = latestForStatus() else { return [] }
+        do {
+            try store.reloadTemplate(job.wanted(by: latest).template, for: .sources)
+            return try compare([job], with: latest).flatMap(\.edits)
+        } catch {
+            // The next `up` reports a template or a placeholder with an error.
+            return []
+        }
+    }
+
+    /// Returns what cluster.yaml says; nil if it is invalid.
+    private func latestForStatus() -> Configuration? {
         let present = try? FileInfo(at: layout.configFile, followingLinks: true)
         if present != seen.file || seen.applied !== applied.current {
             seen = (present, applied.current, try? read(in: nil, isExact: false))
         }
-        guard let latest = seen.latest, latest.plan.allRoles.map(\.nodes) == applied.current.plan.allRoles.map(\.nodes)
-        else { return layout.configName }
-        return unappliedKeys(of: latest).isEmpty ? nil : layout.configName
+        return seen.latest
     }
 }

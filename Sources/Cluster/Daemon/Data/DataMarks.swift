@@ -1,12 +1,16 @@
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
+import Supervision
 
 // This folder protects the user's data from three losses: a command deletes it, a job runs again and overwrites it, or
 // a node restarts in an empty folder after an edit of cluster.yaml.
 //
 //     DataMarks    says which nodes `keep_data` protects from `down`, `remove` and a reset
 //     JobRules     says when a job runs; JobInputs narrows the files and variables that count for it
+//     OnceRule     says whether a job with `job: once` is due; StoreRoles finds the roles that it works on
+//     OnceJobs     applies that rule, with the list of PendingJobs that each new store keeps beside its data
+//     ReadyHooks   keeps the hook `ready` of a role from running again over kept data
 //     RoleRenames  gives the nodes of a renamed role their new name, or refuses to start it empty
 //     FolderData   finds what a program has stored, and refuses a `directory` that lacks it
 
@@ -44,8 +48,10 @@ struct DataMarks {
 extension Node: AdvisedNode {
     var role: String? { planned.role?.name }
     var isJob: Bool { planned.isJob }
+    var jobKind: JobKind? { planned.job }
+    var comesWithSupervisor: Bool { planned.traits.comesWithSupervisor }
     var laterJobs: [any AdvisedNode] {
-        isJob ? [] : services.allNodes().filter { $0.mayHaveFilled(self) && $0.planned.comesAfter(planned) }
+        isJob ? [] : services.allNodes().filter { $0.mayHaveFilled(self) && !planned.comesAfter($0.planned) }
     }
 
     /// Whether `down` and `remove` must keep this node. A job is kept if it comes before or after a role with
@@ -54,8 +60,11 @@ extension Node: AdvisedNode {
 
     func mayHaveFilled(_ other: Node) -> Bool {
         guard isJob, !planned.runsOnRequest else { return false }
+        if jobKind != .whenChanged, other.isMarked, !other.isJob, !comesAfterServer { return true }
         // After a rename, only the settings of the last start may still agree on the names.
         let pairs = [(planned, other.planned), (lastSettings, other.lastSettings)]
         return pairs.contains { $0.comesAfter($1) || $1.comesAfter($0) }
     }
+
+    private var comesAfterServer: Bool { services.allNodes().contains { !$0.isJob && planned.comesAfter($0.planned) } }
 }

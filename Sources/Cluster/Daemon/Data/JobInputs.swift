@@ -98,4 +98,13 @@ extension Drift {
         if hasSources { files.deleted = [] }
         if wanted.runsOnRequest { self = Drift(node: node, wanted: wanted, paths: paths) }
     }
+
+    /// Turns the differences of a job with `job: once` into ``edits``, which no update acts on.
+    mutating func setAsideEdits(since start: Node.Start) {
+        if let command = start.commandOfLastRun {
+            keys.removeAll { $0 == "command" }
+            if command != wanted.worker.command { keys.insert("command", at: 0) }
+        }
+        self = Drift(node: node, wanted: wanted, edits: reasons, paths: paths)
+    }
 }

@@ -29,14 +29,19 @@ struct RoleRenames {
                 $0.isJob == old.isJob
             }
             if candidates.isEmpty { continue }
-            let users = earlier.roles.filter { $0.after.contains(name) }.compactMap { plan.role(named: $0.name) }
-            let holdsData = members.contains { $0.isMarked || hasData($0) }
-            // A role that has nothing to hand over counts as deleted.
-            guard holdsData || old.isJob || !users.isEmpty || !old.worker.publish.isEmpty else { continue }
             let rivals = orphans.filter { $0.role != name }.map(\.planned)
             if let new = Self.successor(of: old, among: candidates, rivals: rivals) {
                 names[name] = new.role?.name
                 continue
+            }
+            let users = earlier.roles.filter { $0.after.contains(name) }.compactMap { plan.role(named: $0.name) }
+            // A server such as Redis may write its first file only when it stops. In a `directory` that it shares with
+            // the new role, each would then overwrite the other's file.
+            let holdsData = members.contains { node in
+                let directory = node.lastSettings.workingDirectory
+                return node.isMarked || hasData(node)
+                    || node.lastSettings.worksOutsideItsFolder(in: layout)
+                        && candidates.contains { $0.workingDirectory == directory }
             }
             let similar = candidates.first { new in
                 new.worker.command.program == old.worker.command.program

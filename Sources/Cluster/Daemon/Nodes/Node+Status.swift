@@ -32,6 +32,7 @@ extension Node {
         status.role = planned.role?.name
         status.index = planned.role?.index
         status.isJob = settings.isJob
+        status.jobKind = settings.job
         status.runsOnRequest = planned.runsOnRequest
         status.isDone = isDone
         status.keepsData = keepsData
@@ -113,6 +114,7 @@ extension Node {
         record.membership = planned.hooks.commands.isEmpty && planned.role == nil ? .member : membership
         record.configuration = started?.configuration.text ?? (services.mayStart ? configuration.text : nil)
         record.inputs = started?.inputs
+        record.commandOfLastRun = started?.commandOfLastRun
         return record
     }
 }

@@ -21,6 +21,8 @@ final class Node {
         /// The driver has news for somebody who waits.
         case answered
         case exited(ExitStatus)
+        /// The node is a job, and has just finished its work.
+        case succeeded
         /// Its last process has exited, so nothing uses its folder.
         case vacated
         /// The node is removed, and its last process has exited.
@@ -55,6 +57,8 @@ final class Node {
         var isOfEarlierDaemon = true
         /// The nodes that the lists in its command and variables were made of; nil if cluster.yaml has no lists.
         var members: NodeRoster?
+        /// The command that a job with `job: once` has run, if ``settings`` have followed an edit of it since.
+        var commandOfLastRun: [String]?
     }
 
     private static let healthGrain: Duration = .milliseconds(100)
@@ -94,6 +98,8 @@ final class Node {
     private(set) var hasRun = false
     /// Whether the node is a job, and its latest run has succeeded.
     private(set) var isDone = false
+    /// Whether a command has named this job. Only then does a job with `job: once` run on a store that is not new.
+    private(set) var isRequested = false
     /// How far the node has joined the cluster, according to the hooks.
     private(set) var membership = Membership.new
     /// Whether the hook `removed` was begun ahead of the removal.
@@ -164,6 +170,7 @@ final class Node {
 
     func stop(for purpose: StopPurpose) {
         stopPurpose = purpose
+        isRequested = false
         history.stopMishaps = []
         history.hasEndedByItself = false
         handle { $0.stopRequested(at: loop.now) }
@@ -221,15 +228,20 @@ final class Node {
         var settings = earlier.plan.node(recorded)
         settings.id = planned.id
         started = Start(settings: settings, configuration: earlier, inputs: recorded.inputs)
+        started?.commandOfLastRun = recorded.commandOfLastRun
         refitInputs(to: settings, from: configuration)
     }
 
-    /// Counts a job as done with its present files, because the record of its run is gone.
+    /// Counts a job without a process as done with its present files. Its run is not recorded, or it is being skipped.
     func assumeDone() {
         isDone = true
-        lifecycle = NodeLifecycle(policy: lifecycle.policy, record: LifecycleRecord(intent: .stopped))
+        let past = LifecycleRecord(intent: .stopped, lastSpawn: lifecycle.record.lastSpawn)
+        lifecycle = NodeLifecycle(policy: lifecycle.policy, record: past)
         if services.mayStart { noteStart() }
+        report(.changed)
     }
+
+    func setRequested(_ isRequested: Bool) { self.isRequested = isRequested }
 
     func takeMark(from latest: Configuration) {
         let wanted = wanted(by: latest)
@@ -281,6 +293,9 @@ final class Node {
         plan(wanted, from: configuration)
         environment = inherited
         refitInputs(to: wanted, from: configuration)
+        if wanted.job == .once, let start = started, start.settings.worker.command != wanted.worker.command {
+            started?.commandOfLastRun = start.commandOfLastRun ?? start.settings.worker.command
+        }
         started?.settings = wanted
         started?.configuration = configuration
         guard wanted != settings else { return }
@@ -367,6 +382,14 @@ final class Node {
         if let process { driver.attach(to: process) }
     }
 
+    /// Counts a job as done, instead of creating the process that it has asked for.
+    func skipRun(_ id: SpawnID) {
+        noteStart()
+        isDone = true
+        stop(for: .request)
+        spawnFailed(id, .permanent("the job was skipped"))
+    }
+
     func spawnFailed(_ id: SpawnID, _ failure: SpawnFailure) {
         history.explanation = nil
         handle { $0.spawnFailed(id, failure, at: loop.now, using: &random) }
@@ -416,6 +439,7 @@ final class Node {
         }
         // A job that exits with 0 at the stop signal has not finished its work.
         isDone = settings.isJob && status.isSuccess && state != .stopping
+        if isDone { report(.succeeded) }
         if state != .stopping, process != nil, let before = started?.inputs,
             settings.isJob || before.values.contains(where: { !$0.exists })
         {

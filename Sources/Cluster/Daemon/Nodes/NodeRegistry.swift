@@ -19,6 +19,7 @@ final class NodeRegistry {
     var hasRunNodes = false
     /// Whether the hook `setup` has succeeded for these nodes.
     var isSetUp = false
+    var readyHooks = ReadyHooks()
     /// The stops and starts that wait for other nodes.
     var agenda = StepAgenda()
     /// The ``Cluster`` sets these two before any node is added.

@@ -18,6 +18,7 @@ final class Adding {
     private let waiters: Waiters
     private let hooks: Hooks
     private let executor: Executor
+    private let onceJobs: OnceJobs
     private var store: any NodeStore { update.store }
     private var saver: StateSaver { update.saver }
     private var comparer: Comparer { update.comparer }
@@ -25,7 +26,7 @@ final class Adding {
     private var deleted: [Reconciler.Seat] = []
     private var hasHadRequest = false
 
-    init(_ parts: SharedParts, _ update: Update, _ hooks: Hooks, _ executor: Executor) {
+    init(_ parts: SharedParts, _ update: Update, _ hooks: Hooks, _ executor: Executor, _ onceJobs: OnceJobs) {
         layout = parts.layout
         nodes = parts.nodes
         network = parts.network
@@ -35,6 +36,7 @@ final class Adding {
         self.update = update
         self.hooks = hooks
         self.executor = executor
+        self.onceJobs = onceJobs
     }
 
     /// - Parameters:
@@ -85,6 +87,8 @@ final class Adding {
         /// The nodes whose settings the request may change; nil if the files cannot be applied.
         let drifts: [Drift]?
         let changes: Changes
+        /// The roles with `job: once` that their stores still need.
+        let dueJobs: Set<String>
     }
 
     private func perform(_ request: AddNodes, updates: Bool) throws(APIError) -> NodeNames {
@@ -92,9 +96,11 @@ final class Adding {
         let changes = decision.changes
         let starting = nodes.all.filter { changes.starts($0.number) }
         let earlier = nodes.all.first?.started?.configuration.plan
+        try onceJobs.keepOnly(decision.dueJobs, renames: decision.configuration.renames)
         let new = try create(changes, from: decision.configuration)
         try prepare(starting, besides: new, decision, updates: updates)
-        let notes = announce(decision)
+        settleJobs(changes)
+        let notes = announce(decision) + skipReadyHooks(of: new, decision) + notesOnSetup(of: new, for: request)
         executor.begin(changes.steps)
         hooks.retry()
         saver.saveChanges()
@@ -105,7 +111,15 @@ final class Adding {
             restarted: changes.restart.sorted().map(NodeName.name)
         )
         let plan = decision.configuration.plan
-        answer.notes = notes + (earlier.map { GrowthNotes.onOrder(in: plan, after: $0) } ?? [])
+        answer.notes = notes
+        answer.skippedJobs = nodes.all.filter { changes.skippedJobs[$0.number] != nil }.compactMap(\.role).distinct
+        if let earlier, earlier.roleNames != plan.roleNames {
+            answer.notes += GrowthNotes.onOrder(
+                in: plan,
+                after: earlier,
+                kept: nodes.all.filter(\.keepsData).map(\.planned)
+            )
+        }
         answer.notes += GrowthNotes.onTwins(new.map(\.planned), among: nodes.planned, in: plan) { one, other in
             // `.env` and the known peers differ between any two nodes.
             let files = [one, other].map { InstalledFiles(in: layout.nodePath($0.name)).files }
@@ -116,29 +130,87 @@ final class Adding {
         return answer
     }
 
+    /// Tells the jobs with `job: once` whether they are requested, and lets the later roles start without skipped ones.
+    private func settleJobs(_ changes: Changes) {
+        for job in nodes.all where job.jobKind == .once {
+            if let reason = changes.jobs[job.number] { job.setRequested(reason == .requested) }
+            if changes.skippedJobs[job.number] != nil, !job.isDone { job.assumeDone() }
+        }
+    }
+
+    /// Lets new nodes join without the hook `ready` of their role, if that would run again over kept data. Returns a
+    /// note for each such role.
+    private func skipReadyHooks(of new: [Node], _ decision: Decision) -> [String] {
+        let marked = Set(nodes.all.filter(\.isMarked).compactMap(\.role))
+        var notes: [String] = []
+        for node in new where nodes.admission.awaitsHookOfRole(node) {
+            let plan = decision.configuration.plan
+            guard let role = node.role, nodes.members(ofRole: role).count == new.count(where: { $0.role == role }),
+                let store = nodes.readyHooks.keptStore(
+                    ofHookIn: node.planned,
+                    decision.changes,
+                    marked: marked,
+                    in: plan
+                )
+            else { continue }
+            let membership: Membership = nodes.admission.hasMembers ? .member : .founder
+            for member in nodes.members(ofRole: role) { member.advance(to: membership) }
+            nodes.readyHooks.noteSuccess(of: node.planned)
+            saver.changed()
+            notes.append(GrowthNotes.onSkippedHook(in: node.planned, keptStore: store, among: nodes.planned))
+        }
+        return notes
+    }
+
+    /// Warns if `up` has made nodes without the files that the hook `setup` gave to the earlier nodes of their role.
+    private func notesOnSetup(of new: [Node], for request: AddNodes) -> [String] {
+        if case .more = request.amount { return [] }
+        guard nodes.isSetUp else { return [] }
+        let lacking = new.filter { node in
+            node.planned.hooks.commands[.setup] != nil && !node.isJob && !hooks.hasSetupFiles(node)
+        }
+        if lacking.isEmpty { return [] }
+        return [GrowthNotes.onMissingSetup(in: lacking.map(\.planned))]
+    }
+
     /// Records and returns what happens to renamed roles and to jobs.
     private func announce(_ decision: Decision) -> [String] {
-        let takenBack = decision.changes.create.filter { $0.source != .template }.map(\.settings)
-        let awaited = Set(decision.changes.steps.flatMap(\.awaitedJobs))
+        let changes = decision.changes
+        let takenBack = changes.create.filter { $0.source != .template }.map(\.settings)
+        let awaited = Set(changes.steps.flatMap(\.awaitedJobs))
         var notes = decision.configuration.renames.names.map {
             "the nodes of \($0) now have the role \($1), and keep their data"
         }.sorted()
         for job in nodes.all where job.isJob {
+            let role = job.role ?? ""
             if awaited.contains(job.number), job.isRunningJob {
-                notes.append(
-                    Advice.stop([job]).offered("waiting for the job \(job.role ?? "") to finish first. If it hangs")
-                )
+                notes.append(Advice.stop([job]).offered("waiting for the job \(role) to finish first. If it hangs"))
             }
-            if let text = decision.changes.jobs[job.number]?.announcement(of: job) {
+            let reason = changes.jobs[job.number]
+            if let text = reason?.announcement(of: job) {
                 events.record(.nodeState, node: job.name, message: "\(job.name): \(text)")
                 notes.append(text)
+            } else if let obstacle = changes.skippedJobs[job.number] {
+                // Commands that wait for the cluster learn from this event that they need not wait for the job.
+                events.record(
+                    .nodeState,
+                    node: job.name,
+                    message: "\(job.name): skipped",
+                    state: .stopped,
+                    isDone: true
+                )
+                notes.append(obstacle.announcement(of: job))
             } else if job.isDone, takenBack.contains(where: { $0.number == job.number || job.planned.comesAfter($0) }),
                 !job.planned.runsOnRequest
             {
                 notes.append(
-                    Advice.start([job]).offered(
-                        "the job \(job.role ?? "") stays done. If the kept data lacks its latest work"
-                    )
+                    Advice.start([job]).offered("the job \(role) stays done. If the kept data lacks its latest work")
+                )
+            }
+            if reason == .first, job.jobKind == .whenChanged, nodes.all.contains(where: \.isMarked) {
+                notes.append(
+                    "with `job: true`, edits will run \(role) again over the kept data; "
+                        + "write `job: once` for a seed, or `job: always` for a migration"
                 )
             }
         }
@@ -177,11 +249,23 @@ final class Adding {
         )
         for (index, node) in nodes.all.enumerated() { reconciler.nodes[index].outOfDate = reasons[node.number] ?? [] }
         reconciler.withData = Set(additions.create.map(\.settings).filter(update.data.isInDirectory).map(\.number))
+        if latest.plan.roles.contains(where: { $0.job == .once }) {
+            reconciler.once = onceJobs.rule(
+                for: reconciler.nodes.map(\.settings),
+                and: additions,
+                renames: latest.renames
+            )
+        }
         var changes = reconciler.changes(for: request, with: additions)
         let page = update.applied.current.plan.pagePort
         if let page, page != latest.plan.pagePort, drifts.count == nodes.all.count { changes.vacated.insert(page) }
         try update.platform.check(changes, in: latest, isInUse: nodes.hasRunNodes)
-        return Decision(configuration: latest, drifts: obstacle == nil ? drifts : nil, changes: changes)
+        return Decision(
+            configuration: latest,
+            drifts: obstacle == nil ? drifts : nil,
+            changes: changes,
+            dueJobs: reconciler.once.dueJobs
+        )
     }
 
     /// A node that waits for its turn to stop counts as stopping.

@@ -24,14 +24,24 @@ struct Changes {
     var skipped: [Int] = []
     /// All nodes afterwards, by number.
     var all: [NodeSettings] = []
-    /// The reason for each job that this request runs, by node number. A job in ``create`` has no entry if it gets back
-    /// a folder from `remove --keep` and had already succeeded.
+    /// The reason for each job that this request runs, by node number. A job in ``create`` without an entry counts as
+    /// done.
     var jobs: [Int: JobReason] = [:]
+    /// The jobs with `job: once` that the user may expect to run, each with the reason why it does not, by node number.
+    var skippedJobs: [Int: OnceRule.Obstacle] = [:]
+    /// The jobs with `job: once` that each new store needs, by node number.
+    var pendingJobs: [Int: Set<String>] = [:]
     /// The starts and restarts, also of the new nodes, and what each waits for.
     var steps: [NodeStep] = []
 
     /// Whether an existing node is started or restarted.
     func starts(_ number: Int) -> Bool { start.contains(number) || restart.contains(number) }
+
+    /// The nodes that get a new process, including the new ones.
+    var startingNodes: [NodeSettings] {
+        let new = create.map(\.settings).filter { !$0.isJob || jobs[$0.number] != nil }
+        return all.filter { starts($0.number) } + new
+    }
 
     /// Notes that nodes get new processes with new settings.
     mutating func replace(_ nodes: [(old: NodeSettings, new: NodeSettings)]) {

@@ -46,7 +46,7 @@ final class Disposal {
         var (left, failed) = ([String](), store.clearLeftovers())
         var gone: [Node] = []
         for node in nodes.all where !kept.contains(node.name) {
-            let rest = deleteFolder(of: node)
+            let rest = deleteFolder(of: node, savingSetup: !kept.isEmpty)
             if let rest, !rest.isForeign {
                 failed.append(rest.problem)
                 continue
@@ -59,9 +59,10 @@ final class Disposal {
     }
 
     /// Deletes a node's folder. If it remains, warns and returns its path with the reason.
-    private func deleteFolder(of node: Node) -> (problem: String, isForeign: Bool)? {
+    private func deleteFolder(of node: Node, savingSetup: Bool = false) -> (problem: String, isForeign: Bool)? {
         let left: (problem: String, isForeign: Bool)
         do throws(SystemCallError) {
+            if savingSetup { try store.saveSetup(of: node.stored) }
             if try store.delete(node.stored) == .deleted { return nil }
             let reason = "its \(FolderIdentity.fileName) is missing or belongs to another node"
             left = ("\(node.folderPath): \(reason); delete it yourself if you do not need it", isForeign: true)

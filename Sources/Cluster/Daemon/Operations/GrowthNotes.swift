@@ -1,7 +1,10 @@
 import Basics
 import ClusterConfig
+import ClusterFiles
+import ControlAPI
+import Supervision
 
-/// The warnings of `up` and `add` about the identity of nodes.
+/// The warnings of `up` and `add` about new nodes.
 enum GrowthNotes {
     /// Returns a warning for each role in which a new node has the same command, variables and files as an existing
     /// node. The two may share a member id, which breaks a protocol such as Raft. A role that is declared with
@@ -37,14 +40,18 @@ enum GrowthNotes {
 
     /// Warns of the roles whose place in cluster.yaml has changed, so that a new cluster would give them other ports or
     /// host names. The existing nodes keep their numbers, and so hide the change.
-    static func onOrder(in plan: ClusterPlan, after earlier: ClusterPlan) -> [String] {
+    ///
+    /// - Parameter kept: the nodes that `keep_data` protects. They keep their numbers through `down`.
+    static func onOrder(in plan: ClusterPlan, after earlier: ClusterPlan, kept: [NodeSettings]) -> [String] {
         plan.roles.compactMap { role in
             let predecessors = [plan, earlier].map { $0.roleNames.prefix { $0 != role.name }.sorted() }
             guard !role.isJob, role.nodes > 0, predecessors[0] != predecessors[1],
-                let old = earlier.role(named: role.name)
+                earlier.role(named: role.name) != nil,
+                !kept.contains(where: { $0.role?.name == role.name })
             else { return nil }
-            let new = plan.sample(of: role)
-            let present = plan.node(earlier.sample(of: old).number, as: new.role)
+            let first = role.name.map { NodeRole($0, index: 1) }
+            let new = plan.node(firstNumber(of: role.name, in: plan, besides: kept), as: first)
+            let present = plan.node(firstNumber(of: role.name, in: earlier, besides: kept), as: first)
             var changes = new.port == present.port ? [] : ["the port \(new.port) instead of \(present.port)"]
             if plan.hosts == .separate, new.configuredHostName ?? new.name != present.configuredHostName ?? present.name
             {
@@ -56,5 +63,29 @@ enum GrowthNotes {
                 "the role \(role.name ?? "") has moved in cluster.yaml, so after `down` it gets \(ReadableText.list(changes)); "
                 + "to prevent that, keep the order, and add new roles at the end"
         }
+    }
+
+    /// Returns the number that the first node of a role gets when `up` follows a `down` that has kept some nodes.
+    private static func firstNumber(of name: String?, in plan: ClusterPlan, besides kept: [NodeSettings]) -> Int {
+        let newNodesBefore = plan.roles.prefix { $0.name != name }.map { role in
+            max(0, role.nodes - kept.count { $0.role?.name == role.name })
+        }.reduce(0, +)
+        return nextFreeNumbers(count: newNodesBefore + 1, taken: Set(kept.map(\.number)))[newNodesBefore]
+    }
+
+    /// Says that the hook `ready` of a node's role does not run, and how to run it by hand.
+    static func onSkippedHook(in node: NodeSettings, keptStore: String, among all: [NodeSettings]) -> String {
+        var hook = node
+        hook.program = NodeProgram(command: node.hooks.commands[.readyOfRole] ?? [], key: "hooks.ready")
+        // The preflight checks have already reported a placeholder that cannot be filled in.
+        let words = ((try? hook.filled(among: all)) ?? hook).program.command.map(ReadableText.forShell)
+        return
+            "not running the hook `ready` of \(node.role?.name ?? "") again, because \(keptStore) has kept its data\n"
+            + "If you need the hook, type: supervisor exec \(node.name) -- \(words.joined(separator: " "))"
+    }
+
+    static func onMissingSetup(in nodes: [NodeSettings]) -> String {
+        "\(NodeName.text(of: nodes.map(\.name))) \(nodes.count == 1 ? "gets" : "get") none of the files that the hook `setup` "
+            + "has made in the nodes' folders, because that hook runs only in a new cluster"
     }
 }

@@ -46,6 +46,7 @@ struct NodeRequests {
             } else {
                 accepted.append(node)
                 if node.isJob, operation == .restart || operation == .start && !node.hasProcess {
+                    node.setRequested(true)
                     update.events.record(
                         .nodeState,
                         node: node.name,

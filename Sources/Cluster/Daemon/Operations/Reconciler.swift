@@ -38,6 +38,8 @@ struct Reconciler {
     var applied: ClusterPlan?
     /// The new nodes that will find data in their `directory`, which outlasts `remove`.
     var withData: Set<Int> = []
+    /// What the stores say about the jobs with `job: once`.
+    var once = OnceRule([])
 
     /// Returns the nodes that a request creates. Whether the others are out of date may depend on them.
     ///
@@ -75,7 +77,7 @@ struct Reconciler {
         let isAdding = if case .more = request.amount { true } else { false }
         let startsStopped = !isAdding && request.amount != .present
         if !isAdding { choose(&changes, startsStopped: startsStopped) }
-        chooseJobs(&changes, isAdding: isAdding, startsStopped: startsStopped)
+        chooseJobs(&changes, for: isAdding ? .add : startsStopped ? .up : .save)
         let new = changes.create.map(\.settings).filter { !$0.isJob || changes.jobs[$0.number] != nil }
         var actions: [Int: NodeStep.Action] = [:]
         for number in changes.start + new.map(\.number) { actions[number] = .start }
@@ -204,29 +206,50 @@ struct Reconciler {
         }
     }
 
-    private func chooseJobs(_ changes: inout Changes, isAdding: Bool, startsStopped: Bool) {
+    private func chooseJobs(_ changes: inout Changes, for request: JobRules.Request) {
         guard plan.roles.contains(where: \.isJob) else { return }
+        let rules = jobRules(for: request, changes)
+        for (job, _) in changes.create where job.isJob {
+            let isDone = folders.doneJobs.contains(job.number)
+            changes.jobs[job.number] = rules.reason(toRunNew: job, isDone: isDone)
+            if changes.jobs[job.number] == nil { noteSkipped(job, isDone: isDone, in: &changes) }
+        }
+        // The later jobs come first, because a job with `job: always` runs if one of them does.
+        let jobs = nodes.filter { $0.settings.isJob && plan.describes($0.settings) }
+        for job in jobs.sorted(on: { -$0.settings.prerequisites.count }) {
+            let number = job.settings.number
+            let siblings = jobs.filter { $0.settings.role?.name == job.settings.role?.name }
+            if let reason = rules.reason(toRun: job, among: siblings, starting: changes.startingNodes) {
+                changes.jobs[number] = reason
+                if job.activity == .running { changes.restart.insert(number) } else { changes.start.insert(number) }
+            } else if [.created, .stopped, .failed].contains(job.state), request == .up || job.isDone {
+                noteSkipped(job.settings, isDone: job.isDone, in: &changes)
+            } else if job.settings.job == .once, job.activity == .running, job.outOfDate.contains("job") {
+                // The role was a server until now, and its process has to go. The new one starts only if it is due.
+                changes.restart.insert(number)
+            }
+        }
+        changes.pendingJobs = once.pendingJobsOfNewNodes
+    }
+
+    private func jobRules(for request: JobRules.Request, _ changes: Changes) -> JobRules {
         let roles = { (nodes: [NodeSettings]) in Set(nodes.filter { !$0.isJob }.compactMap(\.role?.name)) }
         let filled =
             nodes.map(\.settings)
             + changes.create.filter { $0.source != .template || withData.contains($0.settings.number) }.map(\.settings)
-        let rules = JobRules(
-            servers: roles(changes.all),
+        let marked = nodes.filter(\.isMarked).map(\.settings) + changes.all.filter { $0.keepsData == true }
+        return JobRules(
+            request: request,
+            roles: StoreRoles(servers: roles(changes.all), marked: roles(marked)),
             fresh: roles(changes.all).subtracting(roles(filled)),
-            marked: roles(nodes.filter(\.isMarked).map(\.settings) + changes.all.filter { $0.keepsData == true })
+            once: once
         )
-        for job in nodes where job.settings.isJob && plan.describes(job.settings) {
-            guard let reason = rules.reason(toRun: job, startsStopped: startsStopped) else { continue }
-            let number = job.settings.number
-            changes.jobs[number] = reason
-            if job.activity == .running { changes.restart.insert(number) } else { changes.start.insert(number) }
-        }
-        for (job, _) in changes.create where job.isJob {
-            changes.jobs[job.number] =
-                folders.doneJobs.contains(job.number)
-                ? rules.newStore(of: job, earlier: job.prerequisites).map(JobReason.newStore)
-                : isAdding ? .requested : .first
-        }
+    }
+
+    /// Notes why a job with `job: once` does not run. A job that is done needs no mention, unless it has a new store.
+    private func noteSkipped(_ job: NodeSettings, isDone: Bool, in changes: inout Changes) {
+        guard job.job == .once, !job.runsOnRequest, !isDone || once.newStore(of: job) != nil else { return }
+        changes.skippedJobs[job.number] = once.obstacle(to: job)
     }
 
     private func numbers(where matches: (FolderSurvey.Entry) -> Bool) -> Set<Int> {

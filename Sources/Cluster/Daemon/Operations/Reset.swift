@@ -164,6 +164,7 @@ struct Reset: Operation {
             node.forgetPast(continuingWith: parts.nodes.options)
             parts.network.disk(of: node.name)?.reset()
         }
+        try onDisk(parts.onceJobs.listPendingJobsAfterReset())
         // The next daemon must not take the emptied nodes for members.
         saver.changed()
         saver.saveChanges()

@@ -25,6 +25,7 @@ struct Restoration {
         var homeless: [String] = []
         let earlier = earlierConfigurations()
         disposal.nodes.isSetUp = record.isSetUp
+        disposal.nodes.readyHooks = readyHooks(in: earlier)
         for recorded in record.nodes {
             // Only the earlier file describes a node whose role is gone.
             let isDescribed = plan.role(named: recorded.role?.name) != nil
@@ -67,6 +68,14 @@ struct Restoration {
             lastExit: recorded.lastExit.map { Exit(status: $0.status, at: Instant(of: $0.at, now: now)) }
         )
         return disposal.nodes.add(stored, from: configuration, past: past)
+    }
+
+    /// Returns the hooks that have run. Earlier releases have not recorded them, and neither does `up --recover`.
+    private func readyHooks(in earlier: [String: Configuration]) -> ReadyHooks {
+        if let commands = record.readyHooks { return ReadyHooks(commands: commands) }
+        return ReadyHooks(
+            assumingSuccessIn: Set(record.nodes.map(\.configuration)).map { $0.flatMap { earlier[$0]?.plan } ?? plan }
+        )
     }
 
     /// Returns the configurations with which the recorded processes were started, by their text.

@@ -46,7 +46,11 @@ extension LastExit.Explanation {
 
     /// Adds the way to say that a role is meant to end.
     func suggestingJob(for role: String) -> Self {
-        Self(summary, advice: "If it runs only once, add `job: true` to the role \(role). Or else: \(advice ?? "")")
+        Self(
+            summary,
+            advice:
+                "If it is meant to end, add `job: once` or `job: always` to the role \(role). Or else: \(advice ?? "")"
+        )
     }
 
     /// The explanation for a program that starts a background process and then exits with code 0.

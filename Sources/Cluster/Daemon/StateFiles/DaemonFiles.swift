@@ -12,6 +12,7 @@ struct DaemonFiles {
         if !keepingState {
             // Interrupted writes leave temporary files.
             removeAll { $0.hasPrefix(".") && $0.hasSuffix(".tmp") }
+            DaemonLog.noting { try SavedSetups(layout: layout).deleteAll() }
             DaemonLog.noting { try SavedPools(layout).removeUseless() }
             DaemonLog.noting { try RemovedPools(layout).paths().forEach(remove) }
             DaemonLog.noting {

@@ -85,7 +85,8 @@ extension DiskStore: IDStore {
         for (node, index, _, stage) in found {
             let files = try templates.files(of: all[index], among: all)
             if stage == .reset {
-                try onDisk(node, folders.renew(node.name, files) { $0 == NodeTemplate.initRecord })
+                let kept = [NodeTemplate.initRecord, NodeTemplate.pendingJobsFile]
+                try onDisk(node, folders.renew(node.name, files, keeping: kept.contains))
                 try onDisk(node, initRecord(of: node.name).restoreFiles())
             }
             if stage != .complete {

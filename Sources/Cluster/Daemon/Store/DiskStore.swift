@@ -108,6 +108,7 @@ final class DiskStore: NodeStore {
             }
         }
         var new: [(node: StoredNode, added: [String])] = []
+        var usedSetups: [String] = []
         var made: [StoredNode] { new.map(\.node).filter { files[$0.settings.number] != nil } }
         do throws(SystemCallError) {
             for (node, source) in changes.create {
@@ -125,6 +126,7 @@ final class DiskStore: NodeStore {
                     }
                 new.append((StoredNode(settings: node, folder: folder), try clones[node.number]?.complete() ?? []))
             }
+            usedSetups = try addRecords(to: made.map(\.settings), changes, plan)
             try record(new)
             for node in made { try folders.moveIntoPlace(node.name) }
         } catch {
@@ -133,11 +135,30 @@ final class DiskStore: NodeStore {
             let advice = error.isDiskFull ? "; make room on the disk, then try again" : ""
             throw APIError(.internalError, "cannot create the nodes' folders: \(error)\(advice)")
         }
+        for path in usedSetups { DaemonLog.noting { try Tree.deleteAny(path) } }
         for node in new.map(\.node.settings) { compared.forget(node.number) }
         for node in made {
             compared.note(FileChanges(), of: node.settings.number, revision: templates.revision, plan: plan)
         }
         bringToDisk(made.map(\.name) + new.filter { !$0.added.isEmpty }.map(\.node.name))
+    }
+
+    /// Gives the prepared folders their lists of pending jobs, and the files of the hook `setup` that `down` has saved.
+    /// Returns the saved folders that are no longer needed then.
+    private func addRecords(to made: [NodeSettings], _ changes: Changes, _ plan: ClusterPlan) throws(SystemCallError)
+        -> [String]
+    {
+        if plan.roles.isEmpty { return [] }
+        let setups = SavedSetups(layout: layout)
+        // In a new cluster the hook `setup` runs again, and what was saved belongs to an earlier one.
+        if made.count == changes.all.count { try setups.deleteAll() }
+        var used: [String] = []
+        for node in made {
+            let folder = layout.unfinishedNodePath(node.name)
+            if let path = try setups.restore(node, into: folder, of: plan) { used.append(path) }
+            if let jobs = changes.pendingJobs[node.number] { try PendingJobs(in: folder).write(jobs) }
+        }
+        return used
     }
 
     private func checkPort(ofKept node: NodeSettings) throws(APIError) {
@@ -327,6 +348,11 @@ final class DiskStore: NodeStore {
 
     func delete(_ node: StoredNode) throws(SystemCallError) -> NodeFolders.Deletion {
         try folders.delete(node.name, node.folder)
+    }
+
+    func saveSetup(of node: StoredNode) throws(SystemCallError) {
+        guard try folders.isOurs(node.name, node.folder) else { return }
+        try SavedSetups(layout: layout).save(node.settings)
     }
 
     func markAsKept(_ node: StoredNode, isDone: Bool) throws(SystemCallError) {

@@ -10,6 +10,7 @@ import Posix
 //     NodeFolders     makes and deletes folders safely; FolderSync brings new ones to the disk
 //     FileChanges     compares a folder with the template; ComparedFolders caches the results
 //     Journals        finds the unchanged files that a node's database depends on
+//     SavedSetups     keeps the files of the hook `setup` through a `down` that deletes only some nodes
 //     HandMadeClone   lets a folder run that the user has copied from their node-1
 
 /// A node's specification, and the folder that was made for it.
@@ -71,6 +72,8 @@ protocol NodeStore: AnyObject {
     func isLost(_ node: StoredNode, inUseBy pid: Int32?) throws(SystemCallError) -> Bool
 
     func delete(_ node: StoredNode) throws(SystemCallError) -> NodeFolders.Deletion
+    /// Saves the files of the hook `setup` before a node is deleted, for the node that a later `up` makes in its place.
+    func saveSetup(of node: StoredNode) throws(SystemCallError)
     /// Notes in the folder of a removed node that it was kept, so that a later `up` can take it back.
     func markAsKept(_ node: StoredNode, isDone: Bool) throws(SystemCallError)
     /// Notes the new name of a node's role in its folder.

@@ -56,7 +56,7 @@ final class InterceptedNodes {
         let old = calls.values.filter { !$0.isComplete }.map(\.node).sorted(by: NodePair.isBefore)
         let ofOld =
             "an earlier release has started \(ReadableText.few(old)), so datagrams from there are not observed; "
-            + Advice.restartAll(option: "rolling").offered("to start them again")
+            + Advice.restartAll().offered("to start them again")
         return unobserved.sorted(on: \.key, by: NodePair.isBefore).map { node, reason in
             "the connections of \(node) are not observed until it is restarted: \(reason)"
         } + (old.isEmpty ? [] : [ofOld])

@@ -77,16 +77,25 @@ extension Invocation {
     /// Checks the operands such as `node-1` that are the number of one node, and the host name of another. The number
     /// counts, as in earlier releases, so the user may have meant the other node.
     ///
-    /// - Parameter deletes: whether the verb deletes data. Such an operand is then an error instead of a note.
-    package func checkAmbiguousNames(deletes: Bool) throws(Failure) {
-        for word in arguments.operands.flatMap({ $0.split(whereSeparator: Self.separators.contains) }).map(String.init)
-        {
+    /// - Parameter isDestructive: whether the command stops nodes, deletes data or sets faults. Such an operand is then an error instead of a note.
+    package func checkAmbiguousNames(isDestructive: Bool) throws(Failure) {
+        // The dots separate the ends of a range such as `node-2..node-4`.
+        let words = arguments.operands.flatMap { $0.split { Self.separators.contains($0) || $0 == "." } }
+        for word in words.map(String.init) {
             guard let number = NodeName.number(ofName: word),
                 let host = console.labels?.read().number(ofHostNamed: word)
             else { continue }
             let problem =
                 "`\(word)` means the node with the number \(number), but the host of that name has the number \(host)"
-            guard deletes else { return console.note(problem) }
+            guard isDestructive else { return console.note(problem) }
+            guard verb.name == "remove" else {
+                throw Failure(
+                    .usage,
+                    "\(problem); nothing was changed",
+                    advice:
+                        "Type the bare number instead: \(host) for the node with that host name, or \(number) for the other"
+                )
+            }
             throw Failure(
                 .usage,
                 "\(problem); nothing was removed",

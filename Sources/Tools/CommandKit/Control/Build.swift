@@ -61,7 +61,7 @@ package struct Build {
 
     private static func noteOnGivingUp(_ names: [String]) -> String {
         "\(ReadableText.few(names)) changed during this build too, which may have missed that\n"
-            + Advice.restartAll(option: "update").offered("If that was your edit, save it again, and restart") + "\n"
+            + Advice.restartAll(updating: true).offered("If that was your edit, save it again, and restart") + "\n"
             + "If the build writes there, exclude its output from `sources` with a leading !"
     }
 

@@ -96,7 +96,7 @@ package struct Shortfall {
             if waiting.pid != nil, waiting.peers?.isEmpty == false, (waiting.listens ?? []).isEmpty {
                 return "\(Self.adviceOnNoPort), then type: supervisor up --update"
             }
-            return Advice.restart([waiting], option: "update").offered("Fix this, then type")
+            return Advice.restart([waiting], updating: true).offered("Fix this, then type")
                 + (waiting.host == "localhost" ? "\nA program finds the port of its node in the variable PORT" : "")
         }
         let mayLinkOnDemand = !isStarting && !status.mesh.isFormed && readyNodes.contains { $0.transactions == nil }

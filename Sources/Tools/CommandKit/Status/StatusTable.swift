@@ -159,6 +159,8 @@ package struct StatusTable {
         if !node.isPublic { remarks.append("private") }
         if !node.speaksWebSocket { remarks.append("HTTP only") }
         if !node.outOfDate.isEmpty { remarks.append("out of date") }
+        if node.isDone, node.jobKind == .once, node.lastExit?.cause != .code(0) { remarks.append("skipped") }
+        if !node.edited.isEmpty { remarks.append("edited") }
         if let reason = node.reason {
             remarks.append(reason)
         } else if let exit = node.lastExit, !node.isDone {

@@ -34,7 +34,9 @@ final class ClusterPool {
         if let free = clusters.first(where: { cluster in !lives.contains { $0.cluster === cluster } }) { return free }
         let cluster = try HuntedCluster(setup, like: clusters.first, loop)
         clusters.append(cluster)
-        try cluster.start()
+        let started = try cluster.start()
+        // The other clusters are made of the same files, and would only repeat the note.
+        if clusters.count == 1 { started.noteSkippedJobs(on: setup.invocation.console) }
         return cluster
     }
 

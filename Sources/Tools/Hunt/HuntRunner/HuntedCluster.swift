@@ -104,8 +104,9 @@ final class HuntedCluster {
         daemon = DaemonStart(mesh.layout, console, DaemonWaiter(mesh.layout, console, until: nil))
     }
 
-    func start() throws(Failure) {
-        _ = try daemon.start().addNodes(AddNodes(.configured))
+    @discardableResult
+    func start() throws(Failure) -> NodeNames {
+        try daemon.start().addNodes(AddNodes(.configured))
     }
 
     /// Starts the nodes anew, with empty folders, and prepared for a story.

@@ -48,6 +48,9 @@ import Testing
         node.problems = ["refuses transactions"]
         node.isJob = true
         node.runsOnRequest = true
+        node.jobKind = .once
+        node.isPending = true
+        node.edited = ["seed.py"]
         node.label = "web"
         node.keepsData = true
         node.published = [8004: 8000]
@@ -84,6 +87,7 @@ import Testing
         let contact = FaultContact(from: "node-1", to: "node-2", effect: .cut)
         var names = NodeNames([], takenBack: ["node-1"], restarted: ["node-2"], keptPools: [keptPool])
         names.notes = [""]
+        names.skippedJobs = ["seed"]
         var down = DownResult(stopped: [], left: [])
         down.kept = ["node-1"]
         var comparison = Comparison(file: "", configuredNodes: 1, template: "", build: nil, buildSeconds: 1)

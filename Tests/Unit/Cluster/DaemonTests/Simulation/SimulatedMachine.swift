@@ -216,6 +216,8 @@ extension SimulatedMachine: NodeStore {
 
     func save(_ record: ClusterRecord) { stateFile = record }
 
+    func saveSetup(of node: StoredNode) {}
+
     func markAsKept(_ node: StoredNode, isDone: Bool) {
         folders[node.settings.number]?.isKept = true
         isFounded = false

@@ -1,0 +1,169 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import ControlAPI
+import Posix
+
+/// Applies the ``OnceRule`` to the cluster: reads what the stores still need, and keeps their ``PendingJobs`` current.
+///
+/// A store's list begins in the node's own folder. If the store works in a `directory` elsewhere, the list moves there
+/// when the first job starts. It cannot begin there, because programs such as PostgreSQL's `initdb` refuse a folder
+/// that is not empty.
+struct OnceJobs {
+    let nodes: NodeRegistry
+    let layout: Layout
+    let events: EventLog
+
+    // MARK: Planning
+
+    /// Returns the rule for a request.
+    ///
+    /// - Parameters:
+    ///   - existing: the settings that the request gives the existing nodes, in the order of the registry.
+    ///   - additions: the nodes that the request creates.
+    func rule(for existing: [NodeSettings], and additions: Changes, renames: RoleRenames) -> OnceRule {
+        var subjects = zip(nodes.all, existing).map { node, settings in
+            let keepsRunning = node.hasProcess && node.settings.workingDirectory == settings.workingDirectory
+            let pendingJobs = pendingJobs(of: settings, mayBeRestored: !keepsRunning).map { renames.names[$0] ?? $0 }
+            return OnceRule.Subject(
+                settings: settings,
+                isMarked: node.isMarked,
+                contents: .existing(pendingJobs: Set(pendingJobs))
+            )
+        }
+        for (node, source) in additions.create {
+            let contents: OnceRule.Contents =
+                source == .template
+                ? contents(ofNew: node, among: additions.all)
+                : .existing(pendingJobs: pendingJobs(of: node, mayBeRestored: true))
+            subjects.append(OnceRule.Subject(settings: node, isMarked: node.keepsData == true, contents: contents))
+        }
+        return OnceRule(subjects)
+    }
+
+    /// Takes the jobs that are no longer due off all lists. Their stores are about to be used without them.
+    func keepOnly(_ dueJobs: Set<String>, renames: RoleRenames) throws(APIError) {
+        try withAPIError(.internalError, "cannot update the list of pending jobs") {
+            try changeLists { Set($0.map { renames.names[$0] ?? $0 }).intersection(dueJobs) }
+        }
+    }
+
+    /// Lists the jobs as pending in the folders that a reset has just emptied.
+    func listPendingJobsAfterReset() throws(SystemCallError) {
+        let all = nodes.planned
+        guard all.contains(where: { $0.job == .once }) else { return }
+        let subjects = nodes.all.map { node in
+            OnceRule.Subject(
+                settings: node.planned,
+                isMarked: node.isMarked,
+                contents: contents(ofNew: node.planned, among: all)
+            )
+        }
+        let pendingJobs = OnceRule(subjects).pendingJobsOfNewNodes
+        for node in nodes.all { try ownList(of: node.planned).write(pendingJobs[node.number] ?? []) }
+    }
+
+    // MARK: Running
+
+    /// Returns whether the stores of a job still need it.
+    func isPending(_ job: Node) -> Bool { !job.planned.runsOnRequest && obstacle(to: job) == nil }
+
+    /// Returns whether a node may get its process now. Any node may, except for a job with `job: once` that is neither
+    /// pending nor requested. A store may have been restored while the job waited, so this looks at the disk again.
+    func admit(_ node: Node) -> Bool {
+        guard node.settings.job == .once, !node.isRequested else { return true }
+        if node.planned.runsOnRequest { return false }
+        if let obstacle = obstacle(to: node) {
+            events.record(.warning, node: node.name, message: obstacle.announcement(of: node))
+            return false
+        }
+        for store in nodes.all { DaemonLog.noting { try moveListToDirectory(of: store.planned) } }
+        return true
+    }
+
+    /// Takes a job off all lists, once all nodes of its role have succeeded.
+    func noteSuccess(of job: Node) {
+        guard let role = job.role, nodes.members(ofRole: role).allSatisfy(\.isDone) else { return }
+        // A job that is about to run again has worked on a store that was replaced meanwhile.
+        if nodes.agenda.action(for: job.number)?.startsProcess == true { return }
+        do {
+            try changeLists { $0.subtracting([role]) }
+        } catch {
+            job.warn(
+                "cannot record that the job \(role) has succeeded: \(error)",
+                advice: "Delete that file yourself, or the next `up` runs the job again"
+            )
+        }
+    }
+
+    private func obstacle(to job: Node) -> OnceRule.Obstacle? {
+        let subjects = nodes.all.map { node in
+            let pendingJobs = pendingJobs(of: node.planned, mayBeRestored: false)
+            return OnceRule.Subject(
+                settings: node.planned,
+                isMarked: node.isMarked,
+                contents: .existing(pendingJobs: pendingJobs)
+            )
+        }
+        return OnceRule(subjects).obstacle(to: job.planned)
+    }
+
+    // MARK: The lists
+
+    private func ownList(of node: NodeSettings) -> PendingJobs { PendingJobs(in: layout.nodePath(node.name)) }
+
+    private func listInDirectory(of node: NodeSettings) -> PendingJobs? {
+        node.worksOutsideItsFolder(in: layout) ? PendingJobs(in: node.workingPath(in: layout)) : nil
+    }
+
+    /// - Parameter mayBeRestored: whether the user may have filled the node's `directory` since its list was written.
+    private func pendingJobs(of node: NodeSettings, mayBeRestored: Bool) -> Set<String> {
+        var own = ownList(of: node).read()
+        if mayBeRestored, !own.isEmpty, DataSearch.firstFile(inDirectoryOf: node, in: layout) != nil { own = [] }
+        return own.union(listInDirectory(of: node)?.read() ?? [])
+    }
+
+    private func contents(ofNew node: NodeSettings, among all: [NodeSettings]) -> OnceRule.Contents {
+        if let pendingJobs = listInDirectory(of: node)?.read(), !pendingJobs.isEmpty {
+            return .existing(pendingJobs: pendingJobs)
+        }
+        // The preflight checks report a placeholder that cannot be filled in.
+        let filled = (try? node.filled(among: all)) ?? node
+        return DataSearch.firstFile(of: filled, in: layout).map { .mayHaveData(path: $0) } ?? .empty
+    }
+
+    private func moveListToDirectory(of node: NodeSettings) throws(SystemCallError) {
+        let pendingJobs = ownList(of: node).read()
+        guard !pendingJobs.isEmpty, let list = listInDirectory(of: node) else { return }
+        try list.write(pendingJobs.union(list.read()))
+        try ownList(of: node).write([])
+    }
+
+    private func changeLists(_ change: (Set<String>) -> Set<String>) throws(SystemCallError) {
+        for node in nodes.planned where node.role != nil {
+            for case let list? in [ownList(of: node), listInDirectory(of: node)] {
+                let before = list.read()
+                let after = change(before)
+                if after != before { try list.write(after) }
+            }
+        }
+    }
+}
+
+extension OnceRule.Obstacle {
+    /// Returns the message that says why a job does not run, with the command that runs it.
+    func announcement(of job: Node) -> String {
+        let reason =
+            switch self {
+            case .usedStore(let store): "\(store) is not new and may have data"
+            case .possibleData(let store, let path):
+                "\(store) may already have data, such as \(ReadableText.harmless(path))"
+            }
+        return "not running the job \(job.role ?? job.name), because \(reason)\n"
+            + Advice.start([job]).offered("If the data still needs it, type")
+    }
+}
+
+extension SharedParts {
+    var onceJobs: OnceJobs { OnceJobs(nodes: nodes, layout: layout, events: events) }
+}

@@ -1,0 +1,9 @@
+/// When a job runs. The raw values are those of the key `job` in cluster.yaml.
+package enum JobKind: String, Sendable {
+    /// The job runs when its store is created empty, until it has succeeded. Otherwise a command has to name it.
+    case once
+    /// The job runs at every `up`, and in every update that restarts a role after it.
+    case always
+    /// The job runs again when its command, its variables or its sources have changed, or when its store is new.
+    case whenChanged = "true"
+}

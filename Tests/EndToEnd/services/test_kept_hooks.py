@@ -1,0 +1,93 @@
+"""After a `down` that keeps only some nodes, no hook overwrites their data, and the new nodes have their files."""
+
+import re
+import shlex
+
+import pytest
+
+pytestmark = pytest.mark.guards_data
+
+SERVER = {"command": "sleep 600", "health": {"check": "none"}}
+DB = SERVER | {"keep_data": True}
+WEB = SERVER | {"command": "sleep 700", "after": "db", "hooks": {"ready": "echo samples on {{port}} > ../node-1/rows"}}
+
+
+@pytest.fixture
+def filled(project):
+    project.configure(worker={}, roles={"db": DB, "web": WEB})
+    project.say("up")
+    project.write("node-1/rows", "mine")
+    project.say("down")
+    return project
+
+
+def rows(project):
+    return project.path("node-1/rows").read_text().strip()
+
+
+def test_the_hook_of_a_role_does_not_run_again_but_its_advice_works(filled):
+    said = filled.say("up")
+    assert rows(filled) == "mine"
+    filled.say(*shlex.split(re.search(r"type: supervisor (exec .*)", said)[1]))
+    assert rows(filled) == f"samples on {filled.cluster.port(2)}"
+
+
+def test_neither_a_branch_nor_a_rename_nor_a_lost_state_runs_the_hook(filled):
+    filled.configure(roles={"db": DB})
+    filled.say("up")
+    filled.configure(roles={"db": DB, "site": WEB})
+    filled.say("up", "--update")
+    filled.say("down")
+    filled.path(".supervisor/state.json").unlink()
+    filled.say("up", "--recover")
+    assert rows(filled) == "mine"
+
+
+def test_the_hook_runs_for_a_new_store_and_for_a_new_role(filled):
+    filled.say("remove", 1, "--force")
+    filled.say("up")
+    assert rows(filled).startswith("samples")
+    filled.configure(roles=filled.settings["roles"] | {"more": WEB | {"command": "sleep 800", "hooks": {"ready": "touch ../joined"}}})
+    filled.say("up")
+    assert filled.path("joined").exists()
+
+
+def test_a_hook_that_has_failed_runs_again(project):
+    project.configure(worker={}, roles={"db": DB, "web": WEB | {"hooks": {"ready": "test -e ../open && touch ../seeded"}}})
+    project.say("up", code=1)
+    project.say("down")
+    project.write("open", "")
+    project.say("up")
+    assert project.path("seeded").exists()
+
+
+@pytest.mark.parametrize("has_ids", [False, True])
+def test_new_nodes_get_the_files_of_setup_back(project, has_ids):
+    hooks = {"setup": 'for node in node-*; do echo "$node $$" > "$node/key"; done'}
+    if has_ids:
+        hooks["init"] = "echo id$$ | tee id"
+        project.write("templates/node/me.template", "{{id}}")
+    project.configure(worker={}, hooks=hooks, roles={"db": DB, "web": SERVER | {"command": "cat key && exec sleep 700", "nodes": 2}})
+
+    def files():
+        names = ["key"] + ["id", "me"] * has_ids
+        return [project.path(f"node-{number}/{name}").read_text() for number in (1, 2, 3) for name in names]
+
+    project.say("up")
+    before = files()
+    for _ in range(2):
+        project.write("node-2/cache", "old")
+        project.say("down")
+        assert "`setup`" not in project.say("up")
+        assert files() == before
+        assert not project.path("node-2/cache").exists()
+    project.say("down")
+    project.say("down", "--volumes")
+    assert project.cluster.leftovers() == []
+
+
+def test_up_says_when_the_files_of_setup_are_gone(project):
+    project.configure(worker={}, hooks={"setup": "touch node-2/key"}, roles={"db": DB, "web": SERVER | {"command": "sleep 700"}})
+    project.say("up")
+    project.say("remove", 2)
+    assert "web gets none of the files that the hook `setup` has made" in project.say("up")

@@ -138,6 +138,8 @@ class TestHealth:
         port = cluster.port(1)
         _, *check = service(make(["../start.sh"], {"port": port}, hosts="separate"))["healthcheck"]["test"]
         with socket.socket(type=kind) as server:
+            # A connection of an earlier test may still have this port.
+            server.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             assert subprocess.call(check) != 0
             server.bind(("127.0.0.1", port))
             if kind == socket.SOCK_STREAM:

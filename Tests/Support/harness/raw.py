@@ -83,8 +83,7 @@ class RawConnection:
 
     def has_input(self, within: float) -> bool:
         """Whether the node sends something, or ends, within so many seconds."""
-        readable, _, _ = select.select([self._socket], [], [], within)
-        return bool(self._received or readable)
+        return bool(self._received or select.select([self._socket], [], [], within)[0])
 
     def shut_down_writing(self) -> None:
         self._socket.shutdown(socket.SHUT_WR)

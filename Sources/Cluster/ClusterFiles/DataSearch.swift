@@ -13,6 +13,7 @@ package struct DataSearch {
     private static let gitTimeout: Duration = .seconds(2)
 
     private let layout: Layout
+    private let isWanted: (_ path: String) -> Bool
     private var entryCount = 0
     /// The place that is being searched, and its unchanged files. Git is asked only when a file looks like data.
     private var root = ""
@@ -22,22 +23,27 @@ package struct DataSearch {
     ///
     /// - Parameter node: the node's settings, with the placeholders filled in.
     package static func firstFile(of node: NodeSettings, in layout: Layout) -> String? {
-        var search = DataSearch(layout: layout)
-        for place in places(of: node, in: layout) {
-            if let file = search.firstFile(in: place) { return file }
-        }
-        return nil
+        var search = DataSearch(layout, isWanted: NameHint.couldBeData)
+        return search.firstFile(inAnyOf: places(of: node, in: layout))
+    }
+
+    /// Returns an SQLite database that a job may write to by itself; nil if there is none. The other files that a job
+    /// names are usually its input.
+    package static func firstDatabase(of job: NodeSettings, in layout: Layout) -> String? {
+        var search = DataSearch(layout, isWanted: NameHint.isDatabase)
+        return search.firstFile(inAnyOf: places(of: job, in: layout)).flatMap { NameHint.isDatabase($0) ? $0 : nil }
     }
 
     /// Returns a file in the node's `directory` that may hold its data; nil if there is none.
     package static func firstFile(inDirectoryOf node: NodeSettings, in layout: Layout) -> String? {
         guard node.worksOutsideItsFolder(in: layout) else { return nil }
-        var search = DataSearch(layout: layout)
+        var search = DataSearch(layout, isWanted: NameHint.couldBeData)
         return search.firstFile(in: Directory.resolved(node.workingPath(in: layout)))
     }
 
-    private init(layout: Layout) {
+    private init(_ layout: Layout, isWanted: @escaping (String) -> Bool) {
         self.layout = layout
+        self.isWanted = isWanted
     }
 
     private static func places(of node: NodeSettings, in layout: Layout) -> [String] {
@@ -51,6 +57,13 @@ package struct DataSearch {
         }
         let directory = node.worksOutsideItsFolder(in: layout) ? [Directory.resolved(node.workingPath(in: layout))] : []
         return (directory + paths.sorted()).distinct
+    }
+
+    private mutating func firstFile(inAnyOf places: [String]) -> String? {
+        for place in places {
+            if let file = firstFile(in: place) { return file }
+        }
+        return nil
     }
 
     private mutating func firstFile(in place: String) -> String? {
@@ -87,7 +100,7 @@ package struct DataSearch {
     }
 
     private mutating func mayBeData(_ path: String) -> Bool {
-        guard NameHint.couldBeData(path) else { return false }
+        guard isWanted(path) else { return false }
         let unchanged =
             unchangedFiles ?? GitListing.unchangedFiles(in: root, until: MonotonicClock.now() + Self.gitTimeout)
         unchangedFiles = unchanged

@@ -134,7 +134,8 @@ final class Cluster {
             mayStart: gate.isOpen,
             disposal: disposal,
             executor: executor,
-            faults: faults
+            faults: faults,
+            onceJobs: onceJobs
         )
         .perform(at: parts.loop.now)
         // The state file does not say which members a process was started with, so assume the present ones.
@@ -256,8 +257,8 @@ final class Cluster {
             parts.network.update(node.name, state: node.state, pid: node.process?.pid)
             queue.requestSettling()
             saver.changed()
-            // If this daemon is killed now, the next one must not run the job again.
-            if node.isDone { saver.saveChanges() }
+            // If this daemon is killed now, the next one must know that the job has run, or may have.
+            if node.isDone || node.isRunningJob && node.jobKind == .once { saver.saveChanges() }
         case .answered: parts.waiters.hasChanged = true
         case .exited(let status):
             let onDemandPeers = parts.network.onDemandPeers(of: node.name)

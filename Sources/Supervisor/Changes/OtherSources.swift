@@ -8,12 +8,12 @@ import Posix
 struct OtherSources {
     let comparison: Comparison
     let layout: Layout
-    /// Whether only the jobs are of interest, as for a plain `up`, which leaves running servers alone.
+    /// Whether only the jobs with `job: true` are of interest, as for a plain `up`, which leaves running servers alone.
     var isOnlyAboutJobs = false
 
     /// The nodes that may use more files than the daemon has found.
     private var guessedNodes: [Comparison.Node] {
-        comparison.nodes.filter { $0.guessedSince != nil && ($0.isJob || !isOnlyAboutJobs) }
+        comparison.nodes.filter { $0.guessedSince != nil && ($0.jobKind == .whenChanged || !isOnlyAboutJobs) }
     }
 
     /// Searches the project. Returns what has changed since the nodes started, and what the search cannot know.
@@ -67,7 +67,8 @@ struct OtherSources {
         let names = others.keys.map { ReadableText.harmless(layout.name(of: $0)) }.sorted()
         let (have, them) = names.count == 1 ? ("has", "it") : ("have", "them")
         let choice =
-            nodes.contains(where: \.isJob) ? "\nA job with `job: once` or `job: always` needs no such list" : ""
+            nodes.contains { $0.jobKind == .whenChanged }
+            ? "\nA job with `job: once` or `job: always` needs no such list" : ""
         return [
             "\(ReadableText.few(names)) \(have) changed; the supervisor cannot tell whether \(nodes.text) "
                 + "\(nodes.count == 1 ? "uses" : "use") \(them)\n"

@@ -132,7 +132,7 @@ struct Procfile {
         let text = command.contains("'") ? Draft.literal(command) : command.replacing("{{", with: "{{{{")
         role.set("command", text: expandingInSingleQuotes(text))
         if name == Self.release {
-            role.set("job", "always")
+            role.set("job", "always", comment: "runs at every `up`; write `once` if it loads sample data")
             role.set("restart", "{policy: never}")
             return role
         }

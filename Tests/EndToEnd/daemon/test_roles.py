@@ -150,7 +150,7 @@ def test_an_edit_restarts_only_its_role_and_deletes_nothing(running):
     after = running.pids()
     assert after[0] == before[0] and not set(after[1:]) & set(before)
     assert roles(running)[3] == (4, "relay", 1)
-    configure(running, roles=swarm(env={"A": "b"}) | {"proxy": server("relay")})
+    configure(running, roles=swarm(env={"A": "b"}) | {"proxy": server("proxy")})
     assert "supervisor remove relay" in running.run("up", "--update").stderr
     assert running.pids()[:4] == after and roles(running)[4] == (5, "proxy", 1)
 

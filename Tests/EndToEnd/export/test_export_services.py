@@ -114,7 +114,7 @@ class TestJobs:
 
     def test_no_engine_is_told_to_repeat_a_job_with_once(self, export):
         config = self.job().replace("job: true", "job: once")
-        done = "/var/lib/mesh/seed-1/.supervisor-done"
+        done = "/var/lib/private/mesh/seed-1/.supervisor-done"
         assert {f"ConditionPathExists=!{done}", f"ExecStartPost=touch {done}"} <= unit(export("systemd", config), "seed-1.service")
         manifest = export("kubernetes", config).stdout
         assert "kubectl delete job" not in manifest and "Do not delete job/seed-1" in manifest

@@ -116,6 +116,17 @@ def test_a_role_without_any_file_is_renamed_too(project):
     assert len(project.cluster.pids()) == 1
 
 
+def test_a_role_is_renamed_once_it_keeps_its_host_name(project):
+    roles = {"db": SERVER | {"keep_data": True}, "web": SERVER | {"command": "sleep 700"}}
+    project.configure(hosts="separate", worker={"hostname": "{{role}}-{{index}}"}, roles=roles)
+    project.say("up")
+    rename(project, "db", "store")
+    assert 'give store the old one: hostname: "db-{{index}}"' in project.say("up", "--update", code=1)
+    change(project, "store", hostname="db-{{index}}")
+    said = project.say("up", "--update")
+    assert "the nodes of db now have the role store" in said and "has moved" not in said
+
+
 def test_only_the_roles_that_down_deletes_are_said_to_move(project):
     web = SERVER | {"command": "sleep 700"}
     project.configure(worker={}, roles={"db": SERVER | {"keep_data": True}, "web": web})

@@ -270,6 +270,53 @@ def test_a_seed_that_is_killed_with_the_daemon_runs_again(shop):
     assert shop.runs() == ["migrate", "seed", "web"]
 
 
+def test_a_seed_that_ends_without_a_daemon_is_not_repeated(shop):
+    shop.change("seed", command='echo seed >> "$RUNS"; while [ -e "$RUNS.fails" ]; do sleep 0.01; done')
+    shop.failure.touch()
+    shop.say("up", "--no-wait")
+    eventually(lambda: "seed" in shop.runs(), "the seed has begun")
+    pid = shop.project.cluster.node(3)["pid"]
+    shop.project.kill_daemon()
+    shop.failure.unlink()
+    eventually(lambda: pid not in shop.project.cluster.processes(), "the seed has ended")
+    assert "supervisor start seed" in shop.say("up")
+    assert shop.runs() == ["migrate", "web"]
+
+
+@pytest.mark.parametrize(("file", "marked"), [("app.db", None), ("rows", "web"), ("rows", "seed")])
+def test_a_new_cache_does_not_make_the_seed_overwrite_another_store(shop, file, marked):
+    shop.change("db", keep_data=None)
+    shop.change("seed", command=f"echo samples > {file}", directory=".")
+    if marked:
+        shop.change(marked, keep_data=True)
+    shop.say("up")
+    assert shop.path(file).read_text() == "samples\n"
+    shop.project.write(file, "mine")
+    shop.say("down")
+    assert "not running the job seed" in shop.say("up")
+    assert shop.path(file).read_text() == "mine"
+
+
+def test_jobs_wait_for_a_new_store_that_needs_the_hook_adding(shop):
+    shop.project.configure(hooks={"adding": "true"})
+    shop.change("db", command="touch open; exec sleep 600", health={"ready": "test -e open"})
+    shop.change("migrate", command='test -e "$STORE/open" && echo migrate >> "$RUNS"')
+    shop.fill()
+    shop.say("down", "--keep")
+    shutil.rmtree(shop.path("node-1"))
+    shop.say("up")
+    assert shop.runs() == ["migrate", "seed", "web"]
+
+
+def test_a_role_that_has_waited_for_a_skipped_seed_still_waits_for_the_migration(shop):
+    shop.failure.touch()
+    shop.say("up", code=6)
+    shop.path("node-1/.supervisor-pending-jobs").unlink()
+    shop.say("up")
+    started = re.findall(r"(migrate: done|web: started)", shop.project.cluster.do("events"))
+    assert started == ["migrate: done", "migrate: done", "web: started"]
+
+
 @pytest.mark.parametrize(
     ("verb", "runs"),
     [

@@ -28,7 +28,7 @@ def rows(project):
 def test_the_hook_of_a_role_does_not_run_again_but_its_advice_works(filled):
     said = filled.say("up")
     assert rows(filled) == "mine"
-    filled.say(*shlex.split(re.search(r"type: supervisor (exec .*)", said)[1]))
+    filled.say(*shlex.split(re.search(r"that data\): supervisor (exec .*)", said)[1]))
     assert rows(filled) == f"samples on {filled.cluster.port(2)}"
 
 

@@ -71,6 +71,8 @@ package enum NameHint: Sendable {
         return !beginnings.contains(where: name.hasPrefix) && !endings.contains(where: name.hasSuffix)
     }
 
+    static func isDatabase(_ path: String) -> Bool { [".db", ".sqlite", ".sqlite3"].contains(where: path.hasSuffix) }
+
     package static func isLog(_ path: String) -> Bool { path.hasSuffix(".log") }
 
     /// Whether a folder often has other people's code or a compiler's output. It may also be the user's.

@@ -85,7 +85,9 @@ struct Admission<Node: AdmissionCandidate> {
         }
         return earlier.filter { other in
             // With settings from different versions of cluster.yaml, two nodes may come after each other.
-            if holdsBack(other) || other.planned.comesAfter(node.planned) { return false }
+            if other.planned.comesAfter(node.planned) { return false }
+            // A server can start without a newcomer. A job cannot, if the newcomer is its whole store.
+            if holdsBack(other) { return node.planned.isJob && !hasMembers(inRoleOf: other) }
             // A node that comes back only for its users' last writes is stopped before the earlier roles.
             if agenda.action(for: node.planned.number) != nil, other.state == .ready { return false }
             if companions.contains(other.planned.number) { return !staysReady(other) }
@@ -98,6 +100,8 @@ struct Admission<Node: AdmissionCandidate> {
     func staysReady(_ node: Node) -> Bool { node.isReadyOrDone && agenda.action(for: node.planned.number) == nil }
 
     func role(of node: Node) -> [Node] { nodes.filter { $0.planned.role?.name == node.planned.role?.name } }
+
+    private func hasMembers(inRoleOf node: Node) -> Bool { role(of: node).contains { $0.membership == .member } }
 
     /// Whether the node has to wait for the hook `adding` before it starts for the first time.
     func holdsBack(_ node: Node) -> Bool {
@@ -141,10 +145,13 @@ struct Admission<Node: AdmissionCandidate> {
             return failed.isEmpty && nodes.allSatisfy(\.isReadyOrDone)
                 ? (.ready, nodes.first { !$0.planned.isJob } ?? first, nodes) : nil
         }
-        // The hooks of further nodes talk to the members, so they wait until those have started.
-        if nodes.contains(where: { $0.membership == .member && $0.state == .starting && !$0.planned.isJob }) {
-            return nil
+        // The hooks of further nodes talk to the members, so they wait until those have started. They cannot wait for a
+        // member that waits for a job, which in turn waits for its new store.
+        let starting = nodes.filter { $0.membership == .member && $0.state == .starting && !$0.planned.isJob }
+        let waitsForNewStore = { (member: Node) in
+            awaited(by: member).contains { job in job.planned.isJob && awaited(by: job).contains(where: holdsBack) }
         }
+        if !starting.allSatisfy(waitsForNewStore) { return nil }
         let new = nodes.filter {
             $0.membership != .member && !failed.contains($0.planned.name) && !awaitsHookOfRole($0)
         }

@@ -256,9 +256,7 @@ final class Comparer {
         else { return compared }
         compared.variables = node.isJob ? [] : drift.variables
         compared.areVariablesKnown = !node.hasProcess || node.started?.isOfEarlierDaemon == false
-        // With `job: once` or `job: always`, it does not matter which files a job uses.
-        let followsFiles = drift.wanted.job == nil || drift.wanted.job == .whenChanged && !drift.wanted.runsOnRequest
-        if drift.wanted.sources == nil, followsFiles {
+        if drift.wanted.sources == nil, !drift.wanted.runsOnRequest, drift.wanted.job != .once {
             let since = node.started?.time ?? (node.isDone ? node.history.exitedAt : nil)
             compared.guessedSince = since.map { Int($0.milliseconds) }
         }

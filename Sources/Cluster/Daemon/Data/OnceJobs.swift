@@ -38,7 +38,19 @@ struct OnceJobs {
                 : .existing(pendingJobs: pendingJobs(of: node, mayBeRestored: true))
             subjects.append(OnceRule.Subject(settings: node, isMarked: node.keepsData == true, contents: contents))
         }
-        return OnceRule(subjects)
+        return OnceRule(additions.create.isEmpty ? subjects : addingDatabases(to: subjects))
+    }
+
+    private func addingDatabases(to subjects: [OnceRule.Subject]) -> [OnceRule.Subject] {
+        subjects.map { subject in
+            guard subject.settings.job == .once else { return subject }
+            var job = subject
+            job.database = DataSearch.firstDatabase(
+                of: filled(job.settings, among: subjects.map(\.settings)),
+                in: layout
+            )
+            return job
+        }
     }
 
     /// Takes the jobs that are no longer due off all lists. Their stores are about to be used without them.
@@ -59,7 +71,7 @@ struct OnceJobs {
                 contents: contents(ofNew: node.planned, among: all)
             )
         }
-        let pendingJobs = OnceRule(subjects).pendingJobsOfNewNodes
+        let pendingJobs = OnceRule(addingDatabases(to: subjects)).pendingJobsOfNewNodes
         for node in nodes.all { try ownList(of: node.planned).write(pendingJobs[node.number] ?? []) }
     }
 
@@ -96,6 +108,13 @@ struct OnceJobs {
         }
     }
 
+    /// Takes a job off all lists that has ended while no daemon ran, if a server has kept running. The job may well have
+    /// succeeded, and the user may have filled the store since. If all processes have died, the job was cut short.
+    func noteLostResult(of job: Node) throws(SystemCallError) {
+        guard let role = job.role, nodes.all.contains(where: { !$0.isJob && $0.hasProcess }) else { return }
+        try changeLists { $0.subtracting([role]) }
+    }
+
     private func obstacle(to job: Node) -> OnceRule.Obstacle? {
         let subjects = nodes.all.map { node in
             let pendingJobs = pendingJobs(of: node.planned, mayBeRestored: false)
@@ -127,9 +146,12 @@ struct OnceJobs {
         if let pendingJobs = listInDirectory(of: node)?.read(), !pendingJobs.isEmpty {
             return .existing(pendingJobs: pendingJobs)
         }
+        return DataSearch.firstFile(of: filled(node, among: all), in: layout).map { .mayHaveData(path: $0) } ?? .empty
+    }
+
+    private func filled(_ node: NodeSettings, among all: [NodeSettings]) -> NodeSettings {
         // The preflight checks report a placeholder that cannot be filled in.
-        let filled = (try? node.filled(among: all)) ?? node
-        return DataSearch.firstFile(of: filled, in: layout).map { .mayHaveData(path: $0) } ?? .empty
+        (try? node.filled(among: all)) ?? node
     }
 
     private func moveListToDirectory(of node: NodeSettings) throws(SystemCallError) {
@@ -158,6 +180,7 @@ extension OnceRule.Obstacle {
             case .usedStore(let store): "\(store) is not new and may have data"
             case .possibleData(let store, let path):
                 "\(store) may already have data, such as \(ReadableText.harmless(path))"
+            case .ownData(let path): "it may overwrite existing data, such as \(ReadableText.harmless(path))"
             }
         return "not running the job \(job.role ?? job.name), because \(reason)\n"
             + Advice.start([job]).offered("If the data still needs it, type")

@@ -22,12 +22,16 @@ struct OnceRule {
         let settings: NodeSettings
         let isMarked: Bool
         let contents: Contents
+        /// For a job, an existing database file that it may write to without any server.
+        var database: String?
     }
 
     /// Why a job is not due.
     enum Obstacle: Equatable {
         case usedStore(String)
         case possibleData(store: String, path: String)
+        /// The job itself may work on this file.
+        case ownData(path: String)
     }
 
     /// All nodes, including those that are about to be created.
@@ -50,11 +54,14 @@ struct OnceRule {
                 case .existing(let pendingJobs): if !pendingJobs.contains(name) { return .usedStore(store) }
                 // A new replica may find the files that the other nodes of its role have just written.
                 case .mayHaveData(let path):
-                    if members.allSatisfy(\.isOfNewNode) { return .possibleData(store: store, path: path) }
+                    guard members.allSatisfy(\.isOfNewNode) else { continue }
+                    return store == name ? .ownData(path: path) : .possibleData(store: store, path: path)
                 }
             }
         }
-        return nil
+        // Without `keep_data`, the servers before the job may be mere caches, while its real store is a file.
+        guard newStore(of: job) != nil, stores(of: job).isDisjoint(with: storeRoles.marked) else { return nil }
+        return nodes.first { $0.settings.number == job.number }?.database.map { .ownData(path: $0) }
     }
 
     /// Returns a store of the job whose nodes are all about to be created; nil if there is none.
@@ -82,10 +89,16 @@ struct OnceRule {
         return pendingJobs
     }
 
-    /// Returns the job's stores. If it has none, it may write anywhere, so all servers and the job itself stand in.
+    /// Returns the roles that have to be new for the job to run.
     private func stores(of job: NodeSettings) -> Set<String> {
+        let name = job.role?.name ?? ""
         let stores = storeRoles.stores(after: job.prerequisites)
-        return stores.isEmpty ? storeRoles.servers.union([job.role?.name ?? ""]) : stores
+        // A job without a store may write anywhere, so all servers and the job itself stand in.
+        if stores.isEmpty { return storeRoles.servers.union([name]) }
+        guard stores.isDisjoint(with: storeRoles.marked) else { return stores }
+        // No earlier role keeps its data, so the job may fill the data of a later role, or its own.
+        let others = nodes.filter { $0.isMarked && ($0.settings.comesAfter(job) || $0.settings.role?.name == name) }
+        return stores.union(others.compactMap(\.settings.role?.name))
     }
 
     private func contents(ofRole role: String) -> [Contents] {

@@ -88,16 +88,33 @@ struct RoleRenames {
         // With `{{role}}` in a path or a host name, the program would look for its data in another place.
         var renamed = old
         renamed.role = new.role
-        let isSame = (try? renamed.filled(among: []).worker) == (try? old.filled(among: []).worker)
-        return old.isJob || isSame && renamed.configuredHostName == old.configuredHostName ? new : nil
+        let keepsPaths = [renamed, new].contains { workerWithoutHostName($0) == workerWithoutHostName(old) }
+        let keepsHostName = [renamed, new].contains { $0.configuredHostName == old.configuredHostName }
+        return old.isJob || keepsPaths && keepsHostName ? new : nil
+    }
+
+    private static func workerWithoutHostName(_ node: NodeSettings) -> WorkerPlan? {
+        var worker = (try? node.filled(among: []))?.worker
+        worker?.hostName = nil
+        return worker
     }
 
     private static func refusal(of new: NodeSettings, beside members: [Node], _ layout: Layout) -> APIError {
         let (name, old) = (new.role?.name ?? "", members[0].role ?? "")
         let places = ReadableText.few(members.map { $0.lastSettings.workingPath(in: layout) }.distinct)
+        var way =
+            "To carry the nodes over, rename one role at a time, and change its command afterwards. It must not use {{role}}"
+        let earlier = members[0].lastSettings
+        if let pattern = earlier.worker.hostName, new.worker.command == earlier.worker.command,
+            new.configuredHostName != earlier.configuredHostName
+        {
+            let kept = pattern.replacing("{{role}}", with: old)
+            way =
+                "Some servers store their data under their host name. To carry the nodes over, give \(name) the old one: hostname: \"\(kept)\""
+        }
         let lines = [
             "the role \(name) is new, and may replace \(old), whose data is in \(places); nothing was changed",
-            "To carry the nodes over, rename one role at a time, and change its command afterwards. It must not use {{role}}",
+            way,
             Advice.remove(members, keepingFolders: true).offered(
                 "To set them aside, so that \(name) can start without them"
             ),

@@ -99,9 +99,13 @@ final class Adding {
         try onceJobs.keepOnly(decision.dueJobs, renames: decision.configuration.renames)
         let new = try create(changes, from: decision.configuration)
         try prepare(starting, besides: new, decision, updates: updates)
-        settleJobs(changes)
+        for job in nodes.all where job.jobKind == .once {
+            if let reason = changes.jobs[job.number] { job.setRequested(reason == .requested) }
+        }
         let notes = announce(decision) + skipReadyHooks(of: new, decision) + notesOnSetup(of: new, for: request)
         executor.begin(changes.steps)
+        // Only now may the roles that wait for a skipped job go on, because they have to wait for the other jobs first.
+        for job in nodes.all where changes.skippedJobs[job.number] != nil && !job.isDone { job.assumeDone() }
         hooks.retry()
         saver.saveChanges()
         var answer = NodeNames(
@@ -113,7 +117,7 @@ final class Adding {
         let plan = decision.configuration.plan
         answer.notes = notes
         answer.skippedJobs = nodes.all.filter { changes.skippedJobs[$0.number] != nil }.compactMap(\.role).distinct
-        if let earlier, earlier.roleNames != plan.roleNames {
+        if let earlier, earlier.roleNames != plan.roleNames, decision.configuration.renames.names.isEmpty {
             answer.notes += GrowthNotes.onOrder(
                 in: plan,
                 after: earlier,
@@ -128,14 +132,6 @@ final class Adding {
             }
         }
         return answer
-    }
-
-    /// Tells the jobs with `job: once` whether they are requested, and lets the later roles start without skipped ones.
-    private func settleJobs(_ changes: Changes) {
-        for job in nodes.all where job.jobKind == .once {
-            if let reason = changes.jobs[job.number] { job.setRequested(reason == .requested) }
-            if changes.skippedJobs[job.number] != nil, !job.isDone { job.assumeDone() }
-        }
     }
 
     /// Lets new nodes join without the hook `ready` of their role, if that would run again over kept data. Returns a

@@ -81,7 +81,7 @@ enum GrowthNotes {
         let words = ((try? hook.filled(among: all)) ?? hook).program.command.map(ReadableText.forShell)
         return
             "not running the hook `ready` of \(node.role?.name ?? "") again, because \(keptStore) has kept its data\n"
-            + "If you need the hook, type: supervisor exec \(node.name) -- \(words.joined(separator: " "))"
+            + "If you need the hook, type (this may overwrite that data): supervisor exec \(node.name) -- \(words.joined(separator: " "))"
     }
 
     static func onMissingSetup(in nodes: [NodeSettings]) -> String {

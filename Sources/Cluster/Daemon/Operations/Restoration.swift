@@ -15,6 +15,7 @@ struct Restoration {
     let disposal: Disposal
     let executor: Executor
     let faults: ClusterFaults
+    let onceJobs: OnceJobs
 
     private var plan: ClusterPlan { configuration.plan }
 
@@ -50,6 +51,9 @@ struct Restoration {
         for problem in store.clearLeftovers() { events.record(.warning, message: "not deleted: \(problem)") }
         try disposal.platform.killRemains(of: record, withoutFolder: homeless)
         for (node, recorded) in found { try restore(node, recorded) }
+        for (node, recorded) in found where node.jobKind == .once && !node.hasProcess {
+            if recorded.isMeantToRun, recorded.process != nil { try onceJobs.noteLostResult(of: node) }
+        }
         // The paths in the environment of a moved process are wrong.
         guard hasMoved, mayStart else { return }
         let adopted = found.filter {

@@ -12,7 +12,8 @@ package struct DataSearch {
     private static let maxEntries = 20_000
     private static let gitTimeout: Duration = .seconds(2)
 
-    private let layout: Layout
+    /// The files and folders of the project that are meant for the supervisor.
+    private let ownPaths: [String]
     private let isWanted: (_ path: String) -> Bool
     private var entryCount = 0
     /// The place that is being searched, and its unchanged files. Git is asked only when a file looks like data.
@@ -23,26 +24,26 @@ package struct DataSearch {
     ///
     /// - Parameter node: the node's settings, with the placeholders filled in.
     package static func firstFile(of node: NodeSettings, in layout: Layout) -> String? {
-        var search = DataSearch(layout, isWanted: NameHint.couldBeData)
+        var search = DataSearch(for: node, layout, isWanted: NameHint.couldBeData)
         return search.firstFile(inAnyOf: places(of: node, in: layout))
     }
 
     /// Returns an SQLite database that a job may write to by itself; nil if there is none. The other files that a job
     /// names are usually its input.
     package static func firstDatabase(of job: NodeSettings, in layout: Layout) -> String? {
-        var search = DataSearch(layout, isWanted: NameHint.isDatabase)
+        var search = DataSearch(for: job, layout, isWanted: NameHint.isDatabase)
         return search.firstFile(inAnyOf: places(of: job, in: layout)).flatMap { NameHint.isDatabase($0) ? $0 : nil }
     }
 
     /// Returns a file in the node's `directory` that may hold its data; nil if there is none.
     package static func firstFile(inDirectoryOf node: NodeSettings, in layout: Layout) -> String? {
         guard node.worksOutsideItsFolder(in: layout) else { return nil }
-        var search = DataSearch(layout, isWanted: NameHint.couldBeData)
+        var search = DataSearch(for: node, layout, isWanted: NameHint.couldBeData)
         return search.firstFile(in: Directory.resolved(node.workingPath(in: layout)))
     }
 
-    private init(_ layout: Layout, isWanted: @escaping (String) -> Bool) {
-        self.layout = layout
+    private init(for node: NodeSettings, _ layout: Layout, isWanted: @escaping (String) -> Bool) {
+        ownPaths = [layout.configFile, layout.path(of: "hunt"), layout.path(of: node.template)].map(File.normalised)
         self.isWanted = isWanted
     }
 
@@ -50,8 +51,8 @@ package struct DataSearch {
         let named = NamedPaths(of: node, in: layout)
         let userData = UserData(around: layout)
         // The node's folder does not exist yet, so `..` has to be removed before links are followed.
-        let paths = named.relative.union(named.absolute).map { Directory.resolved(File.normalised($0)) }.filter {
-            path in
+        let resolved = named.relative.union(named.absolute).map { Directory.resolved(File.normalised($0)) }
+        let paths = resolved.filter { path in
             let mayHoldData = path == layout.directory || userData.contains(path)
             return mayHoldData && !layout.isInNodeFolder(path) && !NameHint.isLog(path)
         }
@@ -77,9 +78,8 @@ package struct DataSearch {
         entryCount += 1
         if entryCount > Self.maxEntries { return File.split(path).folder }
         switch info.kind {
-        case .special: return nil
+        case .special, .symbolicLink: return nil
         case .folder: return firstFile(below: path)
-        case .symbolicLink: return mayBeData(path) ? path : nil
         case .regular:
             let isExecutable = info.mode & 0o111 != 0 && NameHint(path) != .output
             return info.sizeInBytes > 0 && !isExecutable && mayBeData(path) ? path : nil
@@ -91,9 +91,9 @@ package struct DataSearch {
         guard let names = try? Directory.list(folder) else { return folder }
         if SourceTree.isCache(names) { return nil }
         for path in names.sorted().map({ Directory.path(of: $0, in: folder) }) {
-            guard SourceTree.mayHoldSources(path), path != layout.configFile, let info = try? FileInfo(at: path) else {
-                continue
-            }
+            guard SourceTree.mayHoldSources(path), !ownPaths.contains(path),
+                let info = try? FileInfo(at: path, followingLinks: true)
+            else { continue }
             if let file = firstFile(at: path, info) { return file }
         }
         return nil

@@ -38,6 +38,17 @@ def test_faults_of_all_nodes_pass_over_a_job(swarm):
     assert not swarm.path("node-3.txt").exists()
 
 
+@pytest.mark.parametrize("kind", ["once", "always"])
+def test_each_life_of_a_hunt_has_the_work_of_a_job(swarm, kind):
+    roles = swarm.settings["roles"]
+    roles["migrate"] |= {"job": kind, "command": "touch node-3.txt node-4.txt && echo 1 > schema"}
+    roles["tracker"]["command"] = "test -s schema && exec " + roles["tracker"]["command"]
+    swarm.configure(roles=roles)
+    swarm.write("hunt/1.story", "nodes 4\n10ms write v1 at peer and wait\n")
+    result = swarm.cluster.run("hunt", "again", 1, "--times", 3, "--clusters", 1, "--json", timeout=120)
+    assert json.loads(result.stdout)["verdict"] == "not_broken", result.stderr
+
+
 def test_a_finding_has_the_roles_and_the_files_of_the_directory(swarm):
     swarm.write("peer.py", PEER.replace("os.fsync(file.fileno())", "pass"))
     result = again(swarm, "100ms write v1 at peer and wait", "200ms power peer for 10ms")

@@ -230,7 +230,10 @@ class Week:
             self.rows = {store: rows for store, rows in self.rows.items() if store in self.stores()}
             self.may_start_empty = True
         if victim == "state":
-            # The folders record their roles, and with the state the supervisor has lost its way to follow a rename.
+            # Without the state, the supervisor cannot notice a rename or a new `directory`, so the user takes these back.
+            self.keys["db"].pop("directory", None)
+            if (place := self.stores().get(self.store)) and not place.name.startswith("node-"):
+                self.keys["db"]["directory"] = place.name
             for kind, folder in folders.items():
                 self.names[kind] = (folder / ".supervisor-id").read_text().split()[-2]
             self.save()

@@ -129,7 +129,7 @@ class Seeded(TwoRoles):
     """The seed fails if it runs a second time, and the peers then cannot start."""
 
     config = TwoRoles.config.replace("after: [hub]", "after: [hub, seed]") + """\
-  seed: {job: once, after: [hub], command: [mkdir, seeded]}
+  seed: {job: once, after: [hub], command: [python3, -c, "import os; os.mkdir('seeded')"]}
 """
 
 

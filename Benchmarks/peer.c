@@ -5,8 +5,8 @@
 //     measure WHAT PORT COUNT measures the node at PORT, and answers with the seconds that it took
 //
 // WHAT is `messages`, `megabytes`, `datagrams`, `batches` (datagrams from sendmmsg), or one of those whose median is told:
-// `echoes` (messages there and back, one at a time), `sendmsg-echoes` (the same, written with sendmsg), `datagram-echoes`
-// and `connects`.
+// `echoes` (messages there and back, one at a time), `sendmsg-echoes` (the same, written with sendmsg), `slow-echoes`
+// (the same, with a pause before each), `datagram-echoes` and `connects`.
 // The messages are JSON text of MESSAGE bytes with their frame's header.
 //
 // It also takes datagrams on PORT, and answers those of the type ASK with the number of the others since the last answer.
@@ -21,7 +21,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { MESSAGE = 100, AT_ONCE = 1 << 16, DATAGRAMS_AT_ONCE = 64 };
+enum { MESSAGE = 100, AT_ONCE = 1 << 16, DATAGRAMS_AT_ONCE = 64, PAUSE_MICROSECONDS = 150 };
 
 static void check(int succeeded, const char *what) {
     if (succeeded) return;
@@ -120,12 +120,13 @@ static double median(double *seconds, long count) {
     return middle;
 }
 
-static double measure_echoes(int port, long count, int uses_sendmsg) {
+static double measure_echoes(int port, long count, int uses_sendmsg, int pauses) {
     char message[MESSAGE], answer[MESSAGE];
     double *seconds = calloc(count, sizeof *seconds);
     make_message(message, 1);
     int link = open_websocket(port, "/echo");
     for (long i = 0; i < count; i++) {
+        if (pauses) usleep(PAUSE_MICROSECONDS);
         double start = now();
         struct msghdr whole = {.msg_iov = &(struct iovec){message, MESSAGE}, .msg_iovlen = 1};
         if (uses_sendmsg) check(sendmsg(link, &whole, MSG_NOSIGNAL) == MESSAGE, "sendmsg");
@@ -202,8 +203,9 @@ static void *serve_datagrams(void *argument) {
 
 static double measure(const char *what, int port, long count) {
     static char bytes[AT_ONCE / MESSAGE * MESSAGE];
-    if (!strcmp(what, "echoes")) return measure_echoes(port, count, 0);
-    if (!strcmp(what, "sendmsg-echoes")) return measure_echoes(port, count, 1);
+    if (!strcmp(what, "echoes")) return measure_echoes(port, count, 0, 0);
+    if (!strcmp(what, "sendmsg-echoes")) return measure_echoes(port, count, 1, 0);
+    if (!strcmp(what, "slow-echoes")) return measure_echoes(port, count, 0, 1);
     if (!strcmp(what, "datagram-echoes")) return measure_datagrams(port, count, 0, 0);
     if (!strcmp(what, "datagrams")) return measure_datagrams(port, count, 1, 0);
     if (!strcmp(what, "batches")) return measure_datagrams(port, count, 1, 1);

@@ -179,7 +179,8 @@ def wire(folder: Path) -> Rows:
         program.chmod(0o755)
         kill_and_wait(running()[0])
         eventually(running, "the wire has started again")
-        yield "a message in the wire", exchange("echoes")
+        # The wire polls for the next message during a quick exchange. Those calls would count time instead of work.
+        yield "a message in the wire", exchange("slow-echoes")
         yield "a datagram in the wire", exchange("datagram-echoes")
 
 

@@ -4,106 +4,113 @@ import Posix
 
 /// Looks for data that a node may find although its own folder is new.
 ///
-/// A new folder does not prove that a store is empty. The store may work in a `directory`, or its command may name a
-/// place such as `--dir ../data`, and both outlast `down`. We cannot know which files a program reads there, so the
-/// search errs on the side of caution: any file may be data, unless its name says otherwise, or git could restore it.
-package struct DataSearch {
-    /// The search gives up after this many entries, and then reports the folder that it has reached.
+/// A new folder does not prove that a store is empty. The store may work in a `directory`, or it may be told to use
+/// another path, as with `--dir ../data`. `down` deletes neither. We cannot know which files a program reads in those
+/// places, so the search treats every file as possible data. The exceptions are programs, files whose names show another
+/// purpose, and files that git could restore.
+///
+/// Many nodes often share one place, so a search remembers its results. Use a new search for each request.
+package final class DataSearch {
+    /// The kind of file to look for.
+    private enum Wanted {
+        case anyData, database
+    }
+
+    /// The search of one place gives up after this many entries, and then reports the folder that it has reached.
     private static let maxEntries = 20_000
     private static let gitTimeout: Duration = .seconds(2)
 
-    /// The files and folders of the project that are meant for the supervisor.
-    private let ownPaths: [String]
-    private let isWanted: (_ path: String) -> Bool
-    private var entryCount = 0
-    /// The place that is being searched, and its unchanged files. Git is asked only when a file looks like data.
-    private var root = ""
-    private var unchangedFiles: Set<String>?
+    private let layout: Layout
+    private lazy var userData = UserData(around: layout)
+    /// The result for each place that has been searched.
+    private var results: [Wanted: [String: String?]] = [:]
+    /// The files that git could restore, by the folder in which git was asked.
+    private var unchangedFiles: [String: Set<String>] = [:]
+
+    package init(in layout: Layout) {
+        self.layout = layout
+    }
 
     /// Returns a file outside the node's own folder that may hold the node's data; nil if there is none.
     ///
     /// - Parameter node: the node's settings, with the placeholders filled in.
-    package static func firstFile(of node: NodeSettings, in layout: Layout) -> String? {
-        var search = DataSearch(for: node, layout, isWanted: NameHint.couldBeData)
-        return search.firstFile(inAnyOf: places(of: node, in: layout))
+    package func firstFile(of node: NodeSettings) -> String? {
+        let named = NamedPaths(of: node, in: layout)
+        // Scripts and configuration files mention many files that a program only reads, so only their folders and
+        // databases are searched.
+        let mentioned = places(NamedPaths(inFilesOf: node, named: named, in: layout)).filter { path in
+            NameHint.isDatabase(path) || (try? FileInfo(at: path))?.kind == .folder
+        }
+        return first(.anyData, in: directory(of: node) + places(named) + mentioned, of: node)
+    }
+
+    /// Returns a file in the node's `directory` that may hold its data; nil if there is none.
+    package func firstFile(inDirectoryOf node: NodeSettings) -> String? {
+        first(.anyData, in: directory(of: node), of: node)
     }
 
     /// Returns an SQLite database that a job may write to by itself; nil if there is none. The other files that a job
     /// names are usually its input.
-    package static func firstDatabase(of job: NodeSettings, in layout: Layout) -> String? {
-        var search = DataSearch(for: job, layout, isWanted: NameHint.isDatabase)
-        return search.firstFile(inAnyOf: places(of: job, in: layout)).flatMap { NameHint.isDatabase($0) ? $0 : nil }
+    package func firstDatabase(of job: NodeSettings) -> String? {
+        let found = first(.database, in: directory(of: job) + places(NamedPaths(of: job, in: layout)), of: job)
+        return found.flatMap { NameHint.isDatabase($0) ? $0 : nil }
     }
 
-    /// Returns a file in the node's `directory` that may hold its data; nil if there is none.
-    package static func firstFile(inDirectoryOf node: NodeSettings, in layout: Layout) -> String? {
-        guard node.worksOutsideItsFolder(in: layout) else { return nil }
-        var search = DataSearch(for: node, layout, isWanted: NameHint.couldBeData)
-        return search.firstFile(in: Directory.resolved(node.workingPath(in: layout)))
+    private func directory(of node: NodeSettings) -> [String] {
+        node.worksOutsideItsFolder(in: layout) ? [Directory.resolved(node.workingPath(in: layout))] : []
     }
 
-    private init(for node: NodeSettings, _ layout: Layout, isWanted: @escaping (String) -> Bool) {
-        ownPaths = [layout.configFile, layout.path(of: "hunt"), layout.path(of: node.template)].map(File.normalised)
-        self.isWanted = isWanted
-    }
-
-    private static func places(of node: NodeSettings, in layout: Layout) -> [String] {
-        let named = NamedPaths(of: node, in: layout)
-        let userData = UserData(around: layout)
-        // The node's folder does not exist yet, so `..` has to be removed before links are followed.
-        let resolved = named.relative.union(named.absolute).map { Directory.resolved(File.normalised($0)) }
-        let paths = resolved.filter { path in
-            let mayHoldData = path == layout.directory || userData.contains(path)
+    private func places(_ named: NamedPaths) -> [String] {
+        named.existing.filter { path in
+            let mayHoldData = path == layout.directory || NameHint.isDatabase(path) || userData.contains(path)
             return mayHoldData && !layout.isInNodeFolder(path) && !NameHint.isLog(path)
         }
-        let directory = node.worksOutsideItsFolder(in: layout) ? [Directory.resolved(node.workingPath(in: layout))] : []
-        return (directory + paths.sorted()).distinct
     }
 
-    private mutating func firstFile(inAnyOf places: [String]) -> String? {
+    private func first(_ wanted: Wanted, in places: [String], of node: NodeSettings) -> String? {
         for place in places {
-            if let file = firstFile(in: place) { return file }
+            let result = results[wanted]?[place] ?? search(place, for: wanted, of: node)
+            results[wanted, default: [:]][place] = .some(result)
+            if let result { return result }
         }
         return nil
     }
 
-    private mutating func firstFile(in place: String) -> String? {
-        guard let info = try? FileInfo(at: place) else { return nil }
-        root = info.kind == .folder ? place : File.split(place).folder
-        unchangedFiles = nil
-        return firstFile(at: place, info)
-    }
-
-    private mutating func firstFile(at path: String, _ info: FileInfo) -> String? {
-        entryCount += 1
-        if entryCount > Self.maxEntries { return File.split(path).folder }
-        switch info.kind {
-        case .special, .symbolicLink: return nil
-        case .folder: return firstFile(below: path)
-        case .regular:
-            let isExecutable = info.mode & 0o111 != 0 && NameHint(path) != .output
-            return info.sizeInBytes > 0 && !isExecutable && mayBeData(path) ? path : nil
-        }
-    }
-
-    private mutating func firstFile(below folder: String) -> String? {
-        // A folder that cannot be read belongs to a server with a user of its own.
-        guard let names = try? Directory.list(folder) else { return folder }
-        if SourceTree.isCache(names) { return nil }
-        for path in names.sorted().map({ Directory.path(of: $0, in: folder) }) {
-            guard SourceTree.mayHoldSources(path), !ownPaths.contains(path),
-                let info = try? FileInfo(at: path, followingLinks: true)
-            else { continue }
-            if let file = firstFile(at: path, info) { return file }
+    private func search(_ place: String, for wanted: Wanted, of node: NodeSettings) -> String? {
+        // These files and folders of the project are meant for the supervisor.
+        let ignored = [layout.configFile, layout.path(of: "hunt"), layout.path(of: node.template)].map(File.normalised)
+        var pending = [place]
+        var entryCount = 0
+        while let path = pending.popLast() {
+            entryCount += 1
+            if entryCount > Self.maxEntries { return File.split(path).folder }
+            guard let info = try? FileInfo(at: path, followingLinks: true) else { continue }
+            if info.kind == .regular, matches(path, info, wanted) {
+                if !isUnchangedInGit(path, below: path == place ? File.split(place).folder : place) { return path }
+            }
+            guard info.kind == .folder else { continue }
+            // A folder that cannot be read belongs to a server that runs as another user.
+            guard let names = try? Directory.list(path) else { return path }
+            if SourceTree.isCache(names) { continue }
+            let entries = names.sorted(by: >).map { Directory.path(of: $0, in: path) }
+            pending += entries.filter { SourceTree.mayHoldSources($0) && !ignored.contains($0) }
         }
         return nil
     }
 
-    private mutating func mayBeData(_ path: String) -> Bool {
-        guard isWanted(path) else { return false }
+    private func matches(_ path: String, _ info: FileInfo, _ wanted: Wanted) -> Bool {
+        guard info.sizeInBytes > 0 else { return false }
+        return switch wanted {
+        case .database: NameHint.isDatabase(path)
+        case .anyData: NameHint.couldBeData(path) && !File.beginsLikeProgram(path)
+        }
+    }
+
+    private func isUnchangedInGit(_ path: String, below folder: String) -> Bool {
         let unchanged =
-            unchangedFiles ?? GitListing.unchangedFiles(in: root, until: MonotonicClock.now() + Self.gitTimeout)
-        unchangedFiles = unchanged
-        return !unchanged.contains(path)
+            unchangedFiles[folder]
+            ?? GitListing.unchangedFiles(in: folder, until: MonotonicClock.now() + Self.gitTimeout)
+        unchangedFiles[folder] = unchanged
+        return unchanged.contains(path)
     }
 }

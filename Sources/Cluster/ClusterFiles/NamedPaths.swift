@@ -18,10 +18,7 @@ package struct NamedPaths: Sendable {
     package init(of plan: ClusterPlan, in layout: Layout) {
         let nodes = (1...max(plan.nodes, plan.overrides.keys.max() ?? 1)).map(plan.node) + plan.roles.map(plan.sample)
         let texts = nodes.flatMap { $0.program.command + $0.environment.values } + plan.commands.flatMap(\.command)
-        let settings = plan.templates.map(layout.path).flatMap { template in
-            ((try? Directory.list(template)) ?? []).filter { !NameHint($0).isProgram && !NodeTemplate.isLog($0) }
-                .map { "\(template)/\($0)" }
-        }
+        let settings = plan.templates.flatMap { Self.settingsFiles(inTemplate: layout.path(of: $0)) }
         // Resolve paths from node-0, which never exists, so that `..` cannot lead through a symbolic link of the
         // user's.
         let nodeFolder = layout.nodePath("node-0")
@@ -48,6 +45,25 @@ package struct NamedPaths: Sendable {
         for word in node.worker.command { add(word, from: folder) }
     }
 
+    /// Looks into the scripts and configuration files that a node's command names, and into those of its template.
+    init(inFilesOf node: NodeSettings, named: NamedPaths, in layout: Layout) {
+        let folder = node.workingPath(in: layout)
+        let files = named.existing + Self.settingsFiles(inTemplate: layout.path(of: node.template))
+        for path in files where NameHint(path).isHandWritten {
+            // Source code has many words that look like paths, so we read only its lines that contain `../`.
+            for line in Self.lines(of: path) where NameHint(path) != .code || line.contains("../") {
+                // A placeholder ends the path. For `../data/{{name}}`, this adds `../data/`.
+                add(line.replacing("{{", with: " "), from: folder)
+            }
+        }
+    }
+
+    /// The named paths at which a file or a folder exists, sorted, and with their symbolic links resolved.
+    var existing: [String] {
+        // A new node's folder does not exist yet, so `..` has to be removed before links are followed.
+        relative.union(absolute).compactMap { try? Directory.canonicalPath(File.normalised($0)) }.sorted()
+    }
+
     /// Whether one of them leads to this canonical path.
     package func contains(_ path: String) -> Bool {
         absolute.union(relative).contains { Directory.resolved($0) == path }
@@ -63,6 +79,11 @@ package struct NamedPaths: Sendable {
                 relative.insert("\(folder)/\(piece[up.lowerBound...])")
             }
         }
+    }
+
+    private static func settingsFiles(inTemplate template: String) -> [String] {
+        ((try? Directory.list(template)) ?? []).filter { !NameHint($0).isProgram && !NodeTemplate.isLog($0) }
+            .map { "\(template)/\($0)" }
     }
 
     /// Returns the lines of a configuration file without their comments; none if it cannot be read.

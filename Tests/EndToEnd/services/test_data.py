@@ -86,6 +86,16 @@ def test_a_new_mark_needs_no_update(filled, value):
     assert filled.path("node-2").exists()
 
 
+@pytest.mark.parametrize("line", ["keep-data: 1", "keep-data:\n  true"])
+def test_down_keeps_the_data_whatever_value_the_misspelt_key_has(project, line):
+    text = f"base_port: {project.cluster.base_port}\nnodes: 1\n"
+    project.write("cluster.yaml", text)
+    project.say("up")
+    project.write("cluster.yaml", f"{text}{line}\n")
+    project.say("down")
+    assert project.path("node-1").exists()
+
+
 @pytest.mark.parametrize("key", ["keep-data", "keepData", "keep data", "kep_data", "keep_date", "KEEP_DATA", "keep"])
 def test_down_keeps_the_data_if_the_key_is_misspelt(project, key):
     project.configure(worker={}, roles={"db": SERVER})

@@ -210,6 +210,27 @@ def test_data_outside_the_folder_of_the_node_is_not_seeded(shop, folder, keys):
     assert shop.rows == "samples"
 
 
+@pytest.mark.parametrize("place", ["script", "settings", "template", "executable"])
+def test_data_that_only_another_file_leads_to_is_not_seeded(shop, place):
+    shop.store = "data"
+    shop.path("data").mkdir()
+    shop.project.write("start.sh", "DIR=../data; exec sleep 600\n")
+    shop.project.write("db.conf", f"dir {shop.path('data')}\n")
+    shop.project.write("database/db.conf.template", "dir ../data/{{name}}\n")
+    keys = {
+        "script": {"command": "sh ../start.sh"},
+        "settings": {"command": "env SETTINGS=../db.conf sleep 600"},
+        "template": {"template": "database"},
+        "executable": {"directory": "data"},
+    }
+    shop.change("db", keep_data=None, **keys[place])
+    shop.fill()
+    shop.path("data/rows").chmod(0o777 if place == "executable" else 0o644)
+    shop.say("down")
+    assert "not running the job seed" in shop.say("up")
+    assert shop.rows == "mine"
+
+
 def test_the_files_that_git_could_restore_are_not_taken_for_data(shop):
     shop.store = "."
     shop.change("db", directory=".", keep_data=None)

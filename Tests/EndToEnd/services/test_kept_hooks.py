@@ -28,7 +28,7 @@ def rows(project):
 def test_the_hook_of_a_role_does_not_run_again_but_its_advice_works(filled):
     said = filled.say("up")
     assert rows(filled) == "mine"
-    filled.say(*shlex.split(re.search(r"that data\): supervisor (exec .*)", said)[1]))
+    filled.say(*shlex.split(re.search(r"anyway, type: supervisor (exec .*)", said)[1]))
     assert rows(filled) == f"samples on {filled.cluster.port(2)}"
 
 
@@ -50,6 +50,18 @@ def test_the_hook_runs_for_a_new_store_and_for_a_new_role(filled):
     filled.configure(roles=filled.settings["roles"] | {"more": WEB | {"command": "sleep 800", "hooks": {"ready": "touch ../joined"}}})
     filled.say("up")
     assert filled.path("joined").exists()
+
+
+def test_the_hook_of_the_cluster_does_not_run_over_a_folder_that_is_taken_back(project):
+    project.configure(worker={}, hooks={"ready": "echo samples > rows"}, roles={"db": DB})
+    project.say("up")
+    project.write("node-1/rows", "mine")
+    project.say("remove", 1, "--keep")
+    project.say("down")
+    said = project.say("up")
+    assert rows(project) == "mine"
+    project.say(*shlex.split(re.search(r"anyway, type: supervisor (exec .*)", said)[1]))
+    assert rows(project) == "samples"
 
 
 def test_a_hook_that_has_failed_runs_again(project):

@@ -90,6 +90,13 @@ package enum File {
         }
     }
 
+    /// Returns whether a file begins like a script or a binary. Its permissions would mislead, because data files are
+    /// executable too on a Windows drive or after `chmod -R 777`.
+    package static func beginsLikeProgram(_ path: String) -> Bool {
+        let start = (try? open(path, .reading).read(0..<4)) ?? []
+        return start.starts(with: "#!".utf8) || start.starts(with: "\u{7F}ELF".utf8)
+    }
+
     /// Removes a file or a symbolic link; false if there was none.
     @discardableResult
     package static func remove(_ path: String) throws(SystemCallError) -> Bool {

@@ -79,9 +79,10 @@ extension Layout {
     private static func hasMisspeltKeepData(_ line: ArraySlice<UInt8>) -> Bool {
         let phrases = String(decoding: line, as: UTF8.self).split { ":,{}=\"'".contains($0) }
             .map { $0.split(whereSeparator: \.isWhitespace).joined(separator: " ") }.filter { !$0.isEmpty }
-        return zip(phrases, phrases.dropFirst()).contains { key, value in
+        return zip(phrases, phrases.dropFirst() + [""]).contains { key, value in
             // The valid key `logs.keep` is similar too, but it takes a number.
-            value.first?.isNumber == false && NearestName.find(key, in: ["keep_data"]) != nil
+            let isKeyOfLogs = key == "keep" && value.first?.isNumber == true
+            return !isKeyOfLogs && NearestName.find(key, in: ["keep_data"]) != nil
         }
     }
 

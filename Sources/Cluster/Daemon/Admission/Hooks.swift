@@ -35,6 +35,8 @@ final class Hooks {
     private var failures: [String: String] = [:]
     /// How far the hook `removed` has come in the nodes that have begun it ahead of their removal.
     private var departures: [String: Departure] = [:]
+    /// Whether the next run of the cluster's hook `ready` is left out, because it could overwrite kept data.
+    private var skipsReadyOfCluster = false
 
     init(_ parts: SharedParts, _ gate: StartGate, _ ids: any IDStore, _ saver: StateSaver) {
         nodes = parts.nodes
@@ -91,9 +93,6 @@ final class Hooks {
         }
     }
 
-    /// Whether the node's folder has the files of the hook `setup`.
-    func hasSetupFiles(_ node: Node) -> Bool { ids.isSetUp(node.stored) }
-
     private func setUp() {
         guard let first = nodes.all.first(where: nodes.admission.awaitsSetup) else { return }
         // Folders that `remove --keep` has left may contain keys, which a second run would overwrite.
@@ -138,6 +137,44 @@ final class Hooks {
     func cancel(because reason: String) {
         cancelCommand.take()?()
         for job in exchange(&jobs, with: []) { job.done(reason) }
+    }
+
+    // MARK: Kept data
+
+    /// Skips each hook `ready` that would run again over kept data because of these new nodes. Returns a note for each.
+    func skipHooksOverKeptData(for new: [Node], _ changes: Changes, in plan: ClusterPlan) -> [String] {
+        let marked = nodes.all.filter(\.isMarked)
+        if marked.isEmpty { return [] }
+        let roles = StoreRoles(of: changes.all, marked: marked.map(\.planned))
+        var notes: [String] = []
+        for members in Dictionary(grouping: new, by: \.role).values.sorted(on: \.[0].number) {
+            let first = members[0]
+            guard nodes.admission.awaitsHookOfRole(first), nodes.admission.role(of: first).count == members.count,
+                let store = nodes.readyHooks.keptStore(ofHookIn: first.planned, changes, roles, in: plan)
+            else { continue }
+            let membership: Membership = nodes.admission.hasMembers ? .member : .founder
+            for member in members { member.advance(to: membership) }
+            nodes.readyHooks.noteSuccess(of: first.planned)
+            saver.changed()
+            notes.append(GrowthNotes.onSkipped(.readyOfRole, in: first.planned, keptStore: store, among: nodes.planned))
+        }
+        // After `remove --keep` of all members, the cluster looks new although it gets its data back.
+        let takenBack = Set(changes.create.filter { $0.source != .template }.map(\.settings.number))
+        if !nodes.admission.hasMembers, plan.hooks.commands[.ready] != nil,
+            let store = marked.first(where: { takenBack.contains($0.number) }),
+            let first = nodes.all.first(where: { !$0.isJob })
+        {
+            skipsReadyOfCluster = true
+            notes.append(GrowthNotes.onSkipped(.ready, in: first.planned, keptStore: store.name, among: nodes.planned))
+        }
+        return notes
+    }
+
+    /// Warns of new nodes that lack the files which the hook `setup` gave to the first nodes.
+    func notesOnMissingSetup(in new: [Node]) -> [String] {
+        guard nodes.isSetUp else { return [] }
+        let lacking = new.filter { $0.planned.hooks.commands[.setup] != nil && !$0.isJob && !ids.isSetUp($0.stored) }
+        return lacking.isEmpty ? [] : [GrowthNotes.onMissingSetup(in: lacking.map(\.planned))]
     }
 
     // MARK: Ids
@@ -238,7 +275,7 @@ final class Hooks {
 
     private func startNext() {
         while cancelCommand == nil, let job = jobs.first {
-            if let command = wantedCommand(of: job) {
+            if let command = takeCommand(of: job) {
                 let (spawner, plan) = (job.node.spawner, job.node.configuration.plan)
                 let timeout = ([.setup, .ready].contains(job.hook) ? plan.hooks : job.node.planned.hooks).timeout
                 let done = { [unowned self] in ended($0) }
@@ -255,11 +292,15 @@ final class Hooks {
     }
 
     /// Returns nil if there is nothing to run. Decided only now, because an earlier job may have changed the node.
-    private func wantedCommand(of job: Job) -> [String]? {
+    private func takeCommand(of job: Job) -> [String]? {
         // The other nodes have never heard of a new node. They do know a prepared one, even if it never got ready.
         if job.hook == .removed, job.node.membership == .new || departure(of: job.node) == .complete { return nil }
         // A second request to remove a node may have waited behind the first.
         if job.hook == .removed, job.node.lifecycle.record.intent == .removed { return nil }
+        if job.hook == .ready, skipsReadyOfCluster {
+            skipsReadyOfCluster = false
+            return nil
+        }
         return job.node.planned.hooks.commands[job.hook]
     }
 

@@ -22,35 +22,30 @@ struct OnceJobs {
     ///   - existing: the settings that the request gives the existing nodes, in the order of the registry.
     ///   - additions: the nodes that the request creates.
     func rule(for existing: [NodeSettings], and additions: Changes, renames: RoleRenames) -> OnceRule {
+        let search = DataSearch(in: layout)
         var subjects = zip(nodes.all, existing).map { node, settings in
             let keepsRunning = node.hasProcess && node.settings.workingDirectory == settings.workingDirectory
-            let pendingJobs = pendingJobs(of: settings, mayBeRestored: !keepsRunning).map { renames.names[$0] ?? $0 }
-            return OnceRule.Subject(
-                settings: settings,
-                isMarked: node.isMarked,
-                contents: .existing(pendingJobs: Set(pendingJobs))
-            )
+            let listed = pendingJobs(of: settings, checkingDirectoryWith: keepsRunning ? nil : search)
+            let renamed = Set(listed.map { renames.names[$0] ?? $0 })
+            return OnceRule.Subject(settings: settings, isMarked: node.isMarked, pendingJobs: renamed)
         }
         for (node, source) in additions.create {
-            let contents: OnceRule.Contents =
-                source == .template
-                ? contents(ofNew: node, among: additions.all)
-                : .existing(pendingJobs: pendingJobs(of: node, mayBeRestored: true))
-            subjects.append(OnceRule.Subject(settings: node, isMarked: node.keepsData == true, contents: contents))
+            let listed =
+                source == .template ? pendingJobs(ofNew: node) : pendingJobs(of: node, checkingDirectoryWith: search)
+            subjects.append(OnceRule.Subject(settings: node, isMarked: node.keepsData == true, pendingJobs: listed))
         }
-        return OnceRule(additions.create.isEmpty ? subjects : addingDatabases(to: subjects))
+        return rule(for: subjects, searchingWith: search)
     }
 
-    private func addingDatabases(to subjects: [OnceRule.Subject]) -> [OnceRule.Subject] {
-        subjects.map { subject in
-            guard subject.settings.job == .once else { return subject }
-            var job = subject
-            job.database = DataSearch.firstDatabase(
-                of: filled(job.settings, among: subjects.map(\.settings)),
-                in: layout
-            )
-            return job
-        }
+    private func rule(for subjects: [OnceRule.Subject], searchingWith search: DataSearch) -> OnceRule {
+        let all = subjects.map(\.settings)
+        // If a placeholder cannot be filled in, the search uses the text as it is. `Preflight` refuses such a request.
+        let filled = { (node: NodeSettings) in (try? node.filled(among: all)) ?? node }
+        return OnceRule(
+            subjects,
+            findData: { search.firstFile(of: filled($0)) },
+            findDatabase: { search.firstDatabase(of: filled($0)) }
+        )
     }
 
     /// Takes the jobs that are no longer due off all lists. Their stores are about to be used without them.
@@ -62,17 +57,12 @@ struct OnceJobs {
 
     /// Lists the jobs as pending in the folders that a reset has just emptied.
     func listPendingJobsAfterReset() throws(SystemCallError) {
-        let all = nodes.planned
-        guard all.contains(where: { $0.job == .once }) else { return }
-        let subjects = nodes.all.map { node in
-            OnceRule.Subject(
-                settings: node.planned,
-                isMarked: node.isMarked,
-                contents: contents(ofNew: node.planned, among: all)
-            )
+        guard nodes.all.contains(where: { $0.jobKind == .once }) else { return }
+        let subjects = nodes.all.map {
+            OnceRule.Subject(settings: $0.planned, isMarked: $0.isMarked, pendingJobs: pendingJobs(ofNew: $0.planned))
         }
-        let pendingJobs = OnceRule(addingDatabases(to: subjects)).pendingJobsOfNewNodes
-        for node in nodes.all { try ownList(of: node.planned).write(pendingJobs[node.number] ?? []) }
+        let lists = rule(for: subjects, searchingWith: DataSearch(in: layout)).pendingJobsOfNewNodes
+        for node in nodes.all { try ownList(of: node.planned).write(lists[node.number] ?? []) }
     }
 
     // MARK: Running
@@ -108,21 +98,18 @@ struct OnceJobs {
         }
     }
 
-    /// Takes a job off all lists that has ended while no daemon ran, if a server has kept running. The job may well have
-    /// succeeded, and the user may have filled the store since. If all processes have died, the job was cut short.
+    /// Handles a job that has ended while no daemon was running, so that its exit code is lost.
+    ///
+    /// If a server has kept running, the job may have succeeded and the user may have filled the store since. The job is
+    /// then taken off all lists. If all processes have died, the job was interrupted and stays pending.
     func noteLostResult(of job: Node) throws(SystemCallError) {
         guard let role = job.role, nodes.all.contains(where: { !$0.isJob && $0.hasProcess }) else { return }
         try changeLists { $0.subtracting([role]) }
     }
 
     private func obstacle(to job: Node) -> OnceRule.Obstacle? {
-        let subjects = nodes.all.map { node in
-            let pendingJobs = pendingJobs(of: node.planned, mayBeRestored: false)
-            return OnceRule.Subject(
-                settings: node.planned,
-                isMarked: node.isMarked,
-                contents: .existing(pendingJobs: pendingJobs)
-            )
+        let subjects = nodes.all.map {
+            OnceRule.Subject(settings: $0.planned, isMarked: $0.isMarked, pendingJobs: pendingJobs(of: $0.planned))
         }
         return OnceRule(subjects).obstacle(to: job.planned)
     }
@@ -135,23 +122,20 @@ struct OnceJobs {
         node.worksOutsideItsFolder(in: layout) ? PendingJobs(in: node.workingPath(in: layout)) : nil
     }
 
-    /// - Parameter mayBeRestored: whether the user may have filled the node's `directory` since its list was written.
-    private func pendingJobs(of node: NodeSettings, mayBeRestored: Bool) -> Set<String> {
+    /// Returns the jobs that an existing store still needs.
+    ///
+    /// - Parameter search: given if the user may have restored a backup into the node's `directory`. The list in the
+    ///   node's own folder is then ignored if that directory has data.
+    private func pendingJobs(of node: NodeSettings, checkingDirectoryWith search: DataSearch? = nil) -> Set<String> {
         var own = ownList(of: node).read()
-        if mayBeRestored, !own.isEmpty, DataSearch.firstFile(inDirectoryOf: node, in: layout) != nil { own = [] }
+        if !own.isEmpty, search?.firstFile(inDirectoryOf: node) != nil { own = [] }
         return own.union(listInDirectory(of: node)?.read() ?? [])
     }
 
-    private func contents(ofNew node: NodeSettings, among all: [NodeSettings]) -> OnceRule.Contents {
-        if let pendingJobs = listInDirectory(of: node)?.read(), !pendingJobs.isEmpty {
-            return .existing(pendingJobs: pendingJobs)
-        }
-        return DataSearch.firstFile(of: filled(node, among: all), in: layout).map { .mayHaveData(path: $0) } ?? .empty
-    }
-
-    private func filled(_ node: NodeSettings, among all: [NodeSettings]) -> NodeSettings {
-        // The preflight checks report a placeholder that cannot be filled in.
-        (try? node.filled(among: all)) ?? node
+    /// Returns the jobs that an earlier node has left on the list in a new node's `directory`; nil if there are none.
+    private func pendingJobs(ofNew node: NodeSettings) -> Set<String>? {
+        guard let listed = listInDirectory(of: node)?.read(), !listed.isEmpty else { return nil }
+        return listed
     }
 
     private func moveListToDirectory(of node: NodeSettings) throws(SystemCallError) {

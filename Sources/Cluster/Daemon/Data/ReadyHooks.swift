@@ -17,16 +17,16 @@ struct ReadyHooks {
         commands[role] = Self.text(of: command)
     }
 
-    /// Returns the kept store over which the hook of a new node's role would run again; nil if the hook may run.
+    /// Returns the store with kept data that the hook of a new node's role might overwrite; nil if the hook may run.
     ///
     /// - Parameter changes: the request that creates the node.
-    func keptStore(ofHookIn node: NodeSettings, _ changes: Changes, marked: Set<String>, in plan: ClusterPlan)
+    func keptStore(ofHookIn node: NodeSettings, _ changes: Changes, _ roles: StoreRoles, in plan: ClusterPlan)
         -> String?
     {
         guard let role = node.role?.name, let command = node.hooks.commands[.readyOfRole] else { return nil }
-        let servers = Set(changes.all.filter { !$0.isJob }.compactMap(\.role?.name))
-        var stores = StoreRoles(servers: servers, marked: marked).stores(after: node.prerequisites)
-        // A role with data of its own sets up itself, and at most the roles before it.
+        let marked = roles.marked
+        var stores = roles.stores(after: node.prerequisites)
+        // The hook of a role with `keep_data` works on that role's own data, and perhaps on the roles before it.
         if marked.contains(role) { stores = stores.intersection(node.prerequisites).union([role]) }
         let sources = Dictionary(uniqueKeysWithValues: changes.create.map { ($0.settings.number, $0.source) })
         let kept = changes.all.filter { store in
@@ -47,7 +47,10 @@ struct ReadyHooks {
 }
 
 extension ReadyHooks {
-    /// Assumes that the hooks of these configurations have run, for a state file that does not say.
+    /// Creates a record in which the hook `ready` of every role in these configurations has succeeded.
+    ///
+    /// State files of earlier releases do not say which hooks have run. Assuming that all have is the choice that
+    /// cannot overwrite data.
     init(assumingSuccessIn plans: [ClusterPlan]) {
         self.init()
         for plan in plans {

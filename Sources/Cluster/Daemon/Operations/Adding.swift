@@ -26,7 +26,7 @@ final class Adding {
     private var deleted: [Reconciler.Seat] = []
     private var hasHadRequest = false
 
-    init(_ parts: SharedParts, _ update: Update, _ hooks: Hooks, _ executor: Executor, _ onceJobs: OnceJobs) {
+    init(_ parts: SharedParts, _ update: Update, _ hooks: Hooks, _ executor: Executor) {
         layout = parts.layout
         nodes = parts.nodes
         network = parts.network
@@ -36,7 +36,7 @@ final class Adding {
         self.update = update
         self.hooks = hooks
         self.executor = executor
-        self.onceJobs = onceJobs
+        onceJobs = parts.onceJobs
     }
 
     /// - Parameters:
@@ -102,9 +102,16 @@ final class Adding {
         for job in nodes.all where job.jobKind == .once {
             if let reason = changes.jobs[job.number] { job.setRequested(reason == .requested) }
         }
-        let notes = announce(decision) + skipReadyHooks(of: new, decision) + notesOnSetup(of: new, for: request)
+        let renames = decision.configuration.renames.names
+        var notes = renames.map { "the nodes of \($0) now have the role \($1), and keep their data" }.sorted()
+        notes += JobNotes(nodes: nodes, events: events, changes: changes).announce()
+        notes += hooks.skipHooksOverKeptData(for: new, changes, in: decision.configuration.plan)
+        // `add` promises an empty node, so only the other requests warn.
+        let isAdding = if case .more = request.amount { true } else { false }
+        if !isAdding { notes += hooks.notesOnMissingSetup(in: new) }
         executor.begin(changes.steps)
-        // Only now may the roles that wait for a skipped job go on, because they have to wait for the other jobs first.
+        // Marking a skipped job as done releases the roles that wait for it. That comes after the steps have begun, so
+        // that those roles still wait for the jobs that do run.
         for job in nodes.all where changes.skippedJobs[job.number] != nil && !job.isDone { job.assumeDone() }
         hooks.retry()
         saver.saveChanges()
@@ -117,7 +124,7 @@ final class Adding {
         let plan = decision.configuration.plan
         answer.notes = notes
         answer.skippedJobs = nodes.all.filter { changes.skippedJobs[$0.number] != nil }.compactMap(\.role).distinct
-        if let earlier, earlier.roleNames != plan.roleNames, decision.configuration.renames.names.isEmpty {
+        if let earlier, earlier.roleNames != plan.roleNames, renames.isEmpty {
             answer.notes += GrowthNotes.onOrder(
                 in: plan,
                 after: earlier,
@@ -132,85 +139,6 @@ final class Adding {
             }
         }
         return answer
-    }
-
-    /// Lets new nodes join without the hook `ready` of their role, if that would run again over kept data. Returns a
-    /// note for each such role.
-    private func skipReadyHooks(of new: [Node], _ decision: Decision) -> [String] {
-        let marked = Set(nodes.all.filter(\.isMarked).compactMap(\.role))
-        var notes: [String] = []
-        for node in new where nodes.admission.awaitsHookOfRole(node) {
-            let plan = decision.configuration.plan
-            guard let role = node.role, nodes.members(ofRole: role).count == new.count(where: { $0.role == role }),
-                let store = nodes.readyHooks.keptStore(
-                    ofHookIn: node.planned,
-                    decision.changes,
-                    marked: marked,
-                    in: plan
-                )
-            else { continue }
-            let membership: Membership = nodes.admission.hasMembers ? .member : .founder
-            for member in nodes.members(ofRole: role) { member.advance(to: membership) }
-            nodes.readyHooks.noteSuccess(of: node.planned)
-            saver.changed()
-            notes.append(GrowthNotes.onSkippedHook(in: node.planned, keptStore: store, among: nodes.planned))
-        }
-        return notes
-    }
-
-    /// Warns if `up` has made nodes without the files that the hook `setup` gave to the earlier nodes of their role.
-    private func notesOnSetup(of new: [Node], for request: AddNodes) -> [String] {
-        if case .more = request.amount { return [] }
-        guard nodes.isSetUp else { return [] }
-        let lacking = new.filter { node in
-            node.planned.hooks.commands[.setup] != nil && !node.isJob && !hooks.hasSetupFiles(node)
-        }
-        if lacking.isEmpty { return [] }
-        return [GrowthNotes.onMissingSetup(in: lacking.map(\.planned))]
-    }
-
-    /// Records and returns what happens to renamed roles and to jobs.
-    private func announce(_ decision: Decision) -> [String] {
-        let changes = decision.changes
-        let takenBack = changes.create.filter { $0.source != .template }.map(\.settings)
-        let awaited = Set(changes.steps.flatMap(\.awaitedJobs))
-        var notes = decision.configuration.renames.names.map {
-            "the nodes of \($0) now have the role \($1), and keep their data"
-        }.sorted()
-        for job in nodes.all where job.isJob {
-            let role = job.role ?? ""
-            if awaited.contains(job.number), job.isRunningJob {
-                notes.append(Advice.stop([job]).offered("waiting for the job \(role) to finish first. If it hangs"))
-            }
-            let reason = changes.jobs[job.number]
-            if let text = reason?.announcement(of: job) {
-                events.record(.nodeState, node: job.name, message: "\(job.name): \(text)")
-                notes.append(text)
-            } else if let obstacle = changes.skippedJobs[job.number] {
-                // Commands that wait for the cluster learn from this event that they need not wait for the job.
-                events.record(
-                    .nodeState,
-                    node: job.name,
-                    message: "\(job.name): skipped",
-                    state: .stopped,
-                    isDone: true
-                )
-                notes.append(obstacle.announcement(of: job))
-            } else if job.isDone, takenBack.contains(where: { $0.number == job.number || job.planned.comesAfter($0) }),
-                !job.planned.runsOnRequest
-            {
-                notes.append(
-                    Advice.start([job]).offered("the job \(role) stays done. If the kept data lacks its latest work")
-                )
-            }
-            if reason == .first, job.jobKind == .whenChanged, nodes.all.contains(where: \.isMarked) {
-                notes.append(
-                    "with `job: true`, edits will run \(role) again over the kept data; "
-                        + "write `job: once` for a seed, or `job: always` for a migration"
-                )
-            }
-        }
-        return notes.distinct
     }
 
     // MARK: Deciding

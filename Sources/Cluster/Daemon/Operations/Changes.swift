@@ -37,11 +37,11 @@ struct Changes {
     /// Whether an existing node is started or restarted.
     func starts(_ number: Int) -> Bool { start.contains(number) || restart.contains(number) }
 
-    /// The nodes that get a new process, including the new ones.
-    var startingNodes: [NodeSettings] {
-        let new = create.map(\.settings).filter { !$0.isJob || jobs[$0.number] != nil }
-        return all.filter { starts($0.number) } + new
-    }
+    /// The new nodes that get a process, which are all but the jobs that count as done.
+    var startingNewNodes: [NodeSettings] { create.map(\.settings).filter { !$0.isJob || jobs[$0.number] != nil } }
+
+    /// The existing and the new nodes that get a new process.
+    var startingNodes: [NodeSettings] { all.filter { starts($0.number) } + startingNewNodes }
 
     /// Notes that nodes get new processes with new settings.
     mutating func replace(_ nodes: [(old: NodeSettings, new: NodeSettings)]) {

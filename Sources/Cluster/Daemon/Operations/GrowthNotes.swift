@@ -73,15 +73,18 @@ enum GrowthNotes {
         return nextFreeNumbers(count: newNodesBefore + 1, taken: Set(kept.map(\.number)))[newNodesBefore]
     }
 
-    /// Says that the hook `ready` of a node's role does not run, and how to run it by hand.
-    static func onSkippedHook(in node: NodeSettings, keptStore: String, among all: [NodeSettings]) -> String {
+    /// Says that a hook `ready` does not run again in a node, and how to run it by hand.
+    static func onSkipped(_ name: HookPlan.Name, in node: NodeSettings, keptStore: String, among all: [NodeSettings])
+        -> String
+    {
         var hook = node
-        hook.program = NodeProgram(command: node.hooks.commands[.readyOfRole] ?? [], key: "hooks.ready")
-        // The preflight checks have already reported a placeholder that cannot be filled in.
-        let words = ((try? hook.filled(among: all)) ?? hook).program.command.map(ReadableText.forShell)
+        hook.program = NodeProgram(command: node.hooks.commands[name] ?? [], key: "hooks.ready")
+        // Filling in the placeholders cannot fail here, because `Preflight` has already done it for this command.
+        let command = ((try? hook.filled(among: all)) ?? hook).program.command.map(ReadableText.forShell)
+        let owner = name == .readyOfRole ? node.role?.name ?? "" : "the cluster"
         return
-            "not running the hook `ready` of \(node.role?.name ?? "") again, because \(keptStore) has kept its data\n"
-            + "If you need the hook, type (this may overwrite that data): supervisor exec \(node.name) -- \(words.joined(separator: " "))"
+            "not running the hook `ready` of \(owner) again, because it could overwrite the kept data of \(keptStore)\n"
+            + "To run the hook anyway, type: supervisor exec \(node.name) -- \(command.joined(separator: " "))"
     }
 
     static func onMissingSetup(in nodes: [NodeSettings]) -> String {

@@ -78,7 +78,7 @@ struct Reconciler {
         let startsStopped = !isAdding && request.amount != .present
         if !isAdding { choose(&changes, startsStopped: startsStopped) }
         chooseJobs(&changes, for: isAdding ? .add : startsStopped ? .up : .save)
-        let new = changes.create.map(\.settings).filter { !$0.isJob || changes.jobs[$0.number] != nil }
+        let new = changes.startingNewNodes
         var actions: [Int: NodeStep.Action] = [:]
         for number in changes.start + new.map(\.number) { actions[number] = .start }
         for number in changes.restart { actions[number] = .restart }
@@ -225,7 +225,7 @@ struct Reconciler {
             } else if [.created, .stopped, .failed].contains(job.state), request == .up || job.isDone {
                 noteSkipped(job.settings, isDone: job.isDone, in: &changes)
             } else if job.settings.job == .once, job.activity == .running, job.outOfDate.contains("job") {
-                // The role was a server until now, and its process has to go. The new one starts only if it is due.
+                // The role was a server until now, so its process has to stop. The job then starts only if it is due.
                 changes.restart.insert(number)
             }
         }
@@ -240,7 +240,7 @@ struct Reconciler {
         let marked = nodes.filter(\.isMarked).map(\.settings) + changes.all.filter { $0.keepsData == true }
         return JobRules(
             request: request,
-            roles: StoreRoles(servers: roles(changes.all), marked: roles(marked)),
+            roles: StoreRoles(of: changes.all, marked: marked),
             fresh: roles(changes.all).subtracting(roles(filled)),
             once: once
         )

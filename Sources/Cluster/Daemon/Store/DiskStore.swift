@@ -152,13 +152,11 @@ final class DiskStore: NodeStore {
         let setups = SavedSetups(layout: layout)
         // In a new cluster the hook `setup` runs again, and what was saved belongs to an earlier one.
         if made.count == changes.all.count { try setups.deleteAll() }
-        var used: [String] = []
         for node in made {
-            let folder = layout.unfinishedNodePath(node.name)
-            if let path = try setups.restore(node, into: folder, of: plan) { used.append(path) }
-            if let jobs = changes.pendingJobs[node.number] { try PendingJobs(in: folder).write(jobs) }
+            guard let jobs = changes.pendingJobs[node.number] else { continue }
+            try PendingJobs(in: layout.unfinishedNodePath(node.name)).write(jobs)
         }
-        return used
+        return try setups.restore(made, of: plan)
     }
 
     private func checkPort(ofKept node: NodeSettings) throws(APIError) {

@@ -2,12 +2,14 @@ import ClusterConfig
 import ClusterFiles
 import Posix
 
-/// Keeps what the hook `setup` has made in the nodes that `down` deletes while it keeps others.
+/// Saves the files that the hook `setup` has created in a node, when `down` deletes that node but keeps others.
 ///
-/// The hook cannot run again at the next `up`, because it would replace the keys of the kept nodes. So `down` copies
-/// each deleted node's ``InitRecord`` to a folder such as `.supervisor/setup.3.web.1`, which names the node's number, its
-/// role and its index. The node that takes its place gets the files back. The record also has the node's id and the
-/// files of the hook `init`, which the files of `setup` may refer to.
+/// The next `up` must not run the hook again, because the hook would also replace the files of the kept nodes, such as
+/// their keys. Instead, `down` copies the ``InitRecord`` of each deleted node to a folder in `.supervisor`. The folder is
+/// named after the node's number, role and index, as in `setup.3.web.1`. The next `up` copies the record into the node
+/// that replaces the deleted one.
+///
+/// The record also contains the node's id and the files of the hook `init`, because the files of `setup` may refer to them.
 struct SavedSetups {
     private struct Entry {
         let path: String
@@ -32,19 +34,23 @@ struct SavedSetups {
         try File.rename(unfinished, to: path)
     }
 
-    /// Gives a new node the files of the node that it replaces, if there is one.
+    /// Gives the prepared folders of new nodes the files of the nodes that they replace.
     ///
-    /// - Returns: the saved folder, which the caller deletes once the node is in place; nil if there is none.
-    func restore(_ node: NodeSettings, into folder: String, of plan: ClusterPlan) throws(SystemCallError) -> String? {
+    /// - Returns: the saved folders that were used. The caller deletes them once the new nodes are in place.
+    func restore(_ nodes: [NodeSettings], of plan: ClusterPlan) throws(SystemCallError) -> [String] {
         let entries = try entries()
-        let ofRenamedRole = entries.first { $0.number == node.number && plan.role(named: $0.role.name) == nil }
-        guard let entry = entries.first(where: { $0.role == node.role }) ?? ofRenamedRole else { return nil }
-        let record = InitRecord(in: folder)
-        try InitRecord(in: entry.path).copy(over: record)
-        try record.restoreFiles()
-        // As after a reset, the folder still lacks the template's files that contain ids.
-        try record.move(to: .reset)
-        return entry.path
+        var used: [String] = []
+        for node in nodes {
+            let ofRenamedRole = entries.first { $0.number == node.number && plan.role(named: $0.role.name) == nil }
+            guard let entry = entries.first(where: { $0.role == node.role }) ?? ofRenamedRole else { continue }
+            let record = InitRecord(in: layout.unfinishedNodePath(node.name))
+            try InitRecord(in: entry.path).copy(over: record)
+            try record.restoreFiles()
+            // As after a reset, the folder still lacks the template's files that contain ids.
+            try record.move(to: .reset)
+            used.append(entry.path)
+        }
+        return used
     }
 
     func deleteAll() throws(SystemCallError) {

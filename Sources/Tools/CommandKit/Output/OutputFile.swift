@@ -89,14 +89,8 @@ package struct OutputFile {
             return "a file of the nodes' template"
         }
         if NamedPaths(of: plan, in: layout).contains(target) { return "named in the cluster's configuration" }
-        return NameHint(name).isProgram || name == ".env" || isExecutable ? "a part of a program" : nil
-    }
-
-    /// Whether the file begins like a script or a binary. Its mode would mislead: Windows drives mark all files
-    /// executable.
-    private var isExecutable: Bool {
-        let start = (try? File.open(target, .reading).read(0..<4)) ?? []
-        return start.starts(with: "#!".utf8) || start.starts(with: "\u{7F}ELF".utf8)
+        return NameHint(name).isProgram || name == ".env" || File.beginsLikeProgram(target)
+            ? "a part of a program" : nil
     }
 
     /// Returns whether the folder is in a node's folder, judged by its marker files. A hand-made node-1 may lack them.

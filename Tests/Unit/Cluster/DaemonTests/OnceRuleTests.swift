@@ -4,11 +4,18 @@ import Testing
 @testable import Daemon
 
 @Suite struct OnceRuleTests {
-    private static let used = OnceRule.Contents.existing(pendingJobs: [])
-    private static let waiting = OnceRule.Contents.existing(pendingJobs: ["seed"])
+    /// The state of one node's data.
+    private enum Contents: Equatable {
+        case empty
+        case mayHaveData(path: String)
+        case existing(pendingJobs: Set<String>)
+    }
+
+    private static let used = Contents.existing(pendingJobs: [])
+    private static let waiting = Contents.existing(pendingJobs: ["seed"])
 
     /// Returns the rule for a cluster whose last node is the job, and that job.
-    private func rule(_ roles: String, _ contents: [OnceRule.Contents]) throws -> (OnceRule, NodeSettings) {
+    private func rule(_ roles: String, _ contents: [Contents]) throws -> (OnceRule, NodeSettings) {
         let plan = try ClusterPlan.parse(
             "worker: {command: x}\nroles: {\(roles)}",
             file: "cluster.yaml",
@@ -16,12 +23,16 @@ import Testing
         )
         let subjects = zip(1...plan.nodes, contents).map { number, contents in
             let node = plan.node(number)
-            return OnceRule.Subject(settings: node, isMarked: node.keepsData == true, contents: contents)
+            let pendingJobs: Set<String>? = if case .existing(let jobs) = contents { jobs } else { nil }
+            return OnceRule.Subject(settings: node, isMarked: node.keepsData == true, pendingJobs: pendingJobs)
         }
-        return (OnceRule(subjects), plan.node(plan.nodes))
+        let findData: OnceRule.Search = {
+            if case .mayHaveData(let path) = contents[$0.number - 1] { path } else { nil }
+        }
+        return (OnceRule(subjects, findData: findData), plan.node(plan.nodes))
     }
 
-    private func obstacle(_ roles: String, _ contents: OnceRule.Contents...) throws -> OnceRule.Obstacle? {
+    private func obstacle(_ roles: String, _ contents: Contents...) throws -> OnceRule.Obstacle? {
         let (rule, job) = try rule(roles, contents)
         return rule.obstacle(to: job)
     }

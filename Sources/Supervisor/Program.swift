@@ -79,7 +79,8 @@ enum Program {
             // before they print the names of those nodes.
             if [Verb.remove.name, Verb.down.name].contains(verb.name) { console.labels?.read() }
             invocation.console = console
-            // `start` runs a job again if the operand is a job's number, and that may overwrite data.
+            // `start` counts as destructive here. If the ambiguous name happens to select a job, `start` would run that
+            // job again, and the job could overwrite the user's data.
             try invocation.checkAmbiguousNames(isDestructive: verb.destroys || verb.name == Verb.start.name)
         }
         if verb.destroys { try invocation.refuseIgnoredParts() }

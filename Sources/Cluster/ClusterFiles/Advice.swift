@@ -58,7 +58,10 @@ package struct Advice {
         Advice(command: "supervisor stop \(operands(nodes))", consequences: effect("cuts short", onJobsIn: nodes))
     }
 
-    /// Restarts nodes. Several members of a role restart one after the other, so that they can pass their data on.
+    /// Returns the command that restarts these nodes.
+    ///
+    /// If several of them have the same role, the command uses `--rolling`. Each restarted node can then fetch its data
+    /// from the others, which are still running.
     package static func restart(_ nodes: [any AdvisedNode], of count: Int? = nil, updating: Bool = false) -> Advice {
         let peers = peers(among: nodes)
         let options = (updating ? " --update" : "") + (peers.isEmpty ? "" : " --rolling")
@@ -78,11 +81,11 @@ package struct Advice {
     package static func restartAll(updating: Bool = false) -> Advice {
         Advice(
             command: "supervisor restart all\(updating ? " --update" : "") --rolling",
-            consequences: ["runs any job again that lacks `job: once`", lossOfMemory]
+            consequences: ["runs all jobs again except those with `job: once`", lossOfMemory]
         )
     }
 
-    /// Returns the servers that have the same role as another one of these nodes.
+    /// Returns the nodes of each server role that occurs at least twice in the list. Jobs are left out.
     package static func peers(among nodes: [any AdvisedNode]) -> [any AdvisedNode] {
         let servers = nodes.filter { !$0.isJob }
         let roles = Dictionary(grouping: servers, by: \.role)

@@ -32,7 +32,7 @@ final class Cluster {
         handle: { [unowned self] in route($0) },
         settle: { [unowned self] in settle() }
     )
-    private(set) lazy var gate: StartGate = StartGate(nodes, parts.loop, onceJobs) { [unowned self] in
+    private(set) lazy var gate: StartGate = StartGate(nodes, parts.loop, parts.onceJobs) { [unowned self] in
         queue.requestSettling()
     }
     private var recordedProgress: MeshProgress?
@@ -45,7 +45,7 @@ final class Cluster {
     private(set) lazy var hooks = Hooks(parts, gate, store, saver)
     private(set) lazy var faults = ClusterFaults(nodes, parts.events, saver) { [unowned self] in handle($0) }
     private(set) lazy var comparer = Comparer(parts, store, platform)
-    private(set) lazy var adding = Adding(parts, update, hooks, executor, onceJobs)
+    private(set) lazy var adding = Adding(parts, update, hooks, executor)
     private(set) lazy var shutdown = Shutdown(disposal, marks, executor, parts.waiters) { [unowned self] in handle($0) }
     private var nodes: NodeRegistry { parts.nodes }
     private(set) lazy var disposal = Disposal(parts, store, platform)
@@ -96,8 +96,6 @@ final class Cluster {
 
     var marks: DataMarks { DataMarks(nodes: nodes, comparer: comparer, layout: parts.layout) }
 
-    private var onceJobs: OnceJobs { parts.onceJobs }
-
     var requests: NodeRequests {
         NodeRequests(
             nodes: nodes,
@@ -135,7 +133,7 @@ final class Cluster {
             disposal: disposal,
             executor: executor,
             faults: faults,
-            onceJobs: onceJobs
+            onceJobs: parts.onceJobs
         )
         .perform(at: parts.loop.now)
         // The state file does not say which members a process was started with, so assume the present ones.
@@ -272,7 +270,7 @@ final class Cluster {
                     at: parts.loop.now
                 )
             }
-        case .succeeded: if node.jobKind == .once { onceJobs.noteSuccess(of: node) }
+        case .succeeded: if node.jobKind == .once { parts.onceJobs.noteSuccess(of: node) }
         case .removed: disposal.finishRemoval(of: node)
         }
     }

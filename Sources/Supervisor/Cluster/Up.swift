@@ -166,7 +166,8 @@ enum Up {
     }
 
     /// - Parameter before: how the cluster has differed from its files; nil if this command has started the daemon.
-    /// - Parameter isFollowUp: true for a second update within one `up`, which must not run each job with `job: always` again.
+    /// - Parameter isFollowUp: true for the second update within one `up`. That update runs a job with `job: always`
+    ///   only if it restarts a role that comes after the job.
     private static func grow(
         _ daemon: DaemonStart.RunningDaemon,
         to count: Int?,

@@ -194,8 +194,11 @@ struct KubernetesManifest {
         }
         let runsOnce = { (set: NodeSet) in set.nodes[0].settings.job == .once }
         let jobs = sets.filter { $0.isJob && !runsOnce($0) }.flatMap(\.pods).map { "kubectl delete\(option) job/\($0)" }
-        let keptJobs = sets.filter(runsOnce).flatMap(\.pods).map {
-            "# Do not delete job/\($0), or it runs again. If kubectl cannot change it, the other objects are still applied."
+        let keptJobs = sets.filter(runsOnce).flatMap(\.pods).flatMap {
+            [
+                "# Do not delete job/\($0): the next `kubectl apply` would create the Job and run it again.",
+                "# After a change, kubectl may report that this Job is immutable. It still applies all other objects.",
+            ]
         }
         let forwards = zip(deployment.nodes, sets.flatMap(\.pods)).filter { !$0.0.published.isEmpty }.map { node, pod in
             let ports = node.sortedPublished.map { "\($0.outer):\($0.inner)" }

@@ -151,22 +151,31 @@ enum NodeSetting: String, CaseIterable {
 
     private static func fate(ofJob kind: JobKind, on engine: Engine) -> Fate {
         let onKubernetes = "later roles do not wait for a Job, and its /data is not kept"
-        let onOldData = "it also runs in a new deployment with a restored store, and when you add it to a deployment"
+        let onRepeats = "Make sure that running the job twice does no harm"
+        let onOldData =
+            "\(engine.name) cannot tell whether the store has data, so the job also runs in a new deployment with a restored "
+            + "store, and when you add the job to an existing deployment"
         return switch (kind, engine) {
         case (.whenChanged, .kubernetes): .noted(onKubernetes)
-        case (.whenChanged, .compose): .noted("each `docker compose up` runs it again, so make it safe to run twice")
-        case (.whenChanged, .systemd): .noted("systemd runs it again at each boot, so make it safe to run twice")
+        case (.whenChanged, .compose): .noted("Compose runs the job again at each `docker compose up`. \(onRepeats)")
+        case (.whenChanged, .systemd): .noted("systemd runs the job again each time the machine boots. \(onRepeats)")
         case (.always, .kubernetes):
-            .noted("\(onKubernetes); with `always`, it runs again only after you delete the Job")
+            .noted(
+                "\(onKubernetes). Even with `always`, the job runs again only if you delete the Job and apply it again"
+            )
         case (.always, .compose): .exported
         case (.always, .systemd):
-            .noted("with `always`, systemd runs it at each boot, but not when you restart a later role")
+            .noted(
+                "with `always`, systemd runs the job at each boot, but not when you restart a role that comes after it"
+            )
         case (.once, .kubernetes):
-            .noted("\(onKubernetes); with `once`, it runs whenever the Job is created, so \(onOldData)")
+            .noted("\(onKubernetes). With `once`, the job runs whenever its Job is created. \(onOldData)")
         case (.once, .compose):
-            .noted("with `once`, a shell in its image records the success in the job's own volume, so \(onOldData)")
+            .noted(
+                "with `once`, the job records its success in its own volume, and its image needs sh for that. \(onOldData)"
+            )
         case (.once, .systemd):
-            .noted("with `once`, a file in the job's own folder records the success, so \(onOldData)")
+            .noted("with `once`, the job records its success in a file in its own folder. \(onOldData)")
         }
     }
 

@@ -67,8 +67,13 @@ struct NodeAction: Sendable {
         return (jobs.map(\.name) + selected).distinct
     }
 
-    /// Returns whether `all` includes a node. A job gets no faults. It needs its name to be started if it is done or has
-    /// `nodes: 0`, and to run again if it has `job: once`.
+    /// Returns whether the operand `all` selects this node.
+    ///
+    /// `stop all` selects every node, but the other commands leave out some jobs:
+    /// - `restart all` leaves out the jobs with `job: once` or `nodes: 0`.
+    /// - `start all` leaves out the jobs that are done or have `nodes: 0`. It starts a job with `job: once` only if a new
+    ///   store still needs that job.
+    /// - Faults such as `kill all` leave out every job that is not paused.
     ///
     /// - Parameter plan: what cluster.yaml says now. `job: once` protects the data as soon as the user has saved it.
     private func isPartOfAll(_ node: NodeStatus, _ plan: ClusterPlan?) -> Bool {

@@ -21,7 +21,8 @@ extension Comparison {
 }
 
 extension Comparison {
-    /// Names the key `sources` in the place where the user should write it for some of these nodes.
+    /// Returns the words with which a message tells the user where to write the key `sources`, such as "`sources` in the
+    /// role web". The candidates are the nodes that may need the key.
     ///
     /// With roles, the key belongs in a role. At the top level the jobs would inherit it, and an edit of a server's code
     /// would then run a job with `job: true` again.

@@ -73,7 +73,7 @@ struct Admission<Node: AdmissionCandidate> {
     ///
     /// A role that has never started needs them all ready. Later, as after `down --keep`, a node waits only for those that
     /// are on their way. A node that has run waits only for those that the same request starts. A job with
-    /// `job: always` waits at each run as at its first, because `up` may start it while its store recovers from a crash.
+    /// `job: always` is treated as if it had not run yet, because `up` may start it while its store recovers from a crash.
     func awaited(by node: Node) -> [Node] {
         if node.planned.prerequisites.isEmpty { return [] }
         let companions = agenda.starts(awaitedBy: node.planned.number)
@@ -86,7 +86,8 @@ struct Admission<Node: AdmissionCandidate> {
         return earlier.filter { other in
             // With settings from different versions of cluster.yaml, two nodes may come after each other.
             if other.planned.comesAfter(node.planned) { return false }
-            // A server can start without a newcomer. A job cannot, if the newcomer is its whole store.
+            // A node that waits for the hook `adding` does not hold up a server. It does hold up a job if its role has no
+            // other member, because the job would then have no store to work on.
             if holdsBack(other) { return node.planned.isJob && !hasMembers(inRoleOf: other) }
             // A node that comes back only for its users' last writes is stopped before the earlier roles.
             if agenda.action(for: node.planned.number) != nil, other.state == .ready { return false }
@@ -145,8 +146,9 @@ struct Admission<Node: AdmissionCandidate> {
             return failed.isEmpty && nodes.allSatisfy(\.isReadyOrDone)
                 ? (.ready, nodes.first { !$0.planned.isJob } ?? first, nodes) : nil
         }
-        // The hooks of further nodes talk to the members, so they wait until those have started. They cannot wait for a
-        // member that waits for a job, which in turn waits for its new store.
+        // The hooks `adding` and `added` usually talk to the existing members, so they run only after those members have
+        // started. One case would deadlock: a member waits for a job, that job waits for a new store, and the store
+        // waits for its hook `adding`. The hooks do not wait for such a member.
         let starting = nodes.filter { $0.membership == .member && $0.state == .starting && !$0.planned.isJob }
         let waitsForNewStore = { (member: Node) in
             awaited(by: member).contains { job in job.planned.isJob && awaited(by: job).contains(where: holdsBack) }

@@ -81,7 +81,9 @@ final class StartGate {
         node.spawnFailed(waiting.remove(at: index).id, .permanent(reason))
     }
 
-    /// Every process starts here, so no request, restart or reset can run a job with `job: once` by mistake.
+    /// Spawns the node's process, unless the node is a job with `job: once` that must not run.
+    ///
+    /// Requests, automatic restarts and resets all spawn through this method, so the one check here covers them all.
     private func start(_ node: Node, _ id: SpawnID) {
         if onceJobs.admit(node) { node.spawn(id) } else { node.skipRun(id) }
     }

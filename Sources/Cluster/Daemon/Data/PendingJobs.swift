@@ -9,7 +9,7 @@ import Posix
 /// cannot be read lists no job.
 ///
 /// The first line explains the file, and each further one is the name of a job. In a node's own folder, the first line
-/// ends with the folder's id. A backup that is copied over the folder brings another id, and so makes the file void.
+/// ends with the folder's id. If the user copies a backup over the folder, the id changes, and the list is ignored.
 struct PendingJobs {
     private static let heading = "# The supervisor has yet to run these jobs on this new store."
     private static let limitInBytes = 64 << 10
@@ -28,8 +28,10 @@ struct PendingJobs {
         return Set(lines.dropFirst())
     }
 
-    /// Replaces the list, or deletes the file if no job is left. The change is on the disk when this returns, because a
-    /// file that came back after a power cut would have a job overwrite the data.
+    /// Replaces the list, or deletes the file if no job is left.
+    ///
+    /// This waits until the change is on the disk. Otherwise a power cut could bring the old list back, and a job that
+    /// has already succeeded would run again and overwrite the user's data.
     func write(_ jobs: Set<String>) throws(SystemCallError) {
         guard !jobs.isEmpty else {
             if try File.remove(path) { try File.open(folder, .folder).synchronise() }

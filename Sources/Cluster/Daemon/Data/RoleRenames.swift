@@ -35,8 +35,9 @@ struct RoleRenames {
                 continue
             }
             let users = earlier.roles.filter { $0.after.contains(name) }.compactMap { plan.role(named: $0.name) }
-            // A server such as Redis may write its first file only when it stops. In a `directory` that it shares with
-            // the new role, each would then overwrite the other's file.
+            // An empty `directory` does not prove that the old role has no data: Redis, for example, may write its first
+            // file only when it stops. If the new role ran in the same directory, the two servers would overwrite each
+            // other's file. So a shared directory is treated like one with data.
             let holdsData = members.contains { node in
                 let directory = node.lastSettings.workingDirectory
                 return node.isMarked || hasData(node)

@@ -98,7 +98,8 @@ final class Node {
     private(set) var hasRun = false
     /// Whether the node is a job, and its latest run has succeeded.
     private(set) var isDone = false
-    /// Whether a command has named this job. Only then does a job with `job: once` run on a store that is not new.
+    /// Whether the user has asked for this job by its name, as in `supervisor start seed`. A job with `job: once` needs
+    /// such a request to run on a store that already exists.
     private(set) var isRequested = false
     /// How far the node has joined the cluster, according to the hooks.
     private(set) var membership = Membership.new
@@ -232,7 +233,9 @@ final class Node {
         refitInputs(to: settings, from: configuration)
     }
 
-    /// Counts a job without a process as done with its present files. Its run is not recorded, or it is being skipped.
+    /// Marks a job as done without running it, and records its current files as those of its last run.
+    ///
+    /// This is for a job whose earlier run is no longer recorded, and for one that is skipped. The job must have no process.
     func assumeDone() {
         isDone = true
         let past = LifecycleRecord(intent: .stopped, lastSpawn: lifecycle.record.lastSpawn)
@@ -382,7 +385,7 @@ final class Node {
         if let process { driver.attach(to: process) }
     }
 
-    /// Counts a job as done, instead of creating the process that it has asked for.
+    /// Cancels the start of a job that is waiting for its process, and marks the job as done.
     func skipRun(_ id: SpawnID) {
         noteStart()
         isDone = true

@@ -1,6 +1,7 @@
 /// When a job runs. The raw values are those of the key `job` in cluster.yaml.
 package enum JobKind: String, Sendable {
-    /// The job runs when its store is created empty, until it has succeeded. Otherwise a command has to name it.
+    /// The job runs when its store has been created empty, and each `up` retries it until it succeeds. After that, it
+    /// runs only when the user asks for it by name.
     case once
     /// The job runs at every `up`, and in every update that restarts a role after it.
     case always

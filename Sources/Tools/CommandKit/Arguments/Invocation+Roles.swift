@@ -77,7 +77,8 @@ extension Invocation {
     /// Checks the operands such as `node-1` that are the number of one node, and the host name of another. The number
     /// counts, as in earlier releases, so the user may have meant the other node.
     ///
-    /// - Parameter isDestructive: whether the command stops nodes, deletes data or sets faults. Such an operand is then an error instead of a note.
+    /// - Parameter isDestructive: whether the command stops nodes, deletes data or sets faults. For such a command, an
+    ///   ambiguous operand is an error. Other commands only print a note.
     package func checkAmbiguousNames(isDestructive: Bool) throws(Failure) {
         // The dots separate the ends of a range such as `node-2..node-4`.
         let words = arguments.operands.flatMap { $0.split { Self.separators.contains($0) || $0 == "." } }

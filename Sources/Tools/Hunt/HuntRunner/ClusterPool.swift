@@ -35,7 +35,7 @@ final class ClusterPool {
         let cluster = try HuntedCluster(setup, like: clusters.first, loop)
         clusters.append(cluster)
         let started = try cluster.start()
-        // The other clusters are made of the same files, and would only repeat the note.
+        // All clusters of a hunt are copies of the same project and skip the same jobs, so only the first reports them.
         if clusters.count == 1 { started.noteSkippedJobs(on: setup.invocation.console) }
         return cluster
     }

@@ -35,7 +35,7 @@ struct OtherSources {
                     comparison.build != nil && time >= buildStart.milliseconds && !NameHint(path).isHandWritten
                 return project.tracked.contains(path) || !isBuilt && !comparison.written.contains(path)
             }
-            let outputs = ReadableText.few(comparison.outputs.filter { changes[$0] != nil }.map(layout.name))
+            let outputs = ReadableText.few(outputs(among: project).map(layout.name))
             if !outputs.isEmpty {
                 doubt =
                     "left out \(outputs), which the nodes seem to write; \(comparison.placeOfSources) overrides that"
@@ -43,6 +43,18 @@ struct OtherSources {
             return (notesOnPatterns + notes(about: changes), doubt)
         } catch {
             return (notesOnPatterns, "cannot search the other sources: \(error)")
+        }
+    }
+
+    /// Returns the project's sources that the daemon takes for the output of a node. A file that a node has open for
+    /// writing is left out, because there is no doubt about it.
+    ///
+    /// The times of these files are not compared with the node's start. The kernel takes them from a coarse clock, so a
+    /// file that a node writes in its first milliseconds may seem older than the node.
+    private func outputs(among project: ProjectSources) -> [String] {
+        comparison.outputs.filter { path in
+            let isCertain = comparison.written.contains(path) && !project.tracked.contains(path)
+            return project.tree.files[path] != nil && !isCertain
         }
     }
 

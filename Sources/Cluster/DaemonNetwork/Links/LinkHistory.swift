@@ -71,6 +71,12 @@ struct LinkHistory {
 
     mutating func spoke(_ ends: Ends) { losses[ends]?.hasSpoken = true }
 
+    /// Undoes ``spoke(_:)`` in both directions.
+    mutating func forgetMessages(between ends: Ends) {
+        losses[ends]?.hasSpoken = false
+        losses[ends.reversed]?.hasSpoken = false
+    }
+
     /// A node's state or faults have changed, so the others get time to dial it.
     mutating func disturbed(_ node: String, now: Instant) { disturbedAt[node] = now }
 

@@ -20,7 +20,9 @@ final class RelayedLinks {
     let endpoints: Endpoints
     let report: (NetworkEvent) -> Void
     private var connections: [Int: LinkHistory.Connection] = [:]
-    /// How many of these connections have the same ends.
+    /// The ends of the connections whose process has exited, until the wire reports that they have closed.
+    private var abandoned: [Int: Ends] = [:]
+    /// How many of the ``connections`` have the same ends.
     private var counts: [Ends: Int] = [:]
     /// The ends of the connections that speak HTTP, by id.
     private var httpConnections: [Int: Ends] = [:]
@@ -85,6 +87,8 @@ final class RelayedLinks {
     }
 
     func closed(_ id: Int, by cause: LinkHistory.Cause? = nil) {
+        // The wire reports a connection's last messages before its close. They were not sent over a new connection.
+        if let ends = abandoned.removeValue(forKey: id) { history.forgetMessages(between: ends) }
         guard let connection = connections.removeValue(forKey: id) else { return }
         httpConnections[id] = nil
         let ends = connection.ends
@@ -97,6 +101,7 @@ final class RelayedLinks {
 
     func wireExited() {
         for id in connections.keys { closed(id, by: .exitOfWire) }
+        abandoned = [:]
         endDatagrams { _ in true }
     }
 
@@ -200,6 +205,7 @@ final class RelayedLinks {
     private func forgetConnections(ofEarlierProcess node: String) {
         for (id, connection) in connections where connection.ends.from == node || connection.ends.to == node {
             closed(id)
+            abandoned[id] = connection.ends
         }
     }
 

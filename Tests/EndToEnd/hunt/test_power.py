@@ -122,6 +122,39 @@ def test_a_file_keeps_what_was_synchronised(cluster):
     assert result["notes"] == []
 
 
+#: Runs two functions on the same file at the same moment, for each of many files.
+RACE = """
+import threading
+def race(one, other, count):
+    for number in range(count):
+        file, together = os.open(f"{number}.data", O_RDWR | O_CREAT | O_APPEND), threading.Barrier(2)
+        os.write(file, b"old" * 700)
+        os.fsync(file)
+        thread = threading.Thread(target=lambda: (together.wait(), other(file)))
+        thread.start()
+        together.wait()
+        one(file)
+        thread.join()
+        os.close(file)
+def durable(file): os.pwritev(file, [b"x" * 1500], -1, os.RWF_DSYNC)
+"""
+
+#: What one thread does, what another does at the same time, and a condition for the file's content after the cut.
+RACES = {
+    "sync-during-a-durable-write": ("durable", "os.fsync", lambda text: text == "old" * 700 + "x" * 1500),
+    "append-before-a-durable-append": ("durable", "lambda f: os.write(f, b'-' * 2000)", lambda text: "x" * 1500 in text),
+    "sync-during-a-truncation": ("lambda f: (os.ftruncate(f, 0), durable(f))", "os.fsync", lambda text: text == "x" * 1500),
+}
+
+
+@pytest.mark.parametrize("name", RACES)
+def test_another_thread_does_not_undo_a_synchronous_write(cluster, name):
+    one, other, is_right = RACES[name]
+    do(cluster, f"{RACE}race({one}, {other}, 300)")
+    cut(cluster)
+    assert [number for number in range(300) if not is_right(content(cluster, f"{number}.data"))] == []
+
+
 def test_a_file_that_a_node_has_failed_to_open_is_not_its_own(cluster):
     do(cluster, "assert libc.open(b'late', O_RDWR) == -1")
     (cluster.folder(1) / "late").write_text("from a hook")

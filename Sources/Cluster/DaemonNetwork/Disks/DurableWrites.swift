@@ -30,6 +30,13 @@ struct DurableWrites {
         end = max(end, last + 1)
     }
 
+    /// Adds all bytes between two offsets.
+    mutating func add(from start: Int, to newEnd: Int) {
+        guard start < newEnd, newEnd - start <= FileImage.maxBytes else { return }
+        sectors.formUnion(start / FileTear.sectorBytes...(newEnd - 1) / FileTear.sectorBytes)
+        end = max(end, newEnd)
+    }
+
     mutating func clear() {
         sectors = []
         end = 0

@@ -33,6 +33,8 @@ package final class PageCache {
     private let loop: EventLoop
     private var files: [FileInfo.Identity: WrittenFile] = [:]
     private var newFiles: [String: NewFile] = [:]
+    /// The file that each thread has resized or written synchronously in its latest call.
+    private var filesOfRunningCalls: [Int32: FileInfo.Identity] = [:]
     /// The number of files at which the deleted ones are closed.
     private var sweepCount = 64
     /// The nodes whose files are not followed, with the reason.
@@ -63,6 +65,7 @@ package final class PageCache {
         follow(node) { () throws(SystemCallError) in
             // Names have to be resolved before the next call can change them.
             try catchUp()
+            try callHasReturned(in: call.thread)
             switch try call.fileEffect() {
             case .sync(let path): try synchronise(path, for: node)
             case .syncAll: writeBack(node)
@@ -76,11 +79,15 @@ package final class PageCache {
                 // If an open without O_CREAT fails, whoever creates the file later is not this node.
                 if !mayCreate, try FileInfo.ifExists(at: Directory.resolved(path)) == nil { return }
                 try open(path, for: node, isSynchronous: isSynchronous)
-                if truncates { try file(at: path)?.willResize(to: 0, mayShrink: true) }
+                if truncates {
+                    try file(at: path, changedBy: call)?.willResize(to: 0, mayShrink: true, in: call.thread)
+                }
             case .resize(let path, let bytes, let mayShrink):
-                try file(at: path)?.willResize(to: bytes, mayShrink: mayShrink)
+                try file(at: path, changedBy: call)?.willResize(to: bytes, mayShrink: mayShrink, in: call.thread)
             case .write:
-                if let write = try call.durableWrite() { files[write.file.identity]?.willWrite(write, in: call.thread) }
+                guard let write = try call.durableWrite() else { return }
+                filesOfRunningCalls[call.thread] = write.file.identity
+                files[write.file.identity]?.willWrite(write, in: call.thread)
             case .link:
                 guard let folder = unnamedFiles[node] else { return }
                 exempt("a new file in \(displayName(of: folder))", of: node, because: "it was made with O_TMPFILE")
@@ -174,6 +181,18 @@ package final class PageCache {
 
     private func file(at path: String) throws(SystemCallError) -> WrittenFile? {
         try FileInfo.ifExists(at: path, followingLinks: true).flatMap { files[$0.identity] }
+    }
+
+    /// Returns the file at a path, and remembers it until the call has returned.
+    private func file(at path: String, changedBy call: InterceptedCall) throws(SystemCallError) -> WrittenFile? {
+        guard let identity = try FileInfo.ifExists(at: path, followingLinks: true)?.identity else { return nil }
+        filesOfRunningCalls[call.thread] = identity
+        return files[identity]
+    }
+
+    private func callHasReturned(in thread: Int32) throws(SystemCallError) {
+        guard let identity = filesOfRunningCalls.removeValue(forKey: thread) else { return }
+        try files[identity]?.callHasReturned(in: thread)
     }
 
     private func exempt(_ name: String, of node: String, because reason: String) {
@@ -282,6 +301,9 @@ package final class PageCache {
         DaemonLog.noting {
             try catchUp()
             try closeDeletedFiles()
+            for thread in filesOfRunningCalls.keys where !WrittenFile.mayBeInFileCall(thread) {
+                try callHasReturned(in: thread)
+            }
         }
         let oldest = Timestamp.now().milliseconds - Int64(WrittenFile.writeBackAge / .milliseconds(1))
         newFiles = newFiles.filter { $0.value.since.milliseconds > oldest }

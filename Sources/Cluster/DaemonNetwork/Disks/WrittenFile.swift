@@ -5,7 +5,17 @@ import Posix
 /// A file that nodes have opened for writing, and what the disk has of it.
 ///
 /// The file stays open here. So it can be found after a rename, and no other file gets the number of its inode.
+///
+/// The daemon learns of a call before the kernel runs it, and never learns when it returns. So a sync by one thread may
+/// copy the file while the call of another thread has had no effect yet. Such a call stays in ``runningCalls``, and is
+/// noted again after the sync.
 final class WrittenFile {
+    /// A call whose effect on the disk depends on more than the file's content.
+    private enum RunningCall {
+        case durableWrite(InterceptedCall.DurableWrite)
+        case truncation(to: Int)
+    }
+
     /// Linux writes changed pages to the disk when they are so old (`vm.dirty_expire_centisecs`).
     static let writeBackAge: Duration = .seconds(30)
     /// The times of files come from a clock that may lag by so much.
@@ -25,6 +35,8 @@ final class WrittenFile {
     /// The least size to which a node has truncated the file since its last sync.
     private var truncatedSize: Int?
     private var durableWrites = DurableWrites()
+    /// The calls that may not have returned yet, by their threads.
+    private var runningCalls: [Int32: RunningCall] = [:]
     /// The file when the node was ready for the first time, or has opened it since; nil if the node has created it since.
     private var initial: FileInfo?
     /// Nil if the file is too large.
@@ -51,7 +63,31 @@ final class WrittenFile {
         (syncedAt, dirtySince) = (.now(), nil)
         truncatedSize = nil
         durableWrites.clear()
+        // Check the threads first: a call that returns after this check may still be missing from the image.
+        runningCalls = runningCalls.filter { Self.mayBeInFileCall($0.key) }
         if !hasUnseenDurableWrites, !isTooLarge { durable = try image() }
+        for (thread, call) in runningCalls {
+            switch call {
+            case .durableWrite(let write): durableWrites.add(write, in: thread)
+            case .truncation(let bytes): truncatedSize = min(bytes, truncatedSize ?? bytes)
+            }
+        }
+    }
+
+    /// Returns false if the thread has exited, or evidently waits for something else.
+    static func mayBeInFileCall(_ thread: Int32) -> Bool {
+        switch ThreadState(of: thread) {
+        case nil, .awaitsNetwork, .awaitsChild, .awaitsLock: false
+        case .runnable, .stopped, .held, .asleep: true
+        }
+    }
+
+    /// Notes that the latest call of a thread has returned.
+    func callHasReturned(in thread: Int32) throws(SystemCallError) {
+        guard case .durableWrite(let write) = runningCalls.removeValue(forKey: thread) else { return }
+        guard !write.hasFixedOffset, write.offset >= write.file.sizeInBytes, !isTooLarge else { return }
+        // Another thread may have appended first, so the write may lie anywhere up to the present end of the file.
+        durableWrites.add(from: write.offset, to: Int(try info().sizeInBytes))
     }
 
     /// Makes ``hasChanged()`` count from now on.
@@ -60,12 +96,21 @@ final class WrittenFile {
     func hasChanged() throws(SystemCallError) -> Bool { try info() != initial }
 
     /// Notes a call that is about to give the file a size without writing.
-    func willResize(to bytes: Int, mayShrink: Bool) throws(SystemCallError) {
+    func willResize(to bytes: Int, mayShrink: Bool, in thread: Int32) throws(SystemCallError) {
         presetSize = mayShrink ? bytes : max(bytes, presetSize)
         guard mayShrink, bytes < (try info().sizeInBytes) else { return }
         // The content of the durable writes is read from the file at the cut, and would be gone by then.
-        if !durableWrites.sectors.isEmpty { try synchronise() }
+        if !durableWrites.sectors.isEmpty {
+            runningCalls = runningCalls.filter { !Self.isWrite($0.value, beyond: bytes) }
+            try synchronise()
+        }
         truncatedSize = min(bytes, truncatedSize ?? bytes)
+        runningCalls[thread] = .truncation(to: bytes)
+    }
+
+    private static func isWrite(_ call: RunningCall, beyond size: Int) -> Bool {
+        guard case .durableWrite(let write) = call else { return false }
+        return write.bytes > size - write.offset
     }
 
     /// Notes a write that is on the disk when it returns. It also brings the file's earlier resizing to the disk.
@@ -74,7 +119,9 @@ final class WrittenFile {
         if case let size = min(presetSize, Int(write.file.sizeInBytes)), size > durable?.size ?? size {
             durable?.resize(to: size)
         }
-        if !isTooLarge { durableWrites.add(write, in: thread) }
+        if isTooLarge { return }
+        durableWrites.add(write, in: thread)
+        runningCalls[thread] = .durableWrite(write)
     }
 
     /// Synchronises the file if it has had unsynchronised changes for as long as a kernel allows.
@@ -133,6 +180,8 @@ final class WrittenFile {
     /// Returns what the disk has for certain, and what the file holds now; nil if one of them is unknown.
     private func images() throws(SystemCallError) -> (disk: FileImage, current: FileImage)? {
         guard !hasUnseenDurableWrites, let durable else { return nil }
+        // The writers have exited, so all of their calls have ended.
+        for thread in runningCalls.keys { try callHasReturned(in: thread) }
         guard let current = try image() else {
             self.durable = nil
             return nil

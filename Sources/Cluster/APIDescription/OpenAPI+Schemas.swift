@@ -129,11 +129,15 @@ extension OpenAPI {
         let common: JSONObject = [
             "formed": flag, "converged": optional("boolean"), "links": count, "links_expected": count,
             "links_cut": count, "degree": count, "sparse": flag, "hook": text, "blocked": count, "idle": count,
+            "lost_links": list(list(text)),
             "crash_loops": [
                 "type": "object", "additionalProperties": object(["crashes": count, "uptime_seconds": seconds]),
             ],
         ]
-        return object(common.adding(more), optional: ["degree", "sparse", "hook", "blocked", "idle", "crash_loops"])
+        return object(
+            common.adding(more),
+            optional: ["degree", "sparse", "hook", "blocked", "idle", "lost_links", "crash_loops"]
+        )
     }
 
     private static var faults: JSONValue {

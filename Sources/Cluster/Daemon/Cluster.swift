@@ -265,7 +265,7 @@ final class Cluster {
                 $0.processEnded(
                     of: node.name,
                     status,
-                    hasCrashed: node.state == .ready,
+                    by: Mesh.ExitCause(of: node),
                     onDemandPeers: onDemandPeers,
                     at: parts.loop.now
                 )
@@ -325,6 +325,19 @@ final class Cluster {
             faults.restore(Faults())
             if keepsState { DaemonLog.noting(saver.saveNow) } else { saver.cancel() }
             ended(keepsState)
+        }
+    }
+}
+
+extension Mesh.ExitCause {
+    /// - Parameter node: a node whose process has just exited, and that is still in its earlier state.
+    fileprivate init(of node: Node) {
+        if node.state == .ready {
+            self = .crash
+        } else if node.state == .paused || node.lifecycle.isBeingKilledAsInCrash {
+            self = .kill
+        } else {
+            self = .other
         }
     }
 }

@@ -121,17 +121,40 @@ def test_a_new_order_that_changes_ports_is_reported(shop):
     assert "role db" not in said
 
 
-def test_a_mesh_that_a_crash_has_split_is_not_formed(shop):
+@pytest.fixture
+def star(shop):
+    """Two peers that dial a hub only when they start."""
     shop.write("once.py", DIALS_ONCE)
     shop.configure(roles={"hub": {"command": "python3 once.py", "port": 7100}, "peer": {"command": "python3 once.py hub", "nodes": 2}})
     shop.say("up")
-    os.kill(shop.cluster.status()["nodes"][0]["pid"], signal.SIGKILL)
-    eventually(lambda: (hub := shop.cluster.node(1))["restarts"] == 1 and hub["state"] == "ready", "the hub is back")
-    assert "split since hub has crashed" in shop.cluster.do("status")
-    assert not shop.cluster.status()["mesh"]["formed"]
-    shop.say("restart", "peer")
-    shop.say("wait")
-    assert "split" not in shop.cluster.do("status")
+    return shop
+
+
+@pytest.mark.parametrize(
+    ("commands", "event"),
+    [([], "has crashed"), (["kill hub"], "was killed"), (["kill hub --for 100ms"], "was killed"), (["pause hub", "kill hub"], "was killed")],
+)
+def test_a_mesh_that_a_crash_has_split_is_not_formed(star, commands, event):
+    first_pid = star.cluster.node(1)["pid"]
+    for command in commands:
+        star.say(*command.split())
+    if not commands:
+        os.kill(first_pid, signal.SIGKILL)
+    eventually(lambda: (hub := star.cluster.node(1))["pid"] != first_pid and hub["state"] == "ready", "the hub is back")
+    # Without the crash, the mesh would count as formed after two seconds.
+    assert f"split since hub {event}" in star.say("wait", "--timeout", "3s", code=5)
+    assert f"split since hub {event}" in star.cluster.do("status")
+    star.say("restart", "peer")
+    star.say("wait")
+    assert "split" not in star.cluster.do("status")
+
+
+def test_wait_names_the_lost_links_of_a_split_that_it_accepts(star):
+    star.say("restart", "hub")
+    assert "the links hub – peer-1 and hub – peer-2 were lost" in star.say("wait")
+    assert star.cluster.status()["mesh"]["lost_links"] == [["node-1", "node-2"], ["node-1", "node-3"]]
+    star.say("restart", "peer")
+    assert "lost" not in star.say("wait")
 
 
 def test_up_fails_while_ready_nodes_keep_crashing_and_forgets_a_mended_error(shop):

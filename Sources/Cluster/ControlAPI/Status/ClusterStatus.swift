@@ -171,6 +171,8 @@ package struct MeshStatus: Equatable, Sendable {
     package var blocked = 0
     /// The number of ready nodes that are not linked with the largest part of the mesh, and need not be.
     package var idle = 0
+    /// The links that an exit or a fault has ended, if a formed mesh has been split since then.
+    package var lostLinks: [NodePair] = []
     /// The nodes that crash again after each start, although they get ready.
     package var crashLoops: [String: CrashLoop] = [:]
 
@@ -210,6 +212,10 @@ package struct MeshStatus: Equatable, Sendable {
         isSparse = try fields.optional("sparse", fields.bool) ?? false
         hook = try fields.optional("hook", fields.string)
         idle = try fields.optionalInteger("idle") ?? 0
+        for names in try fields.optional("lost_links", fields.lists) ?? [] {
+            guard names.count == 2 else { throw fields.bad("lost_links", "pairs of nodes") }
+            lostLinks.append(NodePair(names[0], names[1]))
+        }
         blocked = try fields.optionalInteger("blocked") ?? 0
         crashLoops = try fields.optional("crash_loops", fields.object).map([String: CrashLoop].init) ?? [:]
     }
@@ -222,6 +228,9 @@ package struct MeshStatus: Equatable, Sendable {
         document["degree"] = degree.map(JSONValue.integer)
         if isSparse { document["sparse"] = true }
         if idle > 0 { document["idle"] = .integer(idle) }
+        if !lostLinks.isEmpty {
+            document["lost_links"] = .array(lostLinks.map { [.string($0.first), .string($0.second)] })
+        }
         if blocked > 0 { document["blocked"] = .integer(blocked) }
         document["hook"] = hook.map(JSONValue.string)
         document["crash_loops"] = crashLoops.json

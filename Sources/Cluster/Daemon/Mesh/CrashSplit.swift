@@ -3,12 +3,13 @@ import ClusterConfig
 import ControlAPI
 import Supervision
 
-/// Finds the nodes that were linked before a crash, and that have stayed apart from the mesh since.
+/// Finds the nodes that were linked before a crash, and that have stayed apart from the mesh since. A kill by the
+/// supervisor counts as a crash.
 struct CrashSplit {
     /// The links that have just closed, perhaps because a process is exiting.
     private var closed: [NodePair: Instant] = [:]
     /// The latest crash, and the nodes that were linked then. Each value says whether that was with a peer.
-    private var crash: (node: String, linked: [String: Bool])?
+    private var crash: (node: String, wasKilled: Bool, linked: [String: Bool])?
 
     /// The nodes without which the mesh is not formed. A client and its server are not among them, because many clients
     /// reconnect only at their next request.
@@ -16,20 +17,23 @@ struct CrashSplit {
 
     mutating func linkClosed(_ pair: NodePair, at now: Instant) { closed[pair] = now }
 
-    /// Records the crashed node and its neighbours. The mesh is whole again when all of these are connected.
-    mutating func crashed(
-        _ node: NodeSettings,
-        neighbours: [String],
-        among all: [String: NodeSettings],
-        at now: Instant
-    ) {
+    /// Returns the nodes whose link with this one has just closed, and forgets the links that closed earlier.
+    mutating func recentPeers(of node: String, at now: Instant) -> [String] {
         closed = closed.filter { now - $1 < Mesh.exitDelay }
-        var linked = crash?.linked ?? [:]
-        for (name, other) in all where neighbours.contains(name) || closed[NodePair(node.name, name)] != nil {
-            let arePeers = !node.comesAfter(other) && !other.comesAfter(node)
-            for end in [node.name, name] { linked[end] = arePeers || linked[end] == true }
+        return closed.keys.filter { $0.first == node || $0.second == node }.map {
+            $0.first == node ? $0.second : $0.first
         }
-        if linked[node.name] != nil { crash = (node.name, linked) }
+    }
+
+    /// Records the crashed node and the nodes that were linked with it. The mesh is whole again when all of these are
+    /// connected.
+    mutating func crashed(_ node: NodeSettings, peers: [NodeSettings], wasKilled: Bool) {
+        var linked = crash?.linked ?? [:]
+        for other in peers {
+            let arePeers = !node.comesAfter(other) && !other.comesAfter(node)
+            for end in [node.name, other.name] { linked[end] = arePeers || linked[end] == true }
+        }
+        if linked[node.name] != nil { crash = (node.name, wasKilled, linked) }
     }
 
     /// Forgets the crash if the mesh has recovered from it, or if the user has removed the crashed node.
@@ -43,7 +47,8 @@ struct CrashSplit {
     func note(on formation: ClusterFormation) -> String? {
         let apart = separatedNodes(in: formation)
         guard let crash, !apart.isEmpty else { return nil }
-        return "the mesh is split since \(crash.node) has crashed: \(NodeName.text(of: apart)) "
+        let event = crash.wasKilled ? "was killed" : "has crashed"
+        return "the mesh is split since \(crash.node) \(event): \(NodeName.text(of: apart)) "
             + "\(apart.count == 1 ? "has" : "have") not linked with the other nodes again"
     }
 

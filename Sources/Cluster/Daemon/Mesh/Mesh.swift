@@ -25,6 +25,16 @@ struct Mesh {
         var isOnDemand = false
     }
 
+    /// Why the process of a node has exited.
+    enum ExitCause {
+        /// The node was ready, and the supervisor has not ended it.
+        case crash
+        /// The supervisor has killed the node without warning, or the node has died while it was paused.
+        case kill
+        /// The node was stopped in the usual way, or was not ready.
+        case other
+    }
+
     /// How long the links have to stay the same, and how long ready programs may take to make their first one.
     private static let timeout: Duration = .seconds(2)
 
@@ -65,6 +75,8 @@ struct Mesh {
     private var settings: [String: NodeSettings] = [:]
     private var split = CrashSplit()
     private var loops = CrashLoops()
+    /// The links that an exit or a fault has ended, and that have not come back. Only a mesh with idle nodes needs them.
+    private var lostLinks: Set<NodePair> = []
     /// Whether a node or the wire has stopped, or a fault has cut a link, since the mesh was last full.
     var isDisturbed = false
     /// When a program has closed the first link of a full mesh.
@@ -120,6 +132,7 @@ struct Mesh {
         settings[name] = nil
         lastPools[name] = nil
         idle?.forget(name)
+        lostLinks = lostLinks.filter { $0.first != name && $0.second != name }
         formation.nodeRemoved(name)
     }
 
@@ -141,34 +154,42 @@ struct Mesh {
         if reaches[name] != nil { loops.launched(name, at: now) }
     }
 
-    /// - Parameters:
-    ///   - hasCrashed: whether the node was ready, and nobody had asked it to stop.
-    ///   - onDemandPeers: the nodes with which it connected for single requests. These have nothing to dial again.
+    /// - Parameter onDemandPeers: the nodes with which it connected for single requests. These have nothing to dial again.
     mutating func processEnded(
         of name: String,
         _ status: ExitStatus,
-        hasCrashed: Bool,
+        by cause: ExitCause,
         onDemandPeers: Set<String>,
         at now: Instant
     ) {
-        if hasCrashed, let node = settings[name] {
-            let others = settings.filter { !onDemandPeers.contains($0.key) }
-            split.crashed(node, neighbours: formation.peers(of: name), among: others, at: now)
+        if let node = settings[name] {
+            let peers = Set(formation.peers(of: name) + split.recentPeers(of: name, at: now)).subtracting(onDemandPeers)
+            if idle != nil { lostLinks.formUnion(peers.map { NodePair(name, $0) }) }
+            if cause != .other {
+                split.crashed(node, peers: peers.compactMap { settings[$0] }, wasKilled: cause == .kill)
+            }
         }
-        loops.exited(name, status, wasReady: hasCrashed, at: now)
+        loops.exited(name, status, wasReady: cause == .crash, at: now)
         formation.processEnded(name)
-        if hasCrashed, reaches[name] != nil { idle?.crashed(name) }
+        if cause == .crash, reaches[name] != nil { idle?.crashed(name) }
     }
 
     mutating func observed(from: String, to: String, isOpen: Bool, at now: Instant) {
         hasHadLinks = true
-        if !isOpen { split.linkClosed(NodePair(from, to), at: now) }
-        if isOpen { formation.linkOpened(from: from, to: to) } else { formation.linkClosed(from: from, to: to) }
+        if isOpen {
+            lostLinks.remove(NodePair(from, to))
+            formation.linkOpened(from: from, to: to)
+        } else {
+            if idle != nil, faults.isCut(from, to) { lostLinks.insert(NodePair(from, to)) }
+            split.linkClosed(NodePair(from, to), at: now)
+            formation.linkClosed(from: from, to: to)
+        }
     }
 
     /// Replaces the links of these nodes.
     mutating func observed(_ links: [String: Set<String>]) {
         hasHadLinks = hasHadLinks || links.values.contains { !$0.isEmpty }
+        lostLinks = lostLinks.filter { links[$0.first]?.contains($0.second) != true }
         for (node, peers) in links { formation.peersReported(by: node, peers) }
     }
 
@@ -272,8 +293,16 @@ struct Mesh {
         mesh.crashLoops = crashLoops
         var progress = MeshProgress(ready: formation.readyCount, nodes: meantToRun.count, mesh: mesh)
         if idle != nil, mesh.isFormed, !isAtRest { progress.mesh.idle = formation.outsiders.count }
+        if mesh.isFormed, expected != .none, !lostLinks.isEmpty { progress.mesh.lostLinks = lostLinksOfIdleNodes }
         if mesh.isSparse { progress.linksPossible = formation.pairsExpected }
         return progress
+    }
+
+    private var lostLinksOfIdleNodes: [NodePair] {
+        let outsiders = formation.outsiders
+        let areRunning = { (link: NodePair) in meantToRun.contains(link.first) && meantToRun.contains(link.second) }
+        return lostLinks.filter { areRunning($0) && (outsiders.contains($0.first) || outsiders.contains($0.second)) }
+            .sorted()
     }
 
     private mutating func countLinksCut() -> Int {

@@ -49,6 +49,15 @@ extension NodeLifecycle {
         }
     }
 
+    /// Whether the process has been ready, and is being killed as if it had crashed: by request, or because it hangs.
+    package var isBeingKilledAsInCrash: Bool {
+        switch phase {
+        case .stopping(let incarnation, .applyPolicy, .killed), .stopping(let incarnation, .rest, .killed):
+            incarnation.condition != .starting
+        default: false
+        }
+    }
+
     /// Kills the node as if it had crashed, so that the restart policy applies. A node that is being stopped is killed
     /// at once and stays stopped.
     package mutating func killRequested(at now: Instant) -> [LifecycleAction] {

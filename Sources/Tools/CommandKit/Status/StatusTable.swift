@@ -257,14 +257,24 @@ extension ClusterStatus {
             + "Wait for the rest with: supervisor wait --converged"
     }
 
-    /// Names the ready nodes that a formed mesh does without; nil if there are none.
+    /// Names the ready nodes that a formed mesh does without, and the links that they have lost; nil if there are none.
     package var noteOnIdleNodes: String? {
-        guard mesh.idle > 0, mesh.links > 0, mesh.isFormed, mesh.faults.isEmpty else { return nil }
-        let largest = linkedParts.max { $0.count < $1.count } ?? []
-        let idle = nodes.filter { $0.state == .ready && !largest.contains($0.name) }.map(\.name)
-        if idle.isEmpty { return nil }
-        return
-            "\(ReadableText.few(idle)) \(idle.count == 1 ? "has" : "have") no link with the other nodes at the moment"
+        guard mesh.isFormed, mesh.faults.isEmpty else { return nil }
+        var sentences: [String] = []
+        if mesh.idle > 0, mesh.links > 0 {
+            let largest = linkedParts.max { $0.count < $1.count } ?? []
+            let idle = nodes.filter { $0.state == .ready && !largest.contains($0.name) }.map(\.name)
+            let have = idle.count == 1 ? "has" : "have"
+            if !idle.isEmpty {
+                sentences.append("\(ReadableText.few(idle)) \(have) no link with the other nodes at the moment")
+            }
+        }
+        if !mesh.lostLinks.isEmpty {
+            let links = ReadableText.few(mesh.lostLinks.map { "\($0.first) – \($0.second)" })
+            let subject = mesh.lostLinks.count == 1 ? "the link \(links) was" : "the links \(links) were"
+            sentences.append("\(subject) lost, and the nodes have not connected again")
+        }
+        return sentences.isEmpty ? nil : sentences.joined(separator: "; ")
     }
 
     /// The ready nodes, in groups that are not linked with each other.

@@ -52,7 +52,7 @@ import Testing
     private mutating func crashAndRestart(_ node: Int, linkedWith peers: [Int], onDemand: Set<String> = []) {
         for peer in peers { link(node, peer, isOpen: false) }
         _ = isFormed(atSecond: 0)
-        mesh.processEnded(of: "node-\(node)", .signal(.kill), hasCrashed: true, onDemandPeers: onDemand, at: .origin)
+        mesh.processEnded(of: "node-\(node)", .signal(.kill), by: .crash, onDemandPeers: onDemand, at: .origin)
         mesh.update("node-\(node)", state: .starting)
         _ = isFormed(atSecond: 0)
         mesh.update("node-\(node)", state: .ready)
@@ -100,7 +100,7 @@ import Testing
     /// Lets node-1 exit, and start again at once.
     private mutating func exit(_ status: Basics.ExitStatus, atSecond second: Int64) {
         let now = Instant(nanoseconds: second * 1_000_000_000)
-        mesh.processEnded(of: "node-1", status, hasCrashed: true, onDemandPeers: [], at: now)
+        mesh.processEnded(of: "node-1", status, by: .crash, onDemandPeers: [], at: now)
         mesh.update("node-1", state: .starting)
         mesh.launched("node-1", at: now)
         mesh.update("node-1", state: .ready)

@@ -50,7 +50,17 @@ def test_the_summary_says_it_in_words(store):
     first, *lines = store.run(*SEARCH, "--faults", "pause", "--clusters", 2).stdout.splitlines()
     assert re.fullmatch(r"no promise broken in \d+ lives \(.*\), with \d+ acknowledged writes and \d+ pauses?", first)
     assert re.fullmatch(r"  held: every acknowledged write reaches every node, with up to \d+ writes in one life", lines[0])
+    # On a busy machine the start is slow enough to be mentioned.
+    lines = [line for line in lines if "takes to start" not in line]
     assert lines[1:] == ["  not checked: a change of leader", "  to check more: supervisor hunt --clusters 2 --faults pause"]
+
+
+def test_the_summary_says_that_the_faults_were_shorter_than_the_start(store):
+    program = (store.folder / "store.py").read_text()
+    store.write("store.py", f"import time\ntime.sleep(2)\n{program}")
+    said = store.run(*SEARCH, "--faults", "pause", "--clusters", 2).stdout
+    gap = r"not checked: faults that last as long as the program takes to start \(.*s\); the longest took .*s\. "
+    assert re.search(gap + r"For longer faults, set `life: \d+s` in hunt.yaml", said), said
 
 
 def test_a_crash_breaks_no_promise_but_is_reported(store):

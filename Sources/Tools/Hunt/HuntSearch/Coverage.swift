@@ -29,6 +29,8 @@ package struct Coverage: Sendable {
     /// How many faults must have an effect, by the number of kinds that are tried. The last entry also serves more kinds.
     /// Scripts rely on a short hunt with a single kind to pass after one fault.
     private static let minFaults = [0, 1, 4, 6, 8]
+    /// A shorter start is mostly the time to load the program, and says nothing about its timeouts.
+    private static let minTellingStart: Duration = .seconds(1)
     static let noEffect = "no fault has affected a message or a process"
 
     package private(set) var lives = 0
@@ -299,7 +301,21 @@ package struct Coverage: Sendable {
             failed.isEmpty
                 ? nil : "\(ReadableText.list(failed)), which \(failed.count == 1 ? "has" : "have") not succeeded yet",
             isLeaderIdle ? "a change of leader" : nil,
+            longerFaults(profile),
         ].compactMap(\.self)
+    }
+
+    /// Returns the gap that is left if every fault was shorter than the program's start. A slow start suggests long
+    /// timeouts, and such faults have not reached them.
+    private func longerFaults(_ profile: Profile) -> String? {
+        let start = profile.startTime
+        guard !faults.isEmpty, start >= Self.minTellingStart, longestFault < start else { return nil }
+        let gap =
+            "faults that last as long as the program takes to start (\(ReadableText.span(start))); "
+            + "the longest took \(ReadableText.span(longestFault))"
+        let seconds = Int(start.seconds * 2) + 1
+        if let life = profile.life, life >= .seconds(seconds) { return gap }
+        return "\(gap). For longer faults, set `life: \(seconds)s` in hunt.yaml"
     }
 
     /// What the faults that were tried cannot show, or have not shown.

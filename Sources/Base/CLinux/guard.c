@@ -34,6 +34,20 @@ long linux_stray_interruptions(void) { return stray_interruptions; }
 
 long linux_shortened_writes(void) { return shortened_writes; }
 
+// The process groups of the latest tracees that SIGTRAP has killed. A new entry replaces the oldest.
+enum { MAX_TRAPPED_GROUPS = 1024 };
+static _Atomic pid_t trapped_groups[MAX_TRAPPED_GROUPS];
+static atomic_long fatal_traps;
+
+long linux_fatal_traps(void) { return fatal_traps; }
+
+int linux_had_fatal_trap(pid_t group) {
+    for (int index = 0; index < MAX_TRAPPED_GROUPS; index++) {
+        if (trapped_groups[index] == group) return 1;
+    }
+    return 0;
+}
+
 enum linux_signal_effect linux_effect_on_signals(const struct linux_call *call) {
     if (call->number == __NR_rt_sigaction) return LINUX_SIGNAL_HANDLER;
     if (call->number != __NR_ptrace) return LINUX_SIGNAL_TIMER;
@@ -114,6 +128,13 @@ static void undo_interruption(pid_t thread, int signal, unsigned kinds) {
         SET_REGISTER(thread, rax, -ERESTARTNOINTR);
 }
 
+// Records a SIGTRAP that is about to kill its process. After the exit it would be too late, because the main thread may
+// hear of the exit first.
+static void note_trap(pid_t thread) {
+    if (is_in_mask(thread, "SigCgt:", SIGTRAP) || ignores(thread, SIGTRAP)) return;
+    trapped_groups[fatal_traps++ % MAX_TRAPPED_GROUPS] = getpgid(thread);
+}
+
 // Lets a stopped tracee go on as it would without a tracer. These requests fail only if it has been killed meanwhile.
 static void resume(pid_t thread, int status, unsigned kinds) {
     long event = status >> 8, signal = event == 0 ? status : 0;
@@ -126,6 +147,7 @@ static void resume(pid_t thread, int status, unsigned kinds) {
         keep_interruption(thread);
         ptrace(PTRACE_LISTEN, thread, NULL, NULL);
     } else {
+        if (signal == SIGTRAP) note_trap(thread);
         undo_interruption(thread, (int)signal, kinds);
         ptrace(PTRACE_CONT, thread, NULL, (void *)signal);
     }

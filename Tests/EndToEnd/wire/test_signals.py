@@ -26,6 +26,12 @@ SIGNALLED = [sys.executable, "-S", str(SUPPORT / "programs/signalled.py")]
 SOURCES = ["timer", "children", "fork", "thread", "replaced", "debugger", "ignored", "waits"]
 HANDLER = "signal.signal(signal.SIGALRM, lambda *_: None)"
 TIMER = f"{HANDLER}; signal.setitimer(signal.ITIMER_REAL, 0.001, 0.001)"
+#: Does what the C++ framework doctest does at a failed check, without leaving a core file.
+BREAKS_IF_TRACED = (
+    f"import resource, signal; resource.setrlimit(resource.RLIMIT_CORE, (0, 0)); {HANDLER}; "
+    "is_traced = open('/proc/self/status').read().split('TracerPid:')[1].split()[0] != '0'; "
+    "signal.raise_signal(signal.SIGTRAP) if is_traced else exit('1 check failed')"
+)
 #: Runs its first argument. The value v77 starts a timer, and is stored as often as the second argument says.
 SERVER = """
 import os, signal, socket, sys
@@ -172,6 +178,31 @@ def test_status_names_the_way_by_which_a_debugger_gets_a_guarded_node(server):
 def test_a_failed_test_hears_of_eintr_only_if_there_was_one(server):
     failed = server(config="signal_guard: off\n").run("run", "--", sys.executable, "-c", f"import signal; {HANDLER}; exit(3)")
     assert failed.returncode == 3 and "EINTR" not in failed.stderr
+
+
+@pytest.mark.parametrize("wrapper", [[], ["sh", "-c", '"$@"; exit 1', "sh"]], ids=["directly", "below a script"])
+def test_a_test_that_takes_the_guard_for_a_debugger_is_told_of_the_guard(server, wrapper):
+    command = ["run", "--", *wrapper, sys.executable, "-c", BREAKS_IF_TRACED]
+    said = server().run(*command).stderr
+    assert "died of SIGTRAP while the signal guard traced it" in said and "`signal_guard: off`" in said
+    assert "1 check failed" in server(config="signal_guard: off\n").run(*command).stderr
+
+
+@pytest.mark.parametrize(
+    "program",
+    ["signal.raise_signal(signal.SIGTRAP)", f"{HANDLER}; signal.signal(signal.SIGTRAP, print); signal.raise_signal(signal.SIGTRAP); raise SystemExit(1)"],
+    ids=["not traced", "caught"],
+)
+def test_the_guard_is_not_blamed_for_another_sigtrap(server, program):
+    failed = server().run("run", "--", sys.executable, "-S", "-c", f"import resource, signal; resource.setrlimit(resource.RLIMIT_CORE, (0, 0)); {program}")
+    assert failed.returncode != 0 and "signal guard" not in failed.stderr
+
+
+@pytest.mark.parametrize("wrapper", [[], ["sh", "-c", '"$@"; exit 1', "sh"]], ids=["directly", "below a script"])
+def test_the_exit_of_a_node_that_takes_the_guard_for_a_debugger_names_the_guard(node, wrapper):
+    cluster = node([*wrapper, sys.executable, "-c", BREAKS_IF_TRACED], "signal_guard: all\nrestart: {policy: never}\n")
+    said = cluster.run("up").stderr
+    assert "SIGTRAP while the signal guard traced it" in said and "`signal_guard: off`" in said
 
 
 def test_a_passed_test_is_told_of_a_shortened_write(server):

@@ -250,6 +250,10 @@ long linux_stray_interruptions(void);
 
 /// How often a blocking write has returned early for the same reason.
 long linux_shortened_writes(void);
+/// Returns how many processes SIGTRAP has killed while a guard traced them.
+long linux_fatal_traps(void);
+/// Returns whether one of those processes was in this process group.
+int linux_had_fatal_trap(pid_t group);
 
 /// Whether a call is a blocking write to a pipe or socket that was asked for more bytes than these.
 int linux_write_ended_early(const struct linux_call *call, uint64_t written);

@@ -13,6 +13,12 @@ package struct GuardThread {
     package static var strayInterruptions: Int { linux_stray_interruptions() }
     /// How often a blocking write has returned early for the same reason.
     package static var shortenedWrites: Int { linux_shortened_writes() }
+    /// How many processes SIGTRAP has killed while a guard traced them. Some programs raise that signal as a breakpoint
+    /// when they find that they have a tracer.
+    package static var fatalTraps: Int { linux_fatal_traps() }
+
+    /// Returns whether one of the ``fatalTraps`` has killed a member of a process group.
+    package static func hadFatalTrap(inGroup group: Int32) -> Bool { linux_had_fatal_trap(group) != 0 }
 
     private let id: Int32
 

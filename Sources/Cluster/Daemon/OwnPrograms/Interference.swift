@@ -10,6 +10,8 @@ enum Interference: Equatable {
     case noNewPrivileges
     /// Before Linux 7.4, a signal can interrupt a call that the wire has suspended.
     case interruptedCall
+    /// SIGTRAP has killed a process that the signal guard traced, and that may have taken the guard for a debugger.
+    case trapUnderGuard
     /// The health check has connected, and closed the connection without sending anything.
     case emptyConnection
 
@@ -48,6 +50,7 @@ enum Interference: Equatable {
         case .interruptedCall:
             "under the wire, before Linux 7.4, a signal can interrupt calls such as bind, connect, sendto and fsync, "
                 + "and the `signal_guard` that prevents this can interrupt waits such as epoll_wait"
+        case .trapUnderGuard: "one of its processes died of SIGTRAP while the signal guard traced it"
         case .emptyConnection: "the supervisor's health probe had just made an empty connection"
         }
     }
@@ -59,6 +62,8 @@ enum Interference: Equatable {
         case .interruptedCall:
             "If a call such as bind has failed with EINTR, set `signal_guard: all` in cluster.yaml, "
                 + "or give the signal's handler SA_RESTART. If a wait has failed, retry it, or set `signal_guard: off`"
+        case .trapUnderGuard:
+            "If the program takes the guard for a debugger, set `signal_guard: off` in cluster.yaml"
         case .emptyConnection:
             "Let the program survive a client that sends nothing, as the health probe does, or set `health: {check: none}` in cluster.yaml"
         }

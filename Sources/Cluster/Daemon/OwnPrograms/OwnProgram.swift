@@ -104,6 +104,9 @@ final class OwnProgram {
         if hasOwnPort, !node.settings.worker.takesInput {
             explanation = .allowingForEmptyInput(explanation, log: log, status: status)
         }
+        if !status.isSuccess, let group = node.process?.pid, GuardThread.hadFatalTrap(inGroup: group) {
+            return blame(.trapUnderGuard, log: log, isEarly: isEarly)
+        }
         guard isEarly, let refusal else { return blame(suspect, log: log, isEarly: isEarly) }
         let logged = status.isSuccess ? nil : explanation?.summary
         explanation = .init(

@@ -121,6 +121,11 @@ package final class SignalGuard {
         "an ignored signal has made a blocking write return early, or a read with MSG_WAITALL, only because the signal guard "
         + "traces the program; check how many bytes such a call has moved, or set `signal_guard: off` in cluster.yaml"
 
+    /// The sentence about the ``GuardThread/fatalTraps`` of a test.
+    static let remarkOnTrap =
+        "a program of the test has died of SIGTRAP while the signal guard traced it; if its test framework takes the guard "
+        + "for a debugger, as doctest does, set `signal_guard: off` in cluster.yaml to get its report"
+
     private func start(for process: Int32) {
         if policy == .off {
             return unguarded(ProcessThread.executable(of: process), Self.reasonWhenOff)

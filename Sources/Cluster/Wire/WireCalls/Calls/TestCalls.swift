@@ -27,6 +27,8 @@ package final class TestCalls {
         var sockets: SocketCalls?
         /// The ``GuardThread/shortenedWrites`` that the client knows of, or that came before it.
         var shortenedWrites = GuardThread.shortenedWrites
+        /// The same for the ``GuardThread/fatalTraps``.
+        var fatalTraps = GuardThread.fatalTraps
         var rawValue: Int32 { service.socket.rawValue }
 
         init(_ service: consuming LocalService) {
@@ -101,6 +103,7 @@ package final class TestCalls {
             let ready = try Readable.which(of: watched, until: .distantFuture)
             if GuardThread.strayInterruptions > 0 { note(doubt: SignalGuard.doubtOnTracing("the test")) }
             reportShortenedWrites()
+            reportFatalTraps()
             // Packets come first, so that a call does not meet a copy that has gone.
             for client in clients where ready.contains(client.rawValue) { try read(from: client) }
             if let intercepted, ready.contains(intercepted) { try answerNextCall() }
@@ -141,6 +144,15 @@ package final class TestCalls {
             client.shortenedWrites = count
             // The command of the copy may have exited.
             try? client.service.send(Array(SignalGuard.doubtOnWrites.utf8))
+        }
+    }
+
+    private func reportFatalTraps() {
+        let count = GuardThread.fatalTraps
+        for client in clients where client.copy != nil && client.fatalTraps < count {
+            client.fatalTraps = count
+            // The command of the copy may have exited.
+            try? client.service.send(Array(SignalGuard.remarkOnTrap.utf8))
         }
     }
 

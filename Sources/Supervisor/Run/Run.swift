@@ -32,7 +32,7 @@ extension Verb {
         details: """
             Starts a copy of the cluster with N new nodes, waits until it has formed, runs the command, cleans up, and exits
             with the command's code. If the command fails or a node crashes, the logs and a recorded page are kept.
-            --timeout limits the start.
+            --timeout limits the start. With roles, N counts as in `up N`.
 
             The command finds the nodes in SUPERVISOR_NODES (host:port,…), a named port in a variable such as
             SUPERVISOR_NODES_CLIENT, and the control socket in SUPERVISOR_SOCKET. Verbs that it runs without -C act on the
@@ -129,7 +129,7 @@ struct Run {
         try Up.refuseNodeFolder(layout)
         let original = try invocation.builtPlan(in: layout)
         var plan = original
-        try plan.setNodes(count, from: "`run`")
+        try plan.setNodes(count, from: "`run`", invocation.console)
         invocation.noteUnused(by: plan, in: layout)
         let hasClient = try TestNetwork.wantsClient(for: plan, invocation)
         let failedRun = try FailedRun(beside: layout, invocation)
@@ -143,7 +143,7 @@ struct Run {
             onFreePorts: invocation.arguments.has(TemporaryMesh.freePorts),
             hasClient: hasClient
         )
-        network = TestNetwork(of: mesh, beside: layout, original, invocation.arguments)
+        network = TestNetwork(of: mesh, beside: layout, original, resized: plan, invocation.arguments)
         let coverage = CoverageFiles(of: mesh, for: layout, by: plan)
         review = RunReview(of: mesh, coverage, failedRun, invocation)
     }

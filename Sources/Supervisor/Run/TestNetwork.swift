@@ -20,6 +20,7 @@ final class TestNetwork {
     private let mesh: TemporaryMesh
     private let original: Layout
     private let plan: ClusterPlan
+    private let resizedPlan: ClusterPlan
     private let arguments: ParsedArguments
     /// The copy counts as long as this connection is open.
     private var offer: LocalService?
@@ -28,11 +29,20 @@ final class TestNetwork {
     /// What may explain any failed test from now on.
     private var doubts: [String] = []
 
-    /// - Parameter plan: that of the user's own cluster.
-    init(of mesh: TemporaryMesh, beside original: Layout, _ plan: ClusterPlan, _ arguments: ParsedArguments) {
+    /// - Parameters:
+    ///   - plan: that of the user's own cluster.
+    ///   - resized: the same plan with the copy's number of nodes, in which a node number may have another role.
+    init(
+        of mesh: TemporaryMesh,
+        beside original: Layout,
+        _ plan: ClusterPlan,
+        resized: ClusterPlan,
+        _ arguments: ParsedArguments
+    ) {
         self.mesh = mesh
         self.original = original
         self.plan = plan
+        resizedPlan = resized
         self.arguments = arguments
     }
 
@@ -83,7 +93,9 @@ final class TestNetwork {
     }
 
     private var movedPorts: [Int: Int] {
-        let pairs = (1...mesh.plan.nodes).flatMap { zip(plan.node($0).listeningPorts, mesh.node($0).listeningPorts) }
+        let pairs = (1...mesh.plan.nodes).flatMap {
+            zip(resizedPlan.node($0).listeningPorts, mesh.node($0).listeningPorts)
+        }
         // The free ports may overlap with the usual ones, and then mean what the copy's nodes say.
         let own = Set(pairs.map(\.1))
         return Dictionary(pairs.filter { !own.contains($0.0) }) { first, _ in first }

@@ -109,6 +109,16 @@ def test_churn_hides_no_loss(store):
     assert run["never_share"] > 0.25 and run["all_seconds"] is None
 
 
+def test_the_copy_for_churn_has_as_many_peers_as_a_running_cluster_with_roles(store):
+    cluster = store()
+    cluster.do("down")
+    config = cluster.directory / "cluster.yaml"
+    config.write_text(config.read_text().replace("nodes: 3", "roles: {gateway: {}, peer: {nodes: 2}}"))
+    cluster.do("up", 4)
+    said = cluster.run("bench", "broadcast", "--churn", "0%/min", "--from", 6).stderr
+    assert "peer-3 and peer-4, set up by cluster.yaml" in said
+
+
 def test_churn_takes_whole_copies(store):
     cluster = store()
     assert "--copy needs --churn" in cluster.run("bench", "broadcast", "--copy", cluster.directory / "node.py").stderr

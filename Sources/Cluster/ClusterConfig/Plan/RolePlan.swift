@@ -147,11 +147,24 @@ extension ClusterPlan {
         return max(0, count - seeds.count)
     }
 
-    /// Sets the number of nodes. Returns false if that would leave open which of several roles is meant.
-    package mutating func resize(to count: Int) -> Bool {
-        guard roles.count < 2 else { return count == nodes }
-        nodes = count
-        if !roles.isEmpty { roles[0].nodes = count }
+    /// Returns how many nodes, of all roles, a new cluster has after `up N`; nil if `up` would refuse that count.
+    package func size(afterUp count: Int) -> Int? {
+        if let role = growingRole(among: []) { return nodes - role.nodes + share(of: role, in: count) }
+        let members = memberRoles.reduce(0) { $0 + $1.nodes }
+        return count == nodes || count == members ? nodes : nil
+    }
+
+    /// Changes the growing role so that all roles together have this many nodes. Returns false if there is no such role,
+    /// or if the other roles leave no room for it.
+    ///
+    /// - Parameter present: the role of each node of the user's running cluster.
+    package mutating func resize(to total: Int, among present: [String?] = []) -> Bool {
+        if total == nodes { return true }
+        guard let role = growingRole(among: present) else { return false }
+        let count = total - (nodes - role.nodes)
+        guard count >= share(of: role, in: 1) else { return false }
+        nodes = total
+        if let index = roles.firstIndex(where: { $0.name == role.name }) { roles[index].nodes = count }
         return true
     }
 

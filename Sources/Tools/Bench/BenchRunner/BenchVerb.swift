@@ -120,9 +120,9 @@ enum BenchVerb {
         throws(Failure) -> SpreadResult
     {
         var plan = try HuntPlan.load(in: layout)
-        // With several roles, the copy has the nodes of cluster.yaml.
-        let running = layout.runningDaemon == nil ? nil : try ControlClient(invocation).status().nodes.count
-        let isResized = running.map { plan.cluster.resize(to: max(1, $0)) } ?? false
+        // If no single role grows with `up N`, the copy has the nodes of cluster.yaml.
+        let running = layout.runningDaemon == nil ? nil : try ControlClient(invocation).status().nodes
+        let isResized = running.map { plan.cluster.resize(to: max(1, $0.count), among: $0.map(\.role)) } ?? false
         let nodes = plan.cluster.nodes == 1 ? "node-1" : "node-1 to \(NodeName.name(of: plan.cluster.nodes))"
         let copy = "a fresh copy with \(nodes), set up by cluster.yaml"
         let names = (0..<plan.cluster.nodes).map { NodeName.name(of: $0 + 1) }

@@ -119,12 +119,31 @@ extension Invocation {
 }
 
 extension ClusterPlan {
-    /// Sets the number of nodes of a copy.
+    /// Gives a copy the nodes that `up N` would start.
+    ///
+    /// The exception is the size of the whole cluster, which changes nothing, because scripts rely on that.
     ///
     /// - Parameter source: where the number comes from, such as `--nodes`.
-    package mutating func setNodes(_ count: Int?, from source: String) throws(Failure) {
-        guard let count, !resize(to: count) else { return }
-        throw Failure(
+    package mutating func setNodes(_ count: Int?, from source: String, _ console: Console) throws(Failure) {
+        guard let count else { return }
+        guard let total = size(afterUp: count) else { throw refusal(of: count, from: source) }
+        if count != nodes {
+            try setTotalNodes(total, from: source)
+        } else if total != nodes, let role = growingRole(among: []), let name = role.name {
+            console.note(
+                "\(count) is the size of the whole cluster, so the role \(name) keeps its \(ReadableText.count(role.nodes, "node")); "
+                    + "to give it \(share(of: role, in: count)), set its `nodes` in cluster.yaml"
+            )
+        }
+    }
+
+    /// Sets the number of nodes of all roles together, which is how a story counts them.
+    package mutating func setTotalNodes(_ total: Int, from source: String) throws(Failure) {
+        guard resize(to: total) else { throw refusal(of: total, from: source) }
+    }
+
+    private func refusal(of count: Int, from source: String) -> Failure {
+        Failure(
             .configuration,
             "\(source) asks for \(ReadableText.count(count, "node")), but the roles \(ReadableText.list(roleNames)) have \(nodes)",
             advice:

@@ -53,7 +53,7 @@ extension Hunt {
             throw Failure(.configuration, "\(file.path) \(obstacle)")
         }
         var setup = setup
-        try setup.cluster.setNodes(story.nodes, from: file.path)
+        try setup.cluster.setTotalNodes(story.nodes, from: file.path)
         setup.clusterCount = min(setup.clusterCount, lives)
         setup.kinds = story.faults.map(\.kind) + (shrinks ? story.aids(among: setup.kinds) : [])
         if story.startsOld || story.mixesVersions {

@@ -68,7 +68,7 @@ final class Hunt {
     static let seconds = CommandOption("seconds", value: "N", "how long to search (120)")
     static let seed = CommandOption("seed", value: "N", "what faults and writes are drawn from (random)")
     static let faults = CommandOption("faults", value: "KINDS", "only these faults, such as kill,cut or usual,power")
-    static let nodes = CommandOption("nodes", value: "N", "the size of the cluster (as in cluster.yaml)")
+    static let nodes = CommandOption("nodes", value: "N", "the number of nodes, as for `up N` (as in cluster.yaml)")
     static let from = CommandOption(
         "from",
         value: "COMMAND",

@@ -42,10 +42,11 @@ struct HuntSetup {
         if let advice = OriginalNode.advice(in: layout) {
             throw Failure(.configuration, "there is no program in node-1 that is recognised", advice: advice)
         }
-        try cluster.setNodes(arguments.number(Hunt.nodes, in: Story.nodeCounts, of: verb), from: "--nodes")
+        let count = try arguments.number(Hunt.nodes, in: Story.nodeCounts, of: verb)
+        try cluster.setNodes(count, from: "--nodes", invocation.console)
         guard Story.nodeCounts.contains(cluster.nodes) else {
             let message = "a hunt takes at most \(Story.nodeCounts.upperBound) nodes, not \(cluster.nodes)"
-            let way = cluster.roles.count > 1 ? "lower `nodes` of the roles" : "supervisor hunt --nodes 5"
+            let way = cluster.growingRole(among: []) == nil ? "lower `nodes` of the roles" : "supervisor hunt --nodes 5"
             throw Failure(.configuration, message, advice: "Few nodes show most bugs: \(way)")
         }
         if cluster.foundingMembers.isEmpty {

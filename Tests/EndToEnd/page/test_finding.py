@@ -309,6 +309,15 @@ def test_the_warm_up_has_no_arrows_but_all_its_values_are_named(show, page: Tab)
     assert "wrote v10000; other attempts (v0) may or may not" in page.text(".opening")
 
 
+def test_http_requests_are_told_apart_by_their_paths_and_their_repeats_are_counted(show, page: Tab) -> None:
+    beats = [message(time, 1, 2, "POST", "POST /append-entries HTTP/1.1") for time in range(1, 31)]
+    votes = [message(time, 1, 2, "POST", f"POST /request-vote?term={time} HTTP/1.1") for time in range(31, 41)]
+    show("equal", messages=beats + votes)
+    assert texts(page, ".message") == ["POST /append-entries", "POST /request-vote"]
+    counts = "[...document.querySelectorAll('.message bdi')].map((label) => getComputedStyle(label, '::after').content)"
+    assert page.value(counts) == ['" ×30"', '" ×10"']
+
+
 def test_repeats_after_healing_are_left_out(show, page: Tab) -> None:
     show("equal", healed=10_000, messages=[message(time, 1, 2, "HAVE", "v2" if time == 14 else "v1") for time in (1, 2, 11, 12, 13, 14)])
     assert texts(page, ".message") == ["HAVE v1"] * 3 + ["HAVE v2"]
@@ -388,7 +397,7 @@ def test_an_arrow_says_what_faults_did_to_its_message(show, page: Tab) -> None:
     show("command", faults=faults, messages=messages)
     assert texts(page, ".message") == [
         "A", "A held", "B may wait", "C may wait", "D", "4 bytes lost", "H may be lost", "E at a fault",
-        "piece of a request lost", "F lost", "G delayed 40 ms", "PUT v7", "I may be lost", "J",
+        "piece of a request lost", "F lost", "G delayed 40 ms", "PUT /v1/keys v7", "I may be lost", "J",
     ]
 
 

@@ -86,6 +86,7 @@
  * @property {'lost' | 'torn' | 'held' | 'withheld' | 'stalled' | 'queued' | 'endangered' | 'delayed' | 'caught'} [fate]
  * @property {PastFault} [fault] the fault that began at this message
  * @property {boolean} [isMove] whether a race has let the message through, or the message answers one of those
+ * @property {number} [times] how many messages its arrow stands for
  * @property {string} [letter]
  *
  * @typedef {PastCall | PastFault | PastCrash | PastMessage} PastItem

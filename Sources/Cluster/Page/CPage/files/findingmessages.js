@@ -13,6 +13,15 @@ const ARROW_LIMITS = {
   all: 3000,
 };
 
+/**
+ * Returns the kind of a message; null if it has no type. The type alone is not enough, because it may be POST for every request.
+ * @param {PastMessage} message
+ */
+const typedKind = (message) => (message.type ? messageKind(message) : null);
+
+/** @param {PastMessage} message */
+const linkAndKind = (message) => `${message.from} ${message.to} ${typedKind(message)}`;
+
 /** @param {PastFault} fault */
 const closesConnections = ({ effect }) => ['partition', 'tear', 'kill'].includes(effect);
 
@@ -52,7 +61,7 @@ function markMove({ from, to, at }, messages) {
   // A type that the receiver has sent on this link before the move is more likely a heartbeat than the answer.
   const back = messages.filter((one) => one.from === to && one.to === from);
   const later = back.filter((one) => one.began > at && !one.fate);
-  const answer = later.find(({ type }) => !back.some((one) => one.began < at && one.type === type)) ?? later[0];
+  const answer = later.find((candidate) => !back.some((one) => one.began < at && typedKind(one) === typedKind(candidate))) ?? later[0];
   for (const message of [first, answer]) if (message) message.isMove = true;
 }
 
@@ -146,7 +155,7 @@ function echoDetector() {
     // Only the type distinguishes an answer from a relayed copy of its request, so messages without a type never count
     // as echoes.
     if (!values.length || !message.type || message.fate) return false;
-    const [from, to] = [message.from, message.to].map((node) => [node, message.type, values, phase].join('\n'));
+    const [from, to] = [message.from, message.to].map((node) => [node, typedKind(message), values, phase].join('\n'));
     const isEcho = receivers.has(from) && (receivers.has(to) || senders.has(to));
     senders.add(from);
     receivers.add(to);
@@ -162,16 +171,15 @@ function echoDetector() {
 function chooseArrows({ messages, faults, breach, witnesses, history }, wantsAll) {
   const isEssential = (/** @type {PastMessage} */ message) => Boolean(message.letter || message.fault || message.isMove);
   if (wantsAll) return messages.filter((message, index) => index < ARROW_LIMITS.all || isEssential(message));
-  const kindOf = (/** @type {PastMessage} */ { from, to, type }) => `${from} ${to} ${type}`;
   if (messages.length <= ARROW_LIMITS.few) {
     // After healing the hunt reads again and again, and nodes that forward the reads repeat the same messages.
     const late = messages.filter(({ began }) => began > (history.healed ?? Infinity));
-    const repeats = late.filter((one, index) => late.slice(0, index).some((other) => kindOf(other) === kindOf(one) && other.text === one.text));
+    const repeats = late.filter((one, index) => late.slice(0, index).some((other) => linkAndKind(other) === linkAndKind(one) && other.text === one.text));
     return messages.filter((message) => isEssential(message) || !repeats.includes(message));
   }
   /** @type {Map<string, number>} */
   const totals = new Map();
-  for (const message of messages) totals.set(kindOf(message), (totals.get(kindOf(message)) ?? 0) + 1);
+  for (const message of messages) totals.set(linkAndKind(message), (totals.get(linkAndKind(message)) ?? 0) + 1);
 
   const borders = faults.flatMap(({ began, ended }) => [began, ended]), seen = new Set(), isEcho = echoDetector();
   // Of many lost writes, follows only the first, which is the witness.
@@ -180,7 +188,7 @@ function chooseArrows({ messages, faults, breach, witnesses, history }, wantsAll
   const proven = breach.messages?.length ? Math.max(...witnesses.map(({ began }) => began)) : Infinity;
   // The most telling messages have the rank 0. A repeat has the kind and the values of an earlier one under the same faults.
   const rankOf = (/** @type {PastMessage} */ message) => {
-    const kind = kindOf(message), phase = borders.filter((time) => time <= message.began).length;
+    const kind = linkAndKind(message), phase = borders.filter((time) => time <= message.began).length;
     const values = valuesIn(message), subject = values.filter((value) => subjects.has(value)).join();
     const isDuringWitness = witnesses.some(({ began, ended }) => began <= message.began && message.began <= ended);
     const key = [kind, phase, subject, message.fate === 'lost', isDuringWitness].join('\n'), isRepeat = seen.has(key);
@@ -205,3 +213,25 @@ function chooseArrows({ messages, faults, breach, witnesses, history }, wantsAll
     .map(({ message }) => message)
     .sort(byBeginning);
 }
+
+/**
+ * Sets how many messages each arrow stands for: its own, and those of the same link and kind that are left out before the
+ * next such arrow. Otherwise a request that is repeated for ever would look like a single one.
+ * @param {PastMessage[]} messages in order of time
+ * @param {PastMessage[]} arrows
+ */
+function countRepeats(messages, arrows) {
+  const drawn = new Set(arrows), latest = new Map();
+  for (const message of messages) {
+    message.times = 1;
+    const kind = linkAndKind(message);
+    if (drawn.has(message)) latest.set(kind, message);
+    else if (latest.has(kind) && isPlain(latest.get(kind))) latest.get(kind).times += 1;
+  }
+}
+
+/**
+ * Returns whether a label names only a kind of message, and so also fits the repeats. An HTTP status is not worth a count.
+ * @param {PastMessage} message
+ */
+const isPlain = (message) => /\D/.test(message.type ?? '') && !valuesIn(message).length && !fateText(message) && !message.letter;

@@ -181,7 +181,8 @@ class LifeTimeline {
     const columns = [message.from, message.to].map((node) => this.#columnOf(node));
     const fate = fateText(message), isQuote = !message.type && !fate && !message.letter;
     const look = { classes: `message ${message.reason ? 'dropped' : message.fate ?? ''}${columns[1] < columns[0] ? ' leftwards' : ''}${isQuote ? ' quote' : ''}`, columns };
-    const name = [...(message.letter ? [letterMark(message.letter), ' '] : []), element('bdi', {}, messageName(message))];
+    const { times = 1 } = message, label = element('bdi', times > 1 ? { 'data-times': times } : {}, messageName(message));
+    const name = [...(message.letter ? [letterMark(message.letter), ' '] : []), label];
     return this.#button(message, 'arrow', look, element('span', {}, ...name, ...(fate ? [element('em', {}, ` ${fate}`)] : [])));
   }
 

@@ -115,13 +115,13 @@ function toldText({ kind, outcome, missing, values = [], lacked = [], clue, told
 const valuesIn = ({ text }) => [...new Set(text?.match(/\bv\d+\b(?!\/|\.\d)/g))];
 
 /**
- * Returns the type of a message and the values in it, or else its first characters or its size.
+ * Returns the kind of a message and the values in it, or else its first characters or its size.
  * @param {PastMessage} message
  */
 function messageName(message) {
   const { type, text, bytes } = message, values = valuesIn(message);
   if (!type) return text?.trim() ? `“${clipped(text.trim())}”` : count(bytes, 'byte');
-  return [clipped(type), ...(values.length > LABEL_VALUES ? [] : values)].join(' ');
+  return [clipped(messageKind(message)), ...(values.length > LABEL_VALUES ? [] : values)].join(' ');
 }
 
 /**

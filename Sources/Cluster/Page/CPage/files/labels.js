@@ -33,3 +33,15 @@ function plainText(text) {
     return text.replace(/^.*?"data":/s, '') || 'no text';  // longer than what the daemon keeps of it
   }
 }
+
+/**
+ * Returns what a message has in common with its repeats: its type, the method and path of an HTTP request, or the first word
+ * of a text. Empty if it has none of these. The live page and the page of a finding both label their arrows with it.
+ * @param {{type?: string | null, text?: string | null, hex?: string}} message
+ */
+function messageKind({ type, text, hex }) {
+  const [, method, path] = /^([A-Z]+) (\/[^\s?]*)/.exec(text ?? '') ?? [];
+  // A segment with a digit is usually a key or an id, except for a leading version as in /v1/keys.
+  if (method && method === type) return `${method} ${path.replace(/(?!^\/v\d+\/)\/[^/\d]*\d[^/]*/g, '/*')}`;
+  return type ?? (hex ? '' : /^[a-z][a-z_-]+\b/i.exec(text ?? '')?.[0] ?? '');
+}

@@ -290,15 +290,6 @@ class Reports {
 // The daemon calls a job `starting` while it runs, and `stopped` when it is done.
 const stateWord = ({ state, job, done, pid }) => (done ? 'done' : job && state === 'starting' && pid !== null ? 'running' : state);
 
-// Returns what a message has in common with its repeats: its type, the method and path of an HTTP request, or the first word
-// of a text. Empty if it has none of these.
-function messageKind({ type, text, hex }) {
-  const [, method, path] = /^([A-Z]+) (\/[^\s?]*)/.exec(text ?? '') ?? [];
-  // A segment with a digit is usually a key or an id, except for a leading version as in /v1/keys.
-  if (method && method === type) return `${method} ${path.replace(/(?!^\/v\d+\/)\/[^/\d]*\d[^/]*/g, '/*')}`;
-  return type ?? (hex ? '' : /^[a-z][a-z_-]+\b/i.exec(text ?? '')?.[0] ?? '');
-}
-
 // Names a message without a type by the beginning of its text, or by its size and its first bytes.
 function nameOf({ text, readable, hex, bytes }) {
   const characters = [...((hex ? readable : text) ?? '').trim().replace(/[\s\p{Cc}]+/gu, ' ')];

@@ -234,6 +234,17 @@ test('a count of bytes that begins anew has no rate', () => {
   assert.deepEqual([900, 100].map((sent) => sample(sent, 2000, sample(500, 0, null)).flows[0].rate), [200, null]);
 });
 
+test('arrows show recent rates, and totals where nothing flows', () => {
+  const nodesWith = (toB, toC) => [{ name: 'a', traffic: [{ peer: 'b', bytes_sent: toB }, { peer: 'c', bytes_sent: toC }] }, { name: 'b' }, { name: 'c' }];
+  const labels = ({ flows }) => weighFlows(flows).map(({ to, label }) => `${to}: ${label}`);
+  let sample = sampleFlows(nodesWith(1e6, 100), 0, null);
+  assert.deepEqual(labels(sample), ['b: 1.0 MB', 'c: 100 B']);
+  sample = sampleFlows(nodesWith(1e6, 300), 1000, sample);
+  assert.deepEqual(labels(sample), ['c: 200 B/s', 'b: ']);
+  sample = sampleFlows(nodesWith(1e6, 300), 60_000, sample);
+  assert.deepEqual(labels(sample), ['b: 1.0 MB', 'c: 300 B']);
+});
+
 test('a long transaction is the same however a node spaces it', () => {
   const cut = (space) => `{"type":${space}"TRANSACTION",${space}"data":${space}{"a":${space}"${'x'.repeat(5000)}`.slice(0, 4096);
   assert.equal(identify(cut('')).id, identify(cut(' ')).id);

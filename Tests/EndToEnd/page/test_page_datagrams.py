@@ -103,6 +103,14 @@ def test_the_page_shows_who_sends_how_much_and_nothing_of_transactions(pair, tmp
         page.wait("!document.querySelector('.flow')")
 
 
+def test_a_node_that_is_down_has_no_arrows(pair, tmp_path):
+    with showing(pair.do("ui").strip(), tmp_path / "profile") as page:
+        page.wait("document.querySelectorAll('.flow:not(.idle)').length === 2")
+        # Holds the moment after a crash, in which the latest sample still has the node's rates.
+        page.value("player.pause(); mesh.add({ event: 'node', time: player.time - 0.001, node: 'node-1', state: 'backoff' })")
+        page.wait("!document.querySelector('.flow')")
+
+
 def test_the_controls_of_a_link_keep_and_change_the_faults_of_datagrams(pair, tmp_path):
     def has_faults(*expected):
         def ways():

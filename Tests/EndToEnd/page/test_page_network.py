@@ -85,6 +85,21 @@ def test_the_page_shows_roles_and_adds_to_the_selected_one(new_cluster, page):
     page.wait(f"{shown} === 'hub,peer,peer,hub'")
 
 
+def test_the_legend_explains_the_band_of_a_role(new_cluster, page):
+    cluster = new_cluster("roles: {hub: {}, peer: {nodes: 2}}")
+    cluster.do("up")
+    page.open(cluster.do("ui").strip())
+    page.wait("document.querySelector('.band') && byId('legend').innerText === 'nodes of the role peer'")
+
+
+def test_a_live_page_shows_no_factor_of_speed_while_it_stretches_a_moment(mesh, page):
+    page.open(mesh.do("ui").strip())
+    page.wait("byId('formed')?.textContent === 'Formed'")
+    page.click("#send")
+    page.wait("/^close-up of [0-9.]+ m?s$/.test(byId('pace').textContent)")
+    assert page.value("byId('speed').selectedOptions[0].textContent") == "auto"
+
+
 def test_the_page_shows_how_far_a_node_has_caught_up(cluster, page):
     cluster.do("up", 2)
     cluster.do("link", 1, 2, "--rate", "10kB/s")

@@ -6,6 +6,12 @@ const STEP_REACH_MS = 60_000;            // how far a step may lead
 const CLICKER = { PageUp: 'ArrowLeft', PageDown: 'ArrowRight' };      // what a presenter's remote control sends
 const PLAY = 'M5 3v10l8-5z', PAUSE = 'M5 3v10M11 3v10';
 
+// The usual speed is not "1×", because the film stretches some moments and hurries through others.
+function speedName(speed) {
+  if (speed === 1) return 'auto';
+  return speed > 1 ? `${speed}× faster` : `${Math.round(1 / speed)}× slower`;
+}
+
 class Controls {
   constructor({ projector, mesh, film, player, view, source, story, lesson, act, select }) {
     Object.assign(this, { mesh, film, player, view, source, story, act, select });
@@ -17,7 +23,7 @@ class Controls {
       back: () => this.#step(-1), forth: () => this.#step(1), live: () => this.#goLive(),
     };
     for (const [id, run] of Object.entries(commands)) byId(id).addEventListener('click', run);
-    byId('speed').append(...SPEEDS.map((speed) => element('option', { value: speed }, `${speed}×`)));
+    byId('speed').append(...SPEEDS.map((speed) => element('option', { value: speed }, speedName(speed))));
     byId('speed').addEventListener('change', ({ target }) => player.setSpeed(Number(target.value)));
     byId('filter').addEventListener('input', ({ target }) => { view.matches = parseFilter(target.value, (name) => [mesh.labelOf(name), mesh.roleOf(name)]); });
     const turn = (direction) => (story ?? lesson)?.turn(direction);
@@ -64,7 +70,7 @@ class Controls {
     const slowness = film.slownessAt(position);
     const precise = slowness > 2 ? `.${String(Math.floor((time % 1000) * 100)).padStart(5, '0')}` : '';
     setText(byId('clock'), clockTime(time) + precise);
-    setText(byId('pace'), slowness > 2 ? `slowed ${Math.round(slowness).toLocaleString('en')}×` : '');
+    setText(byId('pace'), slowness > 2 ? this.#paceAt(position, slowness) : '');
     byId('play').querySelector('path').setAttribute('d', player.playing ? PAUSE : PLAY);
     byId('play').setAttribute('aria-label', player.playing ? 'Pause' : 'Play');
     byId('live').setAttribute('aria-pressed', player.live);
@@ -72,6 +78,13 @@ class Controls {
     const seek = byId('seek');
     Object.assign(seek, { min: film.knots[0].position, max: film.end, value: position });
     seek.setAttribute('aria-valuetext', clockTime(time));
+  }
+
+  // Beside the button "Live", a factor would read as if the mesh itself were slowed.
+  #paceAt(position, slowness) {
+    if (!this.source.isLive) return `slowed ${Math.round(slowness).toLocaleString('en')}×`;
+    const piece = this.film.stretchedBetween(position, position).at(-1);
+    return piece ? `close-up of ${milliseconds(piece.milliseconds)}` : '';
   }
 
   #showHealth(health, { time, wave }) {

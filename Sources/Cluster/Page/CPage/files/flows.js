@@ -1,18 +1,21 @@
 'use strict';
 
 // Draws the traffic between nodes. If a program encrypts or has no transactions, the page can show only its byte
-// counts. Each direction of a link gets an arrow, which widens with its bytes and fades while none pass.
+// counts. Each direction of a link gets an arrow, which widens with its recent bytes and fades while none pass.
 
 /**
  * @typedef {{x: number, y: number}} FlowPoint
  * @typedef {{from: FlowPoint, via: FlowPoint, to: FlowPoint}} FlowWay
  * @typedef {{size: number, places: Map<string, FlowPoint>, islands: Island[], bands: string[][], detours: Map<string, FlowWay>}} FlowLayout
  * @typedef {{peer: string, bytes_sent: number, bytes_received: number}} PeerBytes
- * @typedef {{from: string, to: string, sent: number, received: number | null, rate: number | null}} Flow
+ * @typedef {{from: string, to: string, sent: number, received: number | null, rate: number | null, recentRate: number | null}} Flow
+ *   `rate` is in bytes a second since the last sample, and `recentRate` is its average over a few seconds.
+ * @typedef {Flow & {amount: number, label: string}} WeighedFlow
  * @typedef {{time: number, flows: Flow[]}} FlowSample The flows with the most bytes come first.
  */
 
 const FLOW_SAMPLE_MS = 1_000;  // events cause further statuses, and rates over shorter times would flicker
+const RECENT_MS = 3_000;  // the time constant of a flow's average rate
 const MOST_ARROWS = 120;  // of more flows, the busiest are drawn
 const MOST_FLOW_LABELS = 12;
 const FLOW_GAP = 2.5;  // between an arrow and its link, which shows the faults and the messages
@@ -46,14 +49,33 @@ const byteRate = (rate) => (rate ? `${byteCount(Math.ceil(rate))}/s` : '');
  */
 function sampleFlows(nodes, time, last) {
   if (last && time - last.time < FLOW_SAMPLE_MS) return null;
-  const before = new Map(last?.flows.map(({ from, to, sent }) => [`${from} ${to}`, sent]));
+  const before = new Map(last?.flows.map((flow) => [`${flow.from} ${flow.to}`, flow]));
   const peersOf = new Map(nodes.map(({ name, traffic }) => [name, traffic && new Map(traffic.map((one) => [one.peer, one]))]));
   const flows = nodes.flatMap(({ name: from, traffic }) => (traffic ?? []).map(({ peer: to, bytes_sent: sent }) => {
-    const theirs = peersOf.get(to), added = sent - (before.get(`${from} ${to}`) ?? 0);
+    const theirs = peersOf.get(to), earlier = before.get(`${from} ${to}`), added = sent - (earlier?.sent ?? 0);
     const received = theirs ? theirs.get(from)?.bytes_received ?? 0 : null;
-    return { from, to, sent, received, rate: last && added >= 0 ? 1000 * added / (time - last.time) : null };
+    if (!last || added < 0) return { from, to, sent, received, rate: null, recentRate: null };
+    const elapsed = time - last.time, rate = 1000 * added / elapsed;
+    const recentRate = rate + ((earlier?.recentRate ?? rate) - rate) * Math.exp(-elapsed / RECENT_MS);
+    return { from, to, sent, received, rate, recentRate };
   }));
   return { time, flows: flows.filter(({ to, sent }) => sent > 0 && peersOf.has(to)).sort((a, b) => b.sent - a.sent) };
+}
+
+/**
+ * Gives each flow the amount that its arrow shows, and a label. Returns the largest first.
+ *
+ * The amount is the recent rate, because totals would leave a former leader with the widest arrows. If nothing flows, or
+ * if a recording has no rates, it is the total.
+ * @param {Flow[]} flows
+ * @returns {WeighedFlow[]}
+ */
+function weighFlows(flows) {
+  const rateOf = (/** @type {Flow} */ { recentRate }) => Math.round(recentRate ?? 0);
+  const weighed = flows.some(rateOf)
+    ? flows.map((flow) => ({ ...flow, amount: rateOf(flow), label: byteRate(rateOf(flow)) }))
+    : flows.map((flow) => ({ ...flow, amount: flow.sent, label: byteCount(flow.sent) }));
+  return weighed.sort((a, b) => b.amount - a.amount);
 }
 
 /** The arrows and their labels, as two groups of SVG elements. */
@@ -64,14 +86,14 @@ class FlowMap {
   }
 
   /**
-   * @param {Flow[]} flows the busiest first
+   * @param {WeighedFlow[]} flows the busiest first
    * @param {FlowLayout} layout
    * @param {number} fontSize
    */
   show(flows, layout, fontSize) {
     const shown = flows.slice(0, MOST_ARROWS);
     // With the square root, a heartbeat stays visible beside a transfer.
-    const weightOf = (/** @type {Flow} */ { sent }) => Math.sqrt(sent / shown[0].sent);
+    const weightOf = (/** @type {WeighedFlow} */ { amount }) => Math.sqrt(amount / shown[0].amount);
     // Many equal arrows get thinner, so that together they leave the picture readable.
     // Between roles, links pass closer to other nodes.
     const share = within(1.8 / shown.reduce((sum, flow) => sum + weightOf(flow), 0), 0.1, layout.bands.length ? 0.22 : 0.36);
@@ -121,23 +143,23 @@ function halfArrow(way, width, margin) {
 
 /**
  * Returns labels that run along the busiest arrows. A label that would cover a node, a label or another link is left out.
- * @param {{flow: Flow, way: FlowWay, width: number}[]} arrows
+ * @param {{flow: WeighedFlow, way: FlowWay, width: number}[]} arrows
  * @param {FlowLayout} layout
  * @param {number} fontSize
  */
 function flowLabels(arrows, { size, places, islands }, fontSize) {
   const taken = [...places.values()].map((centre) => ({ centre, radius: size })), radius = 0.55 * fontSize;
   taken.push(...islands.flatMap(({ letters }) => letters).map((centre) => ({ centre, radius: centre.radius })));
-  return arrows.slice(0, MOST_FLOW_LABELS).flatMap(({ flow, way, width }) => {
+  return arrows.filter(({ flow }) => flow.label).slice(0, MOST_FLOW_LABELS).flatMap(({ flow, way, width }) => {
     const others = arrows.filter((other) => linkKey(other.flow.from, other.flow.to) !== linkKey(flow.from, flow.to));
     const isFree = (/** @type {FlowPoint} */ point) => taken.every((one) => distance(one.centre, point) > one.radius + radius)
       && others.every((other) => distanceToWay(point, other.way, 4) > FLOW_GAP + other.width + radius);
-    const step = 0.7 * fontSize / distance(way.from, way.to), offset = FLOW_GAP + width + 0.85 * fontSize;
+    const step = 0.12 * flow.label.length * fontSize / distance(way.from, way.to), offset = FLOW_GAP + width + 0.85 * fontSize;
     const spots = LABEL_PLACES.map((share) => [-2, -1, 0, 1, 2].map((i) => rightOf(way, share + i * step, offset)));
     const spot = spots.find((points) => points.every(isFree));
     if (!spot) return [];
     taken.push(...spot.map((centre) => ({ centre, radius })));
     const [first, , { x, y }, , last] = spot, degrees = Math.atan((last.y - first.y) / (last.x - first.x)) * 180 / Math.PI;
-    return [shape('text', { class: 'flow-label', dy: '.35em', transform: `translate(${x} ${y}) rotate(${degrees})` }, byteCount(flow.sent))];
+    return [shape('text', { class: 'flow-label', dy: '.35em', transform: `translate(${x} ${y}) rotate(${degrees})` }, flow.label)];
   });
 }

@@ -251,13 +251,15 @@ class Graph {
 
   // Of a selected node only its own flows. Short connections carry bytes although their link is mostly closed.
   #showFlows(flows, layout, { time, node }) {
+    const isDown = (name) => !this.mesh.nodes.has(name) || ['failed', 'backoff', 'stopped'].includes(this.mesh.nodeAt(name, time).state);
     const isDrawn = ({ from, to, rate }) => {
+      if (isDown(from) || isDown(to)) return false;
       const state = this.mesh.linkAt(linkKey(from, to), time)?.state;
       return (!node || node === from || node === to) && (state === 'open' || (state !== 'cut' && rate > 0));
     };
     // Many arrows would hide a map. A large one gets only those that the panel lists.
     const most = node || !layout.islands.length ? Infinity : layout.places.size > FEW_NODES ? SHOWN_FLOWS : MOST_MAP_ARROWS;
-    this.flows.show(flows.filter(isDrawn).slice(0, most), layout, this.fontSize);
+    this.flows.show(weighFlows(flows.filter(isDrawn)).slice(0, most), layout, this.fontSize);
   }
 
   #createNode(name) {

@@ -35,11 +35,13 @@ function legendOf(mesh, { time, chosen }, { names, ready, troubled, groups, cut,
   const waves = isTorn ? [...worn].filter((wave) => newest.includes(wave)) : newest;      // each below its group
   const link = names.length > mesh.maxUnbundled ? 'bundle of links' : 'link';
   const walls = new Set(names.map((name) => mesh.sites.get(name)?.wall));
+  const banded = mesh.hasRoles ? mesh.roles.filter((role) => names.filter((name) => mesh.roleOf(name) === role.name).length > 1) : [];
   return [
     ...labelsOf(waves).map((label, i) => ({ sign: `wave-${waves[i].hue}`, text: `has “${label.slice(0, LEGEND_CHARACTERS)}”` })),
     worn.has(null) && { sign: 'plain', text: waves.length ? `not ${waves[0].lastSeen ? 'seen there' : 'reached'}` : mesh.hasNoPools ? 'a node' : 'a node; a transaction colours it' },
     ...[...states].map((state) => ({ sign: `plain ${state}`, text: STATE_MEANINGS[state] ?? state, mark: MARKS[state] })),
     ...Object.entries(WALLS).map(([wall, { text, path }]) => walls.has(wall) && { sign: 'walled', text, mark: path }),
+    banded.length > 0 && { sign: 'role', text: banded.length > 1 ? 'nodes of one role' : `nodes of the role ${banded[0].name}` },
     mesh.hasNoPools && !waves.length && mesh.trafficAt(time).flows.length > 0 && { sign: 'stroke bytes', text: 'bytes sent' },
     isTorn ? { sign: 'torn', text: 'cut', mark: 'm-3-10 6 5-6 5 6 5-6 5' } : cut > 0 && { sign: 'stroke cut', text: 'cut' },
     impaired > 0 ? { sign: 'stroke impaired', text: mesh.hasDatagrams ? 'link with faults' : 'slow or lossy link' } : { sign: 'stroke', text: link },

@@ -166,6 +166,7 @@ package struct MeshProgress: Equatable, Sendable {
         document["degree"] = mesh.degree.map(JSONValue.integer)
         if mesh.isSparse { document["sparse"] = true }
         if mesh.idle > 0 { document["idle"] = .integer(mesh.idle) }
+        document["lost_links"] = mesh.lostLinksAsJSON
         if mesh.blocked > 0 { document["blocked"] = .integer(mesh.blocked) }
         document["hook"] = mesh.hook.map(JSONValue.string)
         document["crash_loops"] = mesh.crashLoops.json

@@ -220,6 +220,11 @@ package struct MeshStatus: Equatable, Sendable {
         crashLoops = try fields.optional("crash_loops", fields.object).map([String: CrashLoop].init) ?? [:]
     }
 
+    /// Nil if no link is lost.
+    var lostLinksAsJSON: JSONValue? {
+        lostLinks.isEmpty ? nil : .array(lostLinks.map { [.string($0.first), .string($0.second)] })
+    }
+
     package var json: JSONValue {
         var document: JSONObject = [
             "formed": .bool(isFormed), "converged": .optional(isConverged, JSONValue.bool), "links": .integer(links),
@@ -228,9 +233,7 @@ package struct MeshStatus: Equatable, Sendable {
         document["degree"] = degree.map(JSONValue.integer)
         if isSparse { document["sparse"] = true }
         if idle > 0 { document["idle"] = .integer(idle) }
-        if !lostLinks.isEmpty {
-            document["lost_links"] = .array(lostLinks.map { [.string($0.first), .string($0.second)] })
-        }
+        document["lost_links"] = lostLinksAsJSON
         if blocked > 0 { document["blocked"] = .integer(blocked) }
         document["hook"] = hook.map(JSONValue.string)
         document["crash_loops"] = crashLoops.json

@@ -41,6 +41,7 @@ import Testing
         var mesh = MeshStatus(isFormed: true, isConverged: true, links: 1, linksExpected: 1, degree: 3, isSparse: true)
         (mesh.hook, mesh.blocked) = ("ready", 1)
         mesh.idle = 1
+        mesh.lostLinks = [NodePair("node-1", "node-2")]
         mesh.crashLoops = ["node-1": CrashLoop(crashes: 2, uptime: .seconds(1))]
         var node = NodeStatus(name: "node-1", number: 1, state: .ready, port: 4001, isPublic: true, directory: "/x")
         node.isSlowToStart = true

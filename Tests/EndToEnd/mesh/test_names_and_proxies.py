@@ -201,14 +201,17 @@ class TestPeersBehindProxies:
         subprocess.run(certify.split(), cwd=site.folder, check=True, capture_output=True)
         site.name("a.example", 1)
         # Both machines share one loopback here, so node 1 leaves 127.0.0.1 to the proxy of node 2.
-        site.nginx(inbound.replace("127.0.0.1", "127.0.0.9") + outbound)
+        # A proxy that serves several names has to be told in the handshake which one is meant.
+        others = "server { listen 443 ssl default_server; ssl_reject_handshake on; }"
+        site.nginx(others + inbound.replace("127.0.0.1", "127.0.0.9") + outbound)
         site.node(1, REQUIRE_TOKEN="true", BIND="127.0.0.9", ADVERTISE="ws://localhost:4001")
         site.node(2, REQUIRE_TOKEN="true", ADVERTISE="none", KNOWN_PEERS="ws://localhost:4001")
         site.converge(1, 2)
         context = ssl.create_default_context(cafile=site.folder / "a.example.crt")
         context.check_hostname = False
         for fields, status in [({}, 401), (BEARER, 200)]:
-            with closing(http.client.HTTPSConnection("10.77.0.1", context=context, timeout=20)) as client:
+            with closing(http.client.HTTPSConnection("a.example", context=context, timeout=20)) as client:
+                client.sock = context.wrap_socket(socket.create_connection(("10.77.0.1", 443), 20), server_hostname="a.example")
                 client.request("GET", "/transactions", headers=fields)
                 assert client.getresponse().status == status
 

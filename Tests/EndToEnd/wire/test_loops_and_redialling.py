@@ -130,6 +130,19 @@ def test_a_program_that_does_not_dial_again_is_told_what_it_lost(lab: Cluster) -
     assert "supervisor check --only 14" in said
 
 
+def test_a_cluster_with_roles_is_not_sent_to_check(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    require("node")
+    monkeypatch.setenv("NODE_PATH", ENVIRONMENT["NODE_PATH"])
+    (cluster.directory / "index.js").write_text(changed(("links.delete(address);", "")))
+    roles = {"peer": {"nodes": 3, "command": "node ../index.js"}}
+    (cluster.directory / "cluster.yaml").write_text(json.dumps({"base_port": cluster.base_port, "roles": roles}))
+    cluster.do("up")
+    eventually(lambda: cluster.do("logs").count("linked with") == 6, "all have dialled all")
+    cluster.do("partition", "1,2", "3")
+    cluster.do("heal")
+    assert "supervisor check" not in notes_with(cluster, "dial again")
+
+
 def test_the_last_messages_of_a_connection_do_not_hide_its_loss(lab: Cluster) -> None:
     pings = "setInterval(() => openLinks().forEach((link) => send(link, 'PING', {})), 1);"
     up_without_redialling(lab, ("const server =", f"{pings} const server ="))

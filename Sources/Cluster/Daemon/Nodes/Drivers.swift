@@ -41,7 +41,7 @@ final class Drivers {
         maelstrom = parts.plan.maelstrom
         pools = parts.plan.observesLinks && maelstrom == nil ? try ProgramPools(loop: parts.loop) : nil
         socketPath = SocketPlace(parts.layout).pathInNodes
-        transactionLoop = TransactionLoop(parts.layout, parts.events)
+        transactionLoop = TransactionLoop(parts.layout, parts.events, canBeChecked: parts.plan.roles.isEmpty)
     }
 
     func make(for node: Node) -> any NodeDriver {

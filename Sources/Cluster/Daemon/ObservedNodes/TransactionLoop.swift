@@ -10,12 +10,15 @@ final class TransactionLoop {
     private let layout: Layout
     private let events: EventLog
     private let pools: SavedPools
+    private let canBeChecked: Bool
     /// The nodes that take part; empty without a loop.
     private var senders: [String] = []
     /// Whether the copies on disk are from this run of the cluster.
     private var hasSaved = false
 
-    init(_ layout: Layout, _ events: EventLog) {
+    /// - Parameter canBeChecked: false for a cluster with roles, which `check` refuses.
+    init(_ layout: Layout, _ events: EventLog, canBeChecked: Bool) {
+        self.canBeChecked = canBeChecked
         self.layout = layout
         self.events = events
         pools = SavedPools(layout)
@@ -40,7 +43,8 @@ final class TransactionLoop {
         }
         let finding = [
             "endless loop: \(ReadableText.few(senders)) keep sending each other the same TRANSACTION; it is slowed down",
-            "a node must not pass on a TRANSACTION that it has (rule 20); test that with: supervisor check --only 20",
+            "a node must not pass on a TRANSACTION that it has (rule 20)"
+                + (canBeChecked ? "; test that with: supervisor check --only 20" : ""),
         ]
         return finding + (savedNodes.isEmpty ? [] : ["fix the program, then \(Self.advice)"])
     }

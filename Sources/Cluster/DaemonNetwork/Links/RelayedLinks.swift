@@ -246,9 +246,11 @@ final class RelayedLinks {
         }
         if findings.isEmpty { return [] }
         let rest = findings.count - Self.maxFindings
-        return findings.sorted().prefix(Self.maxFindings) + (rest > 0 ? ["and \(rest) more"] : []) + [
-            "a node has to forget a closed connection and dial again; see also: supervisor check --only 14"
-        ]
+        // `check` refuses a cluster with roles.
+        let hasRoles = endpoints.all.contains { $0.settings.role != nil }
+        let test = hasRoles ? "" : "; see also: supervisor check --only 14"
+        return findings.sorted().prefix(Self.maxFindings) + (rest > 0 ? ["and \(rest) more"] : [])
+            + ["a node has to forget a closed connection and dial again\(test)"]
     }
 
     /// Returns what two nodes speak with each other; if several protocols, one whose messages can be dropped by type.

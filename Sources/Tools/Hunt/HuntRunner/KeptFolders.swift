@@ -88,7 +88,7 @@ struct KeptFolders {
         ]
         if written.contains(where: { $0.name.hasPrefix(Self.besideNodes) }) {
             legend.append(
-                "\(Self.besideNodes) holds files that the nodes wrote outside their folders, such as in ../data."
+                "\(Self.besideNodes) holds files that the nodes wrote outside their folders."
             )
         }
         if written.contains(where: { !$0.name.hasPrefix(Self.besideNodes) }) {

@@ -89,8 +89,9 @@ package struct FirstWrite: Sendable {
         for read in reads {
             guard let old = read.answer.values.first(where: isOld) else { continue }
             var advice = """
-                Store all data in the node's folder or in ../data. Delete old data from ../data and from the template
-                If the program writes elsewhere, the hunt has added values such as v0 and v1 there
+                A hunt's nodes get new folders, but they see a copy of your other files, including any data in them
+                Let the program store its data in the node's own folder, or move the old data out of your project
+                If the program writes outside your project, the hunt has added values such as v0 and v1 there
                 """
             if traits.isAdjustable {
                 advice +=

@@ -25,6 +25,8 @@ final class GossipDialect: Dialect {
     private var answering: Set<[String]> = [[NodeProgram.builtInName]]
     /// The programs that have stored a transaction without answering.
     private var silent: Set<[String]> = []
+    /// False once a node has turned out to have a role, because `check` refuses a cluster with roles.
+    private var canBeChecked = true
 
     var valueTraits: ValueTraits { ValueTraits(envelopeBytes: transaction("").utf8.count) }
 
@@ -42,11 +44,13 @@ final class GossipDialect: Dialect {
     }
 
     func advice(on call: Call, afterWaiting wait: Duration?) -> String {
-        "If the program speaks HANDSHAKE and TRANSACTION, begin with: supervisor check\n"
+        guard canBeChecked else { return "Say in hunt.yaml how to write and read; see: supervisor hunt --help" }
+        return "If the program speaks HANDSHAKE and TRANSACTION, begin with: supervisor check\n"
             + "Otherwise say in hunt.yaml how to write and read; see: supervisor hunt --help"
     }
 
     private func write(_ value: String, at node: NodeSettings, from client: WorkloadClient, for exchange: Exchange) {
+        if node.role != nil { canBeChecked = false }
         guard node.listeningPorts.contains(node.port) else {
             return exchange.fail("\(node.name) is private and takes no connections")
         }

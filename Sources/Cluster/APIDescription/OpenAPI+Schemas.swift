@@ -251,9 +251,9 @@ extension OpenAPI {
                 "template": text, "build": ["type": ["array", "null"], "items": text], "build_seconds": seconds,
                 "nodes": list(node), "paths": list(text), "written": list(text), "guesses_sources": flag,
                 "sources": list(object(["patterns": list(text)])), "outputs": list(text), "unresolved": list(text),
-                "roles": list(object(["name": text, "nodes": count, "template": text])),
+                "roles": list(object(["name": text, "nodes": count, "template": text])), "linked": list(text),
             ],
-            optional: ["roles", "outputs", "unresolved"]
+            optional: ["roles", "outputs", "unresolved", "linked"]
         )
     }
 

@@ -4,8 +4,8 @@ import Posix
 
 /// Looks for data that a node may find although its own folder is new.
 ///
-/// A new folder does not prove that a store is empty. The store may work in a `directory`, or it may be told to use
-/// another path, as with `--dir ../data`. `down` deletes neither. We cannot know which files a program reads in those
+/// A new folder does not prove that a store is empty. The store may work in a `directory`, its template may link a
+/// folder, or it may be told to use another path, as with `--dir ../data`. `down` deletes none of these. We cannot know which files a program reads in those
 /// places, so the search treats every file as possible data. The exceptions are programs, files whose names show another
 /// purpose, and files that git could restore.
 ///
@@ -44,7 +44,7 @@ package final class DataSearch {
         return first(.anyData, in: directory(of: node) + places(named) + mentioned, of: node)
     }
 
-    /// Returns a file in the node's `directory` that may hold its data; nil if there is none.
+    /// Returns a file in the node's `directory` or in a linked folder that may hold its data; nil if there is none.
     package func firstFile(inDirectoryOf node: NodeSettings) -> String? {
         first(.anyData, in: directory(of: node), of: node)
     }
@@ -57,7 +57,8 @@ package final class DataSearch {
     }
 
     private func directory(of node: NodeSettings) -> [String] {
-        node.worksOutsideItsFolder(in: layout) ? [Directory.resolved(node.workingPath(in: layout))] : []
+        let directory = node.worksOutsideItsFolder(in: layout) ? [node.workingPath(in: layout)] : []
+        return (directory + node.linkedFolders(in: layout)).map(Directory.resolved)
     }
 
     private func places(_ named: NamedPaths) -> [String] {
@@ -78,7 +79,9 @@ package final class DataSearch {
 
     private func search(_ place: String, for wanted: Wanted, of node: NodeSettings) -> String? {
         // These files and folders of the project are meant for the supervisor.
-        let ignored = [layout.configFile, layout.path(of: "hunt"), layout.path(of: node.template)].map(File.normalised)
+        let ignored = [layout.configFile, "hunt", node.template.folder].compactMap(\.self).map(layout.path).map(
+            File.normalised
+        )
         var pending = [place]
         var entryCount = 0
         while let path = pending.popLast() {

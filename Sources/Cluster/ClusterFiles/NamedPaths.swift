@@ -18,7 +18,7 @@ package struct NamedPaths: Sendable {
     package init(of plan: ClusterPlan, in layout: Layout) {
         let nodes = (1...max(plan.nodes, plan.overrides.keys.max() ?? 1)).map(plan.node) + plan.roles.map(plan.sample)
         let texts = nodes.flatMap { $0.program.command + $0.environment.values } + plan.commands.flatMap(\.command)
-        let settings = plan.templates.flatMap { Self.settingsFiles(inTemplate: layout.path(of: $0)) }
+        let settings = plan.templates.flatMap { Self.settingsFiles(of: $0, in: layout) }
         // Resolve paths from node-0, which never exists, so that `..` cannot lead through a symbolic link of the
         // user's.
         let nodeFolder = layout.nodePath("node-0")
@@ -29,6 +29,7 @@ package struct NamedPaths: Sendable {
             let ofFiles = (try? node.variablesOfFiles(in: layout, inheriting: CurrentProcess.environment())) ?? [:]
             for text in node.program.command + node.environment.values + ofFiles.values { add(text, from: path) }
         }
+        for link in nodes.flatMap(\.templateLinks) { add(link.source, from: layout.directory) }
         for word in plan.hooks.commands[.setup] ?? [] { add(word, from: layout.directory) }
         for path in settings {
             for line in Self.lines(of: path) where line.contains("../") { add(line, from: nodeFolder) }
@@ -48,7 +49,7 @@ package struct NamedPaths: Sendable {
     /// Looks into the scripts and configuration files that a node's command names, and into those of its template.
     init(inFilesOf node: NodeSettings, named: NamedPaths, in layout: Layout) {
         let folder = node.workingPath(in: layout)
-        let files = named.existing + Self.settingsFiles(inTemplate: layout.path(of: node.template))
+        let files = named.existing + Self.settingsFiles(of: node.template, in: layout)
         for path in files where NameHint(path).isHandWritten {
             // Source code has many words that look like paths, so we read only its lines that contain `../`.
             for line in Self.lines(of: path) where NameHint(path) != .code || line.contains("../") {
@@ -81,9 +82,10 @@ package struct NamedPaths: Sendable {
         }
     }
 
-    private static func settingsFiles(inTemplate template: String) -> [String] {
-        ((try? Directory.list(template)) ?? []).filter { !NameHint($0).isProgram && !NodeTemplate.isLog($0) }
-            .map { "\(template)/\($0)" }
+    private static func settingsFiles(of template: TemplatePlan, in layout: Layout) -> [String] {
+        guard let folder = template.folder.map(layout.path) else { return [] }
+        return ((try? Directory.list(folder)) ?? []).filter { !NameHint($0).isProgram && !NodeTemplate.isLog($0) }
+            .map { "\(folder)/\($0)" }
     }
 
     /// Returns the lines of a configuration file without their comments; none if it cannot be read.

@@ -67,7 +67,11 @@ struct OtherSources {
         // A copy of the template is compared whole, but the user's node-1 is not.
         let compared = ([comparison.file, "hunt.yaml"] + comparison.templates.filter { !ClusterPlan.isOriginal($0) })
             .map { File.normalised(layout.path(of: $0)) }
-        let others = changes.filter { $1 > start && !known.contains($0) && !compared.contains(where: $0.isWithin) }
+        let others = changes.filter { path, time in
+            let isExplained =
+                known.contains(path) || compared.contains(where: path.isWithin) || comparison.isLinkedData(path)
+            return time > start && !isExplained
+        }
         guard let latest = others.values.max() else { return [] }
         let nodes = guessedNodes.filter { $0.guessedSince ?? .max < latest }
         // Suggest a separate `restart` for each job. Running a job again may overwrite data, so the user has to be able

@@ -118,7 +118,13 @@ final class Watch {
     /// Returns the nodes that are being started; nil if the daemon has refused.
     private func update(_ client: ControlClient, before: Comparison, hasBuilt: Bool) throws(Failure) -> [String]? {
         let start = Timestamp.now().milliseconds
-        for path in state.pending { PythonCache.removeStaleCode(of: path, console) }
+        for path in state.pending {
+            do {
+                try PythonCache.removeStaleCode(of: path)
+            } catch {
+                console.note("Python may still use the earlier version of \(File.split(path).name): \(error)")
+            }
+        }
         let added: NodeNames
         do {
             let shell = usesOwnShell ? CurrentProcess.environment() : nil

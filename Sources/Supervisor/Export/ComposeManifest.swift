@@ -96,13 +96,14 @@ struct ComposeManifest {
         let (worker, stop) = (node.settings.worker, node.lifecycle.stop)
         var variables = node.sortedVariables
         var lines = ["image: \(text(images.image(of: node)))"]
-        lines +=
-            node.isBuiltIn
-            ? ["<<: *built-in"]
-            : [
-                "entrypoint: \(texts(entrypoint(of: node)))",
-                "working_dir: \(node.directory.map { text($0) } ?? "/data")",
-            ]
+        if node.isBuiltIn {
+            lines.append("<<: *built-in")
+        } else {
+            lines.append("entrypoint: \(texts(entrypoint(of: node)))")
+            if let path = node.containerDirectory {
+                lines.append("working_dir: \(path == "/data" ? path : text(path))")
+            }
+        }
         if !node.isBuiltIn, !node.hasShell {
             // These two settings make Docker send the stop signal to the program and its children, as `up` does.
             lines.append("init: true")

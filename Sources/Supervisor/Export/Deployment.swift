@@ -1,5 +1,6 @@
 import Basics
 import ClusterConfig
+import ClusterFiles
 import CommandKit
 import Supervision
 
@@ -15,12 +16,32 @@ struct Deployment: Sendable {
         var nodes: [ExportedNode] = []
         do throws(TemplateError) {
             for number in 1...plan.nodes { nodes.append(try exporter.node(number)) }
+            nodes = Self.addingDialledNames(to: nodes, in: plan)
             notes = try exporter.notes.distinct + exporter.omissions(of: nodes)
         } catch {
-            throw Failure(.configuration, "\(plan.node(min(nodes.count + 1, plan.nodes)).template)/\(error)")
+            throw Failure(.configuration, plan.node(min(nodes.count + 1, plan.nodes)).template.describe(error))
         }
         self.plan = plan
         self.nodes = nodes
+    }
+
+    /// Finds the names by which commands and variables mention a node, such as `peer2` for the second node of `peer`.
+    private static func addingDialledNames(to nodes: [ExportedNode], in plan: ClusterPlan) -> [ExportedNode] {
+        guard plan.hosts == .separate, nodes.contains(where: { $0.hostName != nil }) else { return nodes }
+        let aliases = Dictionary(
+            uniqueKeysWithValues: nodes.map { ($0.number, NodeAliases(role: $0.role, hostName: $0.hostName)) }
+        )
+        let texts = Set(nodes.flatMap { $0.texts + $0.variableFiles.flatMap(\.values.values) })
+        let words = texts.flatMap { $0.lowercased().split { !$0.isLetter && !$0.isNumber && !"-_".contains($0) } }
+        var result = nodes
+        for name in Set(words.filter { $0.last?.isNumber == true && $0.first?.isLetter == true }).sorted().map(
+            String.init
+        ) {
+            let numbers = aliases.nodes(named: name)
+            guard NodeName.number(ofName: name) == nil, numbers.count == 1 else { continue }
+            result[numbers[0] - 1].dialledNames.append(name)
+        }
+        return result
     }
 
     var runsOwnPrograms: Bool { nodes.contains { !$0.isBuiltIn } }
@@ -40,8 +61,10 @@ struct ProgramFiles {
     let directory: String
     /// The variables of the user's shell.
     let shell: [String: String]
-    /// The templates, by their names in cluster.yaml. Only the variables in `.env` are exported.
-    var templates: [String: NodeTemplate] = [:]
+    /// The templates that are folders. Only the variables in `.env` are exported.
+    var templates: [TemplatePlan: NodeTemplate] = [:]
+    /// The files of the templates that are lists.
+    var listings: [TemplatePlan: TemplateListing] = [:]
     /// The files of `env_file`, by their paths in cluster.yaml.
     var variableFiles: [String: VariableFile] = [:]
     /// The variables that cluster.yaml mentions, as in `${NAME}`.
@@ -67,6 +90,10 @@ struct ExportedNode: Equatable, Sendable {
     /// The absolute working directory; nil for the node's own folder.
     let directory: String?
     let variableFiles: [VariableFile]
+    /// Nil unless the node's template is a list.
+    var folderScript: FolderScript?
+    /// The names in the texts of any node that resolve to this one under `up`.
+    var dialledNames: [String] = []
 
     var number: Int { settings.number }
     var role: NodeRole? { settings.role }
@@ -95,7 +122,7 @@ struct ExportedNode: Equatable, Sendable {
     /// The other names that resolve to the node under `up` with separate hosts, except for `node-N`.
     var aliases: [String] {
         let ofRole: [String] = role.map { [$0.name, "\($0.name)-\($0.index)"] } ?? []
-        return (ofRole + [hostName ?? name]).distinct.filter { $0 != name }
+        return (ofRole + [hostName ?? name] + dialledNames).distinct.filter { $0 != name }
     }
 
     /// The words of its commands, and the values of its variables.
@@ -118,12 +145,20 @@ struct ExportedNode: Equatable, Sendable {
     /// The file in its own folder by which a job with `job: once` knows that it has succeeded.
     static let doneFile = ".supervisor-done"
 
+    /// The working directory of the node's container; nil for that of the image, from which a script copies files.
+    var containerDirectory: String? {
+        guard let folderScript else { return directory ?? "/data" }
+        return folderScript.copiesFiles ? nil : "/data"
+    }
+
     /// The command of the node's container.
     var containerCommand: [String] { containerCommand(running: command) }
 
     /// Returns the command of a container that runs the node's program through another command.
     func containerCommand(running command: [String]) -> [String] {
-        hasShell ? FirstProcess.command(running: command, stoppedBy: lifecycle.stop.signal, isJob: isJob) : command
+        let first =
+            hasShell ? FirstProcess.command(running: command, stoppedBy: lifecycle.stop.signal, isJob: isJob) : command
+        return folderScript?.command(running: first) ?? first
     }
 
     /// The command that succeeds in the container once the node is ready; nil if the image may have none.

@@ -10,6 +10,7 @@ import YAML
 //
 //     NodeExporter                    fills in each node's command and variables with the hosts and ports of a Place
 //     Deployment                      the resulting nodes, with notes on what the export leaves to the user (Omissions)
+//     FolderScript                    gives a node the files of a template that is a list
 //     NodeSetting                     says for each setting and Engine whether it is exported, noted or refused
 //     KubernetesManifest              writes a StatefulSet or Jobs for each NodeSet; PodNames keeps their names stable
 //     ComposeManifest, SystemdUnits   write a service for each node
@@ -123,7 +124,13 @@ enum Export {
     private static func readFiles(of plan: ClusterPlan, _ layout: Layout) throws(Failure) -> ProgramFiles {
         var files = ProgramFiles(directory: layout.directory, shell: CurrentProcess.environment())
         do {
-            for name in plan.templates { files.templates[name] = try TemplateFolder.load(name, layout).template }
+            for template in plan.templates {
+                if template.folder == nil {
+                    files.listings[template] = try TemplateListing(template.entries, in: layout)
+                } else {
+                    files.templates[template] = try TemplateFolder.load(template, layout).template
+                }
+            }
         } catch {
             throw Failure(error)
         }

@@ -55,6 +55,7 @@ struct KubernetesManifest {
 
     var notes: [String] {
         deployment.notes + images.notes(on: deployment.nodes) + notesOnVariables + notesOnPorts + notesOnRoles
+            + notesOnHostNames
             + notesOnNames
             + (setsRenewedByHand.isEmpty
                 ? [] : ["Kubernetes does not restart these pods after a change; see the comment at the top"])
@@ -129,6 +130,35 @@ struct KubernetesManifest {
         ] + unknown.map { "\($0): this name does not resolve on Kubernetes; dial \($0.asHostName)-1 instead" }
     }
 
+    /// The further names that lead to single nodes under `up`, apart from those that already have a Service.
+    private var hostNames: [(name: String, node: ExportedNode)] {
+        guard deployment.plan.hosts == .separate else { return [] }
+        let taken = Set(deployment.nodes.map(\.name) + Self.clientServices(of: deployment.plan) + [name])
+        return deployment.nodes.flatMap { node in
+            let names = ([node.hostName?.lowercased()].compactMap(\.self) + node.dialledNames).distinct
+            return names.filter { !taken.contains($0) }.map { ($0, node) }
+        }
+    }
+
+    /// The host names that get a Service. Its name has to be a single label of the DNS (RFC 1035), and it leads to one node.
+    private var hostNamesWithService: [(name: String, node: ExportedNode)] {
+        let counts = Dictionary(hostNames.map { ($0.name, 1) }, uniquingKeysWith: +)
+        return hostNames.filter { name, _ in
+            let isLabel = name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "-") }
+            return isLabel && name.first?.isLetter == true && name.last != "-" && counts[name] == 1
+        }
+    }
+
+    private var notesOnHostNames: [String] {
+        let served = Set(hostNamesWithService.map(\.name))
+        let others = hostNames.filter { !served.contains($0.name) }
+        guard let first = others.first else { return [] }
+        return [
+            "\(ReadableText.few(others.map(\.name).distinct)): no Service can have such a name, so it does not resolve on "
+                + "Kubernetes; make the programs dial names such as \(first.node.name)"
+        ]
+    }
+
     /// The user restarts the pods of these sets by hand. Kubernetes would restart one pod of each set at the same time,
     /// and so take down at least half of a role.
     private var setsRenewedByHand: [NodeSet] {
@@ -143,7 +173,8 @@ struct KubernetesManifest {
     private var name: String { deployment.plan.name }
 
     var text: String {
-        let names = deployment.plan.hosts == .separate ? deployment.nodes.map(service) : []
+        let ownNames = deployment.plan.hosts == .separate ? deployment.nodes.map { (name: $0.name, node: $0) } : []
+        let names = (ownNames + hostNamesWithService).map { service(named: $0.name, for: $0.node) }
         let objects = [settings, nameService] + clientServices + names + [budget, network] + workloads
         return objects.joined(separator: "---\n").withoutBlankLines
     }
@@ -293,12 +324,12 @@ struct KubernetesManifest {
         }
     }
 
-    private func service(of node: ExportedNode) -> String {
+    private func service(named hostName: String, for node: ExportedNode) -> String {
         """
-        # Resolves the name \(node.name) to the address of its pod, for all ports and for UDP too.
+        # Resolves the name \(hostName) to the address of its pod, for all ports and for UDP too.
         apiVersion: v1
         kind: Service
-        \(metadata(node.name))
+        \(metadata(hostName))
         spec:
           clusterIP: None
           publishNotReadyAddresses: true

@@ -20,6 +20,8 @@ struct NodeExporter {
     private let nodes: [NodeSettings]
     /// The ports of the loopback that `publish` takes.
     private let publishedPorts: Set<Int>
+    /// The values of `hostname`. Such a name still resolves in the export, even if it looks like node-1.
+    private let namesOfHosts: Set<String>
     private(set) var notes: [String] = []
     /// Whether a template gives any node a pool that is not empty.
     private(set) var hasFirstTransactions = false
@@ -31,6 +33,7 @@ struct NodeExporter {
         self.files = files
         self.place = place
         nodes = (1...plan.nodes).map { plan.marked($0, isOwn: false) }
+        namesOfHosts = Set((1...plan.nodes).compactMap { plan.node($0).configuredHostName })
         publishedPorts = Set(nodes.flatMap { $0.published.keys })
     }
 
@@ -64,6 +67,18 @@ struct NodeExporter {
         variables.merge(clientVariables(of: settings, command, withFiles)) { own, _ in own }
         var readiness = settings.program.isBuiltIn ? nil : settings.readiness
         if let command = readiness { readiness = try self.command(command, of: number, isInside: true) }
+        let folder = place.folder(plan.exportedName(of: number))
+        let script =
+            settings.program.isBuiltIn
+            ? nil
+            : FolderScript(
+                for: settings,
+                files,
+                at: place,
+                folder: folder,
+                directory: directory(of: settings) ?? folder
+            )
+        if let script { readiness = readiness.map(script.command(checking:)) }
         let defaults = addresses(settings).filter { !variableFiles.sets($0.key) }
         return ExportedNode(
             settings: settings,
@@ -78,7 +93,8 @@ struct NodeExporter {
             ports: settings.isJob ? [] : ports(of: settings),
             published: published(by: settings),
             directory: directory(of: settings),
-            variableFiles: variableFiles
+            variableFiles: variableFiles,
+            folderScript: script
         )
     }
 
@@ -133,12 +149,38 @@ struct NodeExporter {
 
     private func ownSettings(_ number: Int) -> NodeSettings {
         var own = plan.marked(number, isOwn: true)
+        let node = plan.node(number)
+        own.worker.command = own.worker.command.map { withExportedFolder(in: $0, of: node) }
+        own.worker.environment = own.environment.mapValues { withExportedFolder(in: $0, of: node) }
         guard let shared = place.shared else { return own }
         own.name = shared.name
         guard own.role != nil else { return own }
         own.worker.command = own.worker.command.map { $0.replacing("{{index}}", with: shared.index) }
         own.worker.environment = own.environment.mapValues { $0.replacing("{{index}}", with: shared.index) }
         return own
+    }
+
+    /// Replaces the paths that lead to a node's own folder by way of the cluster's directory, such as `./{{name}}/data`
+    /// with `directory: .`. In an export, that folder is a volume, which lies elsewhere.
+    private func withExportedFolder(in text: String, of node: NodeSettings) -> String {
+        guard text.contains("{{name}}") else { return text }
+        let start = DraftSource.path(of: node.workingDirectory, in: files.directory)
+        let way = DraftSource.relativePath(to: "\(files.directory)/{{name}}", from: start)
+        let paths = node.runsInOwnFolder ? ["../{{name}}", "../../{{name}}", way] : ["./\(way)", way]
+        let isBoundary = { (character: Character) in character.isWhitespace || "=,;:'\"".contains(character) }
+        var result = ""
+        var rest = text[...]
+        while !rest.isEmpty {
+            var word = String(rest.prefix { !isBoundary($0) })
+            let separators = rest.dropFirst(word.count).prefix(while: isBoundary)
+            rest = rest[separators.endIndex...]
+            // A bare `{{name}}` is the node's name, and not a path.
+            if word != "{{name}}", let path = paths.first(where: word.isWithin) {
+                word = place.folder(plan.exportedName(of: node.number)) + word.dropFirst(path.count)
+            }
+            result += word + separators
+        }
+        return result
     }
 
     /// Returns the variables in the `.env` of the template.
@@ -235,7 +277,8 @@ struct NodeExporter {
     ///   - use: the use of the text's addresses, unless an option in the text tells another.
     private mutating func placed(_ text: String, label: String, use: AddressUse, of node: NodeSettings) -> String {
         if !plan.roles.isEmpty, text.contains("node-"),
-            let named = (1...plan.nodes).last(where: { text.contains(NodeName.name(of: $0)) })
+            let named = (1...plan.nodes).last(where: { text.contains(NodeName.name(of: $0)) }),
+            !namesOfHosts.contains(NodeName.name(of: named))
         {
             let names = "\(NodeName.name(of: named)), which is now called \(plan.exportedName(of: named))"
             note("\(label) contains \(names); write a list of its role instead")

@@ -72,6 +72,6 @@ extension ExportedNode {
     fileprivate func hasSameSettings(as other: ExportedNode) -> Bool {
         (role?.name, isBuiltIn, isPublic, command, readiness, variables)
             == (other.role?.name, other.isBuiltIn, other.isPublic, other.command, other.readiness, other.variables)
-            && directory == other.directory
+            && directory == other.directory && folderScript == other.folderScript
     }
 }

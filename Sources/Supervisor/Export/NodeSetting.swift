@@ -60,8 +60,8 @@ enum NodeSetting: String, CaseIterable {
         case (.reports, _): fate(lacking, if: node.worker.reports)
 
         case (.job, _): node.job.map { Self.fate(ofJob: $0, on: engine) } ?? .exported
-        // Every engine keeps a server's data until the user deletes it. The note on jobs says what becomes of theirs.
-        case (.keptData, _): .exported
+        // Every engine keeps a server's folder until the user deletes it. The note on jobs says what becomes of theirs.
+        case (.keptData, _): .notedElsewhere
         case (.directory, _), (.publish, .systemd): .notedElsewhere
         case (.publish, .compose), (.hostName, .compose): .exported
         case (.publish, .kubernetes): fate(Self.portForwarding, if: !node.worker.publish.isEmpty)
@@ -191,8 +191,8 @@ enum NodeSetting: String, CaseIterable {
     private static let portForwarding = Fate.noted(
         "a manifest cannot open a port of your machine; run `kubectl port-forward` as the comment at its top shows"
     )
-    private static let nameOfPod = Fate.omitted(
-        because: "a pod has its own name as its host name; dial the node's name in the export instead"
+    private static let nameOfPod = Fate.noted(
+        "other nodes can dial this name, but inside a pod, `gethostname` and HOSTNAME give the pod's name"
     )
     private static let constantDelay = Fate.noted("only `initial` is exported, so the delay of a restart never grows")
     private static let startPeriod = Fate.noted("Compose marks a slower node as unhealthy, but does not kill it")
@@ -208,7 +208,8 @@ enum NodeSetting: String, CaseIterable {
     )
     private static let refusalOfIDs = Fate.refused(
         "hooks.init cannot be exported: without the supervisor, nothing would tell a node the ids of the others",
-        advice: "Make the keys beforehand, and write the ids into a cluster.yaml without that hook"
+        advice: "Do the hook's work beforehand or in the node's command, and export a cluster.yaml without that hook. "
+            + "If the nodes need ids, write them into that file"
     )
 }
 

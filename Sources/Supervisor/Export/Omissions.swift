@@ -1,18 +1,23 @@
 import Basics
 import ClusterConfig
+import Posix
 
 extension NodeExporter {
     /// Returns a sentence for everything in cluster.yaml and the template that the export leaves to the user.
     func omissions(of nodes: [ExportedNode]) throws(TemplateError) -> [String] {
         let groups = [
-            names(), programs(of: nodes), directories(of: nodes), privilegedPorts(), templateFiles(), try hooks(),
+            names(), clashingHostNames(of: nodes), programs(of: nodes), directories(of: nodes), keptData(of: nodes),
+            privilegedPorts(), templateFiles(), listedFiles(of: nodes), try hooks(),
             settings(of: nodes), variableFiles(of: nodes), unsetVariables(of: nodes),
         ]
         return Array(groups.joined())
     }
 
     private func directories(of nodes: [ExportedNode]) -> [String] {
-        let copies = nodes.compactMap { node in node.directory.map { "`\(node.settings.workingDirectory)` to \($0)" } }
+        let needingCopies = nodes.filter { $0.folderScript == nil || !$0.settings.runsInOwnFolder }
+        let copies = needingCopies.compactMap { node in
+            node.directory.map { "`\(node.settings.workingDirectory)` to \($0)" }
+        }
         if copies.isEmpty { return [] }
         let isSystemd = place.engine == .systemd
         let notes = [
@@ -27,6 +32,56 @@ extension NodeExporter {
         return notes + [
             "directory: the working directory of \(ReadableText.few(outside)) \(limit); "
                 + "give a role that stores data directory: \"{{name}}\""
+        ]
+    }
+
+    /// Names the nodes with `keep_data` that may store their data outside their own folders.
+    private func keptData(of nodes: [ExportedNode]) -> [String] {
+        let doubtful = nodes.filter { node in
+            let folder = place.folder(node.name)
+            let values = node.command.dropFirst().flatMap { $0.split(separator: "=") }.map(String.init)
+            let hasOtherPath = values.contains { $0.hasPrefix("/") && !$0.isWithin(folder) && !$0.isWithin("/dev") }
+            return node.settings.keepsData == true && !node.isJob
+                && (!node.settings.runsInOwnFolder || node.usesClusterFiles || hasOtherPath)
+        }
+        guard let first = doubtful.first else { return [] }
+        return [
+            "keep_data: the export keeps only a node's own folder, such as \(place.folder(first.name)). "
+                + "Check where \(ReadableText.few(doubtful.map(\.name))) \(doubtful.count == 1 ? "stores its" : "store their") data, "
+                + "because files anywhere else are not kept"
+        ]
+    }
+
+    private func listedFiles(of nodes: [ExportedNode]) -> [String] {
+        let scripts = nodes.compactMap(\.folderScript)
+        var notes: [String] = []
+        if scripts.contains(where: \.copiesFiles) {
+            notes.append(
+                place.engine == .systemd
+                    ? "template: each node copies its files from \(place.root) when it starts; copy your project there, readable for all"
+                    : "template: each node copies its files from the image's working directory into /data, the volume that "
+                        + "also serves `keep_data`. The image needs sh, find and cmp, and a working directory other than /data"
+            )
+        } else if !scripts.isEmpty, place.engine != .systemd {
+            notes.append("template: each node creates its folders in /data when it starts, so the image needs sh")
+        }
+        let links = nodes.flatMap(\.settings.templateLinks).map(\.source).distinct
+        if links.isEmpty { return notes }
+        return notes + [
+            "template: the links to \(ReadableText.few(links)) are not exported. Each node gets a folder of its own in "
+                + "their place, which it shares with no other node; copy any data or settings that it needs there"
+        ]
+    }
+
+    /// Names a host name that is the name of another node in the export, as happens if the numbers begin at 0.
+    private func clashingHostNames(of nodes: [ExportedNode]) -> [String] {
+        let names = Set(nodes.map(\.name))
+        guard let node = nodes.first(where: { $0.hostName != $0.name && names.contains($0.hostName ?? "") }),
+            let hostName = node.hostName
+        else { return [] }
+        return [
+            "hostname: \(hostName) is the host name of \(node.name), but in the export it is the name of another node. "
+                + "A program that dials it would reach the wrong node, so rename the role, and keep its `hostname`"
         ]
     }
 
@@ -55,7 +110,10 @@ extension NodeExporter {
         let shift =
             "roles: when a role grows, the later ones get other numbers. That changes their {{number}}, their ports "
             + "and their `overrides`, so list the growing role last"
-        return ["the nodes are named after their roles, so that each keeps its data when another role grows: \(last)"]
+        let keepsNames = (1...plan.nodes).allSatisfy { plan.exportedName(of: $0) == NodeName.name(of: $0) }
+        let renaming =
+            "the nodes are named after their roles, so that each keeps its data when another role grows: \(last)"
+        return (keepsNames ? [] : [renaming])
             + (plan.roles.count > 1 ? [shift] : [])
             + plan.roles.filter { $0.nodes == 0 }.map {
                 "roles.\($0.name ?? ""): not exported, because it has no nodes"
@@ -70,7 +128,8 @@ extension NodeExporter {
         let keys = inOwnFolder.map(\.settings.program.key).distinct
         var notes = keys.isEmpty ? [] : ["\(ReadableText.few(keys)): the program runs in \(place.noteOnFolder)"]
         if own.contains(where: \.usesClusterFiles) { notes.append("../ leads to \(place.noteOnParent)") }
-        for program in inOwnFolder.map(\.command[0]).distinct where program.hasPrefix("./") {
+        for program in inOwnFolder.filter({ $0.folderScript == nil }).map(\.command[0]).distinct
+        where program.hasPrefix("./") {
             notes.append(
                 "\(program): the node's folder starts empty, so move this file next to cluster.yaml and call it as .\(program)"
             )

@@ -96,10 +96,11 @@ struct PodTemplate {
     }
 
     private var containerOfProgram: [String] {
-        [
-            "command: \(texts(node.containerCommand))", "workingDir: \(node.directory?.yamlQuoted ?? "/data")",
-            "volumeMounts: [{name: data, mountPath: /data}]",
+        let directory = node.containerDirectory.map { "workingDir: \($0 == "/data" ? $0 : $0.yamlQuoted)" }
+        return [
+            "command: \(texts(node.containerCommand))", directory, "volumeMounts: [{name: data, mountPath: /data}]",
         ]
+        .compactMap(\.self)
     }
 
     private var environment: [String] {

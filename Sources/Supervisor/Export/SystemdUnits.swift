@@ -189,7 +189,7 @@ struct SystemdUnits {
         let service = """
             [Service]
             \(node.isJob ? "Type=oneshot\nRemainAfterExit=yes" : "")
-            ExecStart=\(words(node.isBuiltIn ? ["node-worker", folder(of: node)] : absolute(node.command, of: node)))
+            ExecStart=\(words(command(of: node)))
             \(waiting(for: node).map { "ExecStartPost=\(words($0))" } ?? "")
             \(doneFile(of: node).map { "ExecStartPost=\(words(["touch", $0]))" } ?? "")
             TimeoutStartSec=\(node.settings.startupLimit.map(span) ?? "infinity")
@@ -199,7 +199,7 @@ struct SystemdUnits {
             \(input.isEmpty ? "" : "StandardInput=socket\nStandardOutput=journal")
             DynamicUser=yes
             StateDirectory=\(name)/\(node.name)
-            WorkingDirectory=\((node.directory ?? folder(of: node)).replacing("%", with: "%%"))
+            WorkingDirectory=\(workingDirectory(of: node).replacing("%", with: "%%"))
             Restart=\(restart(lifecycle))
             RestartSec=\(span(lifecycle.backoff.initial))
             KillSignal=\(lifecycle.stop.signal)
@@ -207,6 +207,16 @@ struct SystemdUnits {
             \(node.isBuiltIn ? Self.settingsOfBuiltInNode : settings(ofProgramIn: node))
             """
         return head.withoutBlankLines + "\n" + service.withoutBlankLines
+    }
+
+    private func command(of node: ExportedNode) -> [String] {
+        if node.isBuiltIn { return ["node-worker", folder(of: node)] }
+        return node.folderScript?.command(running: node.command) ?? absolute(node.command, of: node)
+    }
+
+    /// A script that fills the node's folder changes to the working directory itself, which it may have to create first.
+    private func workingDirectory(of node: ExportedNode) -> String {
+        (node.folderScript == nil ? node.directory : nil) ?? folder(of: node)
     }
 
     /// Returns the file that keeps a job with `job: once` from running at each boot; nil for any other node.

@@ -68,10 +68,17 @@ struct CoverageFiles {
     private var renamings: [(old: String, new: String)] {
         // Without a list of the nodes, their sources keep the name of a node's folder.
         let nodes = (try? FailedRun.nodes(of: mesh.layout)) ?? []
-        return nodes.map { name in
-            let template = plan.node(NodeName.number(ofName: name) ?? 1).template
-            return (mesh.layout.nodePath(name) + "/", original.path(of: template) + "/")
-        } + [(mesh.enclosure.mirror, "")]
+        return nodes.flatMap(renamings) + [(mesh.enclosure.mirror, "")]
+    }
+
+    private func renamings(inNode name: String) -> [(old: String, new: String)] {
+        let folder = mesh.layout.nodePath(name)
+        let template = plan.node(NodeName.number(ofName: name) ?? 1).template
+        if let source = template.folder { return [(folder + "/", original.path(of: source) + "/")] }
+        // If the list can no longer be read, the sources keep the name of the node's folder.
+        let parts = (try? TemplateListing(template.entries, in: original))?.parts ?? []
+        // The longest path comes first, because `lib` is also the beginning of `library`.
+        return parts.sorted(on: \.target.count, by: >).map { ("\(folder)/\($0.target)", $0.source) }
     }
 
     private func renameSources(in files: [String]) -> Bool {

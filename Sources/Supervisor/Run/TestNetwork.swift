@@ -222,7 +222,7 @@ final class TestNetwork {
         guard plan.runsOwnPrograms, !arguments.has(TemporaryMesh.freePorts) else { return nil }
         // A program may add its number to the base port.
         let wanted = ports.union([plan.basePort]).subtracting([mesh.plan.basePort])
-        for folder in [mesh.layout.directory] + mesh.plan.templates {
+        for folder in [mesh.layout.directory] + mesh.plan.templateFolders {
             for (path, _) in mesh.files(in: folder) where !path.hasSuffix(".md") {
                 // The daemon and the nodes may have started, and their files are full of numbers.
                 let name = String(path.dropFirst(folder.count + 1))

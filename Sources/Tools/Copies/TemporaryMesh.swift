@@ -120,7 +120,7 @@ package struct TemporaryMesh {
         // Built-in nodes read only their own folders, so a large project costs them nothing.
         let needsFiles =
             plan.runsOwnPrograms || !plan.commands.isEmpty || !wholes.isEmpty
-            || plan.allRoles.contains { !$0.worker.environmentFiles.isEmpty }
+            || plan.allRoles.contains { !$0.worker.environmentFiles.isEmpty || !$0.template.entries.isEmpty }
         let room = try Self.room(forCopies: 1)
         let contents =
             needsFiles
@@ -142,7 +142,7 @@ package struct TemporaryMesh {
     package init(running plan: ClusterPlan) throws(Failure) {
         (purpose, obstacle, loopback, ports) = (.maelstrom, nil, Loopback(), try PortClaim(for: plan))
         var own = plan
-        (own.basePort, own.pagePort, own.template) = (ports.basePort, nil, ClusterPlan.noTemplate)
+        (own.basePort, own.pagePort, own.template) = (ports.basePort, nil, .empty)
         (self.plan, original) = (own, Original(port: own.node(1).port, knownPeers: nil))
         let root = try reporting(TemporaryRoot(for: purpose.rawValue))
         self.root = root
@@ -206,9 +206,10 @@ package struct TemporaryMesh {
         self.layout = Layout(directory: enclosure.mirror + (layout.directory == "/" ? "" : layout.directory))
         // Name the template node-1 if it is the user's own node, because that name decides whether symbolic links stay
         // links.
-        own.template = "\(root.path)/\(plan.original == nil ? "template" : "node-1")"
+        own.template = Self.copy(of: plan.template, at: "\(root.path)/\(plan.original == nil ? "template" : "node-1")")
         for (index, role) in plan.roles.enumerated() where index < own.roles.count {
-            own.roles[index].template = "\(root.path)/template-\(plan.templates.firstIndex(of: role.template) ?? 0)"
+            let place = "\(root.path)/template-\(plan.templates.firstIndex(of: role.template) ?? 0)"
+            own.roles[index].template = Self.copy(of: role.template, at: place)
         }
         own.pagePort = nil
         if moves { own.basePort = ports.basePort }
@@ -224,9 +225,11 @@ package struct TemporaryMesh {
             try copyFiles(of: layout, like: snapshot)
             try reporting(File.create(self.layout.configFile, with: Array(self.plan.yaml.utf8), mode: 0o600))
             var copied: Set<String> = []
-            for (source, target) in zip(plan.allRoles, self.plan.allRoles) where !copied.contains(target.template) {
-                copied.insert(target.template)
-                try copyTemplate(source.template, to: target.template, of: plan, in: layout)
+            for (role, ofCopy) in zip(plan.allRoles, self.plan.allRoles) {
+                guard let source = role.template.folder, let target = ofCopy.template.folder, !copied.contains(target)
+                else { continue }
+                copied.insert(target)
+                try copyTemplate(source, to: target, of: plan, in: layout)
             }
         } catch {
             try delete()
@@ -289,6 +292,11 @@ package struct TemporaryMesh {
             && numbers.isDisjoint(with: (1...plan.nodes).flatMap { plan.node($0).listeningPorts })
     }
 
+    /// Returns the template of a copy. A list stays as it is, because its paths lead to the copy of the user's files.
+    private static func copy(of template: TemplatePlan, at folder: String) -> TemplatePlan {
+        template.folder == nil ? template : .folder(folder)
+    }
+
     /// Returns the plan with nodes that are restarted at once when they crash.
     private static func restartingAtOnce(_ plan: ClusterPlan) -> ClusterPlan {
         var own = plan
@@ -326,8 +334,8 @@ package struct TemporaryMesh {
         // `check` starts the first node alone, for which a template would name no peers.
         let rendersPeers = purpose != .check
         let isMissing = try reporting(FileInfo.ifExists(at: source, followingLinks: true)) == nil
-        if isMissing, name == ClusterPlan.noTemplate { return }
-        if isMissing, name == ClusterPlan().template {
+        if isMissing, name == TemplatePlan.nameOfNone { return }
+        if isMissing, name == TemplatePlan.usualFolder {
             for file in DefaultTemplate.files where rendersPeers || file.outputPath != Self.knownPeersFile {
                 try reporting(File.create("\(target)/\(file.path)", with: file.contents))
             }
@@ -345,7 +353,7 @@ package struct TemporaryMesh {
             }
             if plan.original != nil, names.contains("transactions.json") {
                 switch purpose {
-                case .check: try copyWholePool(from: source)
+                case .check: try copyWholePool(from: source, to: target)
                 case .hunt, .maelstrom, .run:
                     try reporting(File.replace("\(target)/transactions.json", with: Array("[]".utf8)))
                 }
@@ -364,14 +372,14 @@ package struct TemporaryMesh {
     }
 
     /// Copies transactions.json at a moment when it is whole: a node-1 that is running may be rewriting it in place.
-    private func copyWholePool(from source: String) throws(Failure) {
+    private func copyWholePool(from source: String, to target: String) throws(Failure) {
         for _ in 0..<Self.maxAttempts {
             // The first copy stays if the file is missing, large, or never JSON.
             guard let pool = try? File.read("\(source)/transactions.json", limitInBytes: Self.maxFileBytes) else {
                 return
             }
             if (try? JSONValue(parsing: TextDecoder.decode(pool))) != nil {
-                return try reporting(File.replace("\(plan.template)/transactions.json", with: pool))
+                return try reporting(File.replace("\(target)/transactions.json", with: pool))
             }
             usleep(Self.pauseInMicroseconds)
         }

@@ -197,7 +197,7 @@ class TestNames:
 
     def test_the_other_engines_name_those_that_they_lack(self, export):
         result = export("kubernetes")
-        assert {"web", "web-2"} <= set(specs(result, "Service"))
-        assert "mail_worker: this name does not resolve" in result.stderr and "hostname: not exported" in result.stderr
+        assert {"web", "web-2", "store"} <= set(specs(result, "Service"))
+        assert "mail_worker: this name does not resolve" in result.stderr and "give the pod's name" in result.stderr
         notes = export("systemd").stderr
         assert "db, store, web, mail_worker" in notes and "hostname: not exported" in notes

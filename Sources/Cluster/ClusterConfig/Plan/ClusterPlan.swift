@@ -19,7 +19,7 @@ package struct ClusterPlan: Equatable, Sendable {
     /// The addresses that separate hosts get. This is no key: the daemon chooses them, and keeps them in the state file.
     package var hostBlock = HostBlock.ofCopies
     /// The folder that is copied into each node's folder; absolute, or relative to the cluster's directory.
-    package var template = "templates/node"
+    package var template = TemplatePlan.usual
     package var worker = WorkerPlan()
     /// The entries of `roles`, in the order of the file.
     package var roles: [RolePlan] = []
@@ -64,12 +64,9 @@ package struct ClusterPlan: Equatable, Sendable {
     package var givesIDs: Bool { hooks.givesIDs || roles.contains(where: \.hooks.givesIDs) }
     package var hasHooks: Bool { !hooks.commands.isEmpty || roles.contains { !$0.hooks.commands.isEmpty } }
 
-    /// The value of ``template`` for nodes that need no files. Their folders contain only a `.env`.
-    package static let noTemplate = "none"
-
     /// The number of the node that serves as the template, or nil. With `template: node-1` the user's own folder runs as
     /// node-1, and the other nodes are its clones.
-    package var original: Int? { Self.isOriginal(template) ? 1 : nil }
+    package var original: Int? { template.isOriginal ? 1 : nil }
 
     package static func isOriginal(_ template: String) -> Bool {
         template.split(separator: "/").filter { $0 != "." } == ["node-1"] && !template.hasPrefix("/")

@@ -151,7 +151,7 @@ package struct NodeSettings: Equatable, Sendable {
     package var id = ID.unused
     /// Whether the node was added with `--private`, whatever the configuration says.
     package var isPrivateByRequest: Bool
-    package var template: String
+    package var template: TemplatePlan
     package var lists: [String: NodeList]
     package var lifecycle: LifecyclePolicy
     package var readiness: [String]?
@@ -189,7 +189,7 @@ package struct NodeSettings: Equatable, Sendable {
     package var configuredHostName: String? { worker.hostName.map(filledAlone) }
 
     /// Fills the placeholders of a text that names no other node. The parser has checked them.
-    private func filledAlone(_ text: String) -> String { (try? values(among: []).fill(text, in: .list)) ?? text }
+    func filledAlone(_ text: String) -> String { (try? values(among: []).fill(text, in: .list)) ?? text }
 
     package func comesAfter(_ other: NodeSettings) -> Bool {
         other.role.map { prerequisites.contains($0.name) } ?? false

@@ -7,7 +7,7 @@ package struct RolePlan: Equatable, Sendable {
     package var name: String?
     /// How many nodes `up` starts, 0 to 1000.
     package var nodes: Int
-    package var template: String
+    package var template: TemplatePlan
     package var worker: WorkerPlan
     package var lifecycle: LifecyclePolicy
     package var readiness: [String]?
@@ -104,7 +104,10 @@ extension ClusterPlan {
     package var largestRole: RolePlan { memberRoles.max { $0.nodes < $1.nodes } ?? allRoles[0] }
 
     /// The folders from which nodes are made, each once.
-    package var templates: [String] { Set(allRoles.map(\.template)).sorted() }
+    package var templates: [TemplatePlan] { allRoles.map(\.template).distinct }
+
+    /// The paths of the templates that are folders.
+    package var templateFolders: [String] { templates.compactMap(\.folder) }
 
     /// Whether the supervisor has to guess which files the nodes depend on: the cluster has a build hook or runs a
     /// program of the user's, and at least one role has no `sources`.

@@ -108,7 +108,7 @@ extension ClusterPlan {
         ("nodes", "How many nodes `up` starts."),
         ("base_port", "Node N listens on this port plus N."),
         ("hosts", "With separate, each node has an address of its own, so all may use the same ports."),
-        ("template", "The folder that each node's folder is copied from, or node-1, or none."),
+        ("template", "The folder that each node's folder is copied from, or node-1, or none, or a list of files."),
         ("sources", "The files, folders and patterns that the nodes depend on. A pattern that begins with ! excludes."),
         (
             "keep_data",
@@ -140,7 +140,7 @@ extension ClusterPlan {
         nodes = file.value("nodes", as: .integer(1...ConfigLimits.nodes), default: nodes)
         basePort = file.value("base_port", as: .integer(ConfigLimits.basePort), default: basePort)
         hosts = file.value("hosts", as: .oneOf, default: hosts)
-        template = file.value("template", as: .folder, default: template)
+        template = file.template(default: template)
         sources = file.sources()
         keepsData = file.value("keep_data", as: .boolean)
         worker = WorkerPlan(in: file.section("worker", keys: WorkerPlan.keys), defaults: worker)

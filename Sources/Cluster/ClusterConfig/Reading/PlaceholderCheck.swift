@@ -33,6 +33,9 @@ struct PlaceholderCheck {
         for value in inherited.map(\.value) + [own?["env"]] { check(value, in: .variable, of: node) }
         check(own?["command"] ?? file.node("worker")?["command"], of: node)
         for key in ["directory", "hostname"] { check(own?[key] ?? file.node("worker")?[key], in: .list, of: node) }
+        if let entries = own?["template"] ?? file.node("template"), entries.items != nil {
+            check(entries, in: .list, of: node)
+        }
         check(own?["health"]?["ready"] ?? file.node("health")?["ready"], of: node, isStrict: true)
         for name in HookPlan.Name.ofRole {
             let inherited = name == .readyOfRole ? nil : file.node("hooks")?[name.key]

@@ -10,7 +10,7 @@ extension RolePlan {
                 "job",
                 "The nodes run to their end before later roles start: `once` for a new store, `always` at every `up`."
             ),
-            ("template", "The folder that each node's folder is copied from, or none."),
+            ("template", "The folder that each node's folder is copied from, or none, or a list of files."),
             (
                 "sources",
                 "The files, folders and patterns that the nodes depend on. A pattern that begins with ! excludes."
@@ -87,7 +87,7 @@ extension RolePlan {
         nodes = section.value("nodes", as: .integer(0...ConfigLimits.nodes), default: 1)
         let role = ConfigValueKind.role(among: names)
         after = section.oneOrMore("after").compactMap { role.read($0, path: section.path(of: "after"), problems) }
-        template = section.value("template", as: .folder, default: template)
+        template = section.template(default: template)
         sources = section.sources() ?? sources
         keepsData = section.value("keep_data", as: .boolean) ?? keepsData
         worker = WorkerPlan(in: section, defaults: worker)
@@ -165,7 +165,7 @@ extension ClusterPlan {
             let message = "a job cannot go with maelstrom, whose nodes are all members; use hooks.setup"
             file.problems.report(message, at: file.position(of: "maelstrom"))
         }
-        if ([template] + templates).contains(where: Self.isOriginal) {
+        if ([template] + templates).contains(where: \.isOriginal) {
             let message = "node-1 cannot be a template for roles; move it to a folder such as templates/node"
             file.problems.report(message, at: file.position(of: "roles"))
         }

@@ -129,14 +129,15 @@ package struct TemplateFile: Equatable, Sendable {
     /// The path in the folder, separated by `/`.
     package var path: String
     package var contents: [UInt8]
+    /// Whether the file has placeholders to replace.
+    package let isRendered: Bool
 
-    package init(path: String, contents: [UInt8]) {
+    /// - Parameter isVerbatim: true for a file of the user's project. Its name may end with `.template` for other tools.
+    package init(path: String, contents: [UInt8], isVerbatim: Bool = false) {
         self.path = path
         self.contents = contents
+        isRendered = !isVerbatim && path.hasSuffix(Self.ending)
     }
-
-    /// Whether the file has placeholders to replace.
-    package var isRendered: Bool { path.hasSuffix(Self.ending) }
 
     /// The path of the file in the nodes' folders.
     package var outputPath: String { isRendered ? String(path.dropLast(Self.ending.count)) : path }

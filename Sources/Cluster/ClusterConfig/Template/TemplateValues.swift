@@ -27,7 +27,7 @@ package struct TemplateValues: Equatable, Sendable {
         case anywhere
     }
 
-    var node: NodeSettings
+    package internal(set) var node: NodeSettings
     /// All nodes of the cluster, by number.
     package let nodes: [NodeSettings]
     /// The numbers of the nodes that `node` knows when it starts.

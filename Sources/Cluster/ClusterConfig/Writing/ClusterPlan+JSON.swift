@@ -16,7 +16,7 @@ extension ClusterPlan {
         let shared = unnamedRole.sections(over: HealthPolicy(), keepingStrictness)
         var members: JSONObject = [
             "name": .string(name), "nodes": .number(JSONNumber(nodes)), "base_port": .number(JSONNumber(basePort)),
-            "hosts": .string(hosts.rawValue), "template": .string(template), "worker": .object(worker.members),
+            "hosts": .string(hosts.rawValue), "template": template.json, "worker": .object(worker.members),
             "lists": .members(lists.sorted(on: \.key).map { ($0, $1.json) }),
             "wire": .string(wire.rawValue), "power_cuts": .bool(allowsPowerCuts),
             "signal_guard": .string(signalGuard.rawValue),
@@ -57,7 +57,7 @@ extension RolePlan {
         var members: JSONObject = ["nodes": .number(JSONNumber(nodes))]
         if let job { members["job"] = job == .whenChanged ? .bool(true) : .string(job.rawValue) }
         if !after.isEmpty { members["after"] = .strings(after) }
-        if template != base.template { members["template"] = .string(template) }
+        if template != base.template { members["template"] = template.json }
         if sources != base.sources { members["sources"] = sources.map(JSONValue.strings) }
         if keepsData != base.keepsData { members["keep_data"] = keepsData.map(JSONValue.bool) }
         var own = worker

@@ -95,7 +95,7 @@ package struct ClusterSearch {
 
     private static func isCluster(_ layout: Layout) -> Bool {
         layout.hasState
-            || [layout.configFile, layout.nodePath("node-1"), layout.path(of: ClusterPlan().template)].contains(
+            || [layout.configFile, layout.nodePath("node-1"), layout.path(of: TemplatePlan.usualFolder)].contains(
                 where: exists
             )
     }
@@ -142,9 +142,9 @@ package struct ClusterSearch {
                     + "delete them with `supervisor down`, and move its files into a new folder node-1"
             )
         }
-        if let command = OriginalNode.command(in: here.path(of: plan.template)) {
+        if let folder = plan.template.folder, let command = OriginalNode.command(in: here.path(of: folder)) {
             notes.append(
-                "the nodes are built-in ones; to run the program in \(plan.template), write "
+                "the nodes are built-in ones; to run the program in \(folder), write "
                     + "`worker: {command: [\(command.joined(separator: ", "))]}` into cluster.yaml"
             )
         }

@@ -76,7 +76,7 @@ package struct OriginalNode {
     /// The plan for a cluster of this node and its clones, whose ports follow that of the original.
     var plan: ClusterPlan {
         var plan = ClusterPlan()
-        plan.template = Self.name
+        plan.template = .folder(Self.name)
         if let command { plan.worker.command = command }
         if let port, (Self.number + 1...65_535).contains(port) {
             plan.basePort = port - Self.number

@@ -22,7 +22,7 @@ extension ClusterPlan {
         guard plan.roles.isEmpty, let node = OriginalNode(layout) else { return plan }
         // A file that only sets something else, such as `ui`, does not turn the user's node off.
         let namesNoOther =
-            plan.template == ClusterPlan().template && (try? FileInfo(at: layout.path(of: plan.template))) == nil
+            plan.template == .usual && (try? FileInfo(at: layout.path(of: TemplatePlan.usualFolder))) == nil
         guard plan.original != nil || namesNoOther && node.command != nil else { return plan }
         // The keys that the file omits follow from the node.
         let own = try parse(bytes, layout, variables, node.plan)

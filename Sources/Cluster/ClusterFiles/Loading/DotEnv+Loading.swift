@@ -26,13 +26,22 @@ extension DotEnv {
     /// template is named once.
     package static func notes(about nodes: [String], in layout: Layout) -> [String] {
         var named: Set<Remark> = []
-        return nodes.flatMap { node in
+        return nodes.flatMap { node -> [String] in
             do throws(SystemCallError) {
                 let remarks = try load(from: layout.nodePath(node)).remarks
+                if remarks.isEmpty || isCopiedFromProject(in: node, layout) { return [] }
                 return remarks.filter { named.insert($0).inserted }.map { $0.description(in: "\(node)/.env") }
             } catch {
                 return ["\(node) gets no variables from its .env: \(error)"]
             }
         }
+    }
+
+    /// Returns whether a node has the project's own `.env`. The supervisor takes no variables from that file.
+    private static func isCopiedFromProject(in node: String, _ layout: Layout) -> Bool {
+        guard let plan = try? ClusterPlan.load(layout) else { return false }
+        let template = plan.role(named: FolderIdentity.role(in: layout.nodePath(node))?.name)?.template ?? plan.template
+        guard template.folder == nil else { return false }
+        return (try? TemplateListing(template.entries, in: layout))?.files[NodeTemplate.settingsFile] != nil
     }
 }

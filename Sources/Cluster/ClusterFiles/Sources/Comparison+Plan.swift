@@ -1,20 +1,29 @@
 import Basics
 import ClusterConfig
 import ControlAPI
+import Posix
 
 extension Comparison {
     /// Creates a comparison without any nodes, which has the plan's roles, templates, `sources` and build hook.
+    /// A template that is a list has no folder, so it appears as `none`. The daemon adds its files to the paths.
     package init(_ plan: ClusterPlan, in layout: Layout) {
         self.init(
             file: layout.configName,
             configuredNodes: plan.nodes,
-            template: plan.template,
+            template: plan.template.folder ?? TemplatePlan.nameOfNone,
             build: plan.hooks.build,
             buildSeconds: plan.hooks.buildTimeout.seconds
         )
-        roles = plan.roles.map { Role(name: $0.name ?? "", nodes: $0.nodes, template: $0.template) }
+        roles = plan.roles.map {
+            Role(name: $0.name ?? "", nodes: $0.nodes, template: $0.template.folder ?? TemplatePlan.nameOfNone)
+        }
         sources = plan.allRoles.compactMap(\.sources).distinct
         guessesSources = plan.guessesSources
+    }
+
+    /// Returns whether a file is probably the data of a node that reaches it through a link of its template.
+    package func isLinkedData(_ path: String) -> Bool {
+        linked.contains(where: path.isWithin) && !NameHint(path).isHandWritten && !NameHint(path).isProgram
     }
 
     package var templates: [String] { roles.isEmpty ? [template] : Set(roles.map(\.template)).sorted() }

@@ -75,6 +75,11 @@ package enum NameHint: Sendable {
 
     package static func isLog(_ path: String) -> Bool { path.hasSuffix(".log") }
 
+    /// Whether a file only records the run of some program, so that no other program needs its latest version.
+    package static func isTransient(_ path: String) -> Bool {
+        [".log", ".out", ".pid", ".tmp"].contains(where: path.hasSuffix)
+    }
+
     /// Whether a folder often has other people's code or a compiler's output. It may also be the user's.
     package static func mayBeForeign(folder name: String) -> Bool {
         packageFolders.contains(name) || ["vendor", "target", "venv"].contains(name)

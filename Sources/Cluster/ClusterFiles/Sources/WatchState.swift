@@ -163,7 +163,8 @@ package struct WatchState {
     private mutating func classify(_ path: String, _ evidence: FileEvidence) -> (kind: FileKind, reason: String) {
         files[path, default: History()].evidence = evidence
         if setAside[path] != nil { return (.data, "keeps causing builds or restarts") }
-        let isWritten = written.contains(path) || comparison?.outputs.contains(path) == true
+        let isLinkedData = comparison?.isLinkedData(path) == true && !evidence.contains(.declared)
+        let isWritten = written.contains(path) || comparison?.outputs.contains(path) == true || isLinkedData
         return FileKind.classify(path, evidence.union(isWritten ? .writtenByNode : []))
     }
 

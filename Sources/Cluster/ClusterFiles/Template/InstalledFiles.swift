@@ -82,8 +82,14 @@ package struct InstalledFiles: Equatable, Sendable {
             guard info.kind == .folder else { return false }
         }
         guard let info = try FileInfo.ifExists(at: "\(folder)/\(path)") else { return true }
-        guard info.kind == .regular, info.sizeInBytes <= TemplateWalk.maxBytes else { return false }
-        let present = Fingerprint(of: try Posix.File.read("\(folder)/\(path)", limitInBytes: .max - 1))
+        let present: Fingerprint
+        if info.kind == .symbolicLink {
+            present = Fingerprint(ofLinkTo: try Directory.linkTarget("\(folder)/\(path)"))
+        } else if info.kind == .regular, info.sizeInBytes <= TemplateWalk.maxBytes {
+            present = Fingerprint(of: try Posix.File.read("\(folder)/\(path)", limitInBytes: .max - 1))
+        } else {
+            return false
+        }
         return present == files[path]?.content || present == new
     }
 }
@@ -99,5 +105,10 @@ package struct Fingerprint: Hashable, Sendable {
     package init(of contents: [UInt8]) {
         let digest = SHA256.hash(contents)
         text = String(UInt128(digest.word0) << 64 | UInt128(digest.word1), radix: 36)
+    }
+
+    /// Creates the fingerprint of a symbolic link, which differs from that of any file.
+    init(ofLinkTo target: String) {
+        text = "link-" + Fingerprint(of: Array(target.utf8)).text
     }
 }

@@ -45,3 +45,16 @@ package struct NodeFile: Equatable, Sendable {
         if mode != Self.ordinaryMode { _ = chmod(place, mode) }
     }
 }
+
+extension NodeFile {
+    /// Creates a link that an update may replace or delete. The link is relative, so the cluster's directory may move.
+    ///
+    /// - Parameter source: an absolute path, or one that begins at the cluster's directory.
+    init(linkAt path: String, to source: String) {
+        let levels = path.split(separator: "/").count
+        let target = source.hasPrefix("/") ? source : String(repeating: "../", count: levels) + source
+        let fingerprint = Fingerprint(ofLinkTo: target)
+        self.init(path: path, contents: [], kind: .link(to: target))
+        record = InstalledFiles.File(source: fingerprint, content: fingerprint)
+    }
+}

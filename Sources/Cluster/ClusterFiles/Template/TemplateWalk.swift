@@ -7,7 +7,7 @@ import Posix
 /// links, because programs such as npm's commands find their files by them.
 struct TemplateWalk {
     private static let maxDepth = 32
-    private static let maxFiles = 10_000
+    static let maxFiles = 10_000
     static let maxBytes = 256 << 20
     private static let ending = ".template"
 
@@ -46,7 +46,7 @@ struct TemplateWalk {
         guard info?.kind == .folder else {
             let what = info == nil ? "no such folder" : "not a folder"
             let advice =
-                name == ClusterPlan().template
+                name == TemplatePlan.usualFolder
                 ? "create one with: supervisor init" : "correct `template` in cluster.yaml"
             throw APIError(.configuration, "cannot read the template \(name): \(what) at \(root); \(advice)")
         }

@@ -85,6 +85,8 @@ package struct Comparison: Equatable, Sendable {
     package var paths: [String] = []
     /// The nodes were seen to write to these files outside their folders.
     package var written: [String] = []
+    /// The nodes' folders have links to these files and folders, in which they may store data.
+    package var linked: [String] = []
     /// The commands name these files, which have appeared while the nodes ran, and so count as their data.
     package var outputs: [String] = []
     /// These words of the commands may name files, but the daemon could not follow them.
@@ -114,6 +116,7 @@ package struct Comparison: Equatable, Sendable {
         buildSeconds = try fields.double("build_seconds")
         paths = try fields.strings("paths")
         written = try fields.optional("written", fields.strings) ?? []
+        linked = try fields.optional("linked", fields.strings) ?? []
         outputs = try fields.optional("outputs", fields.strings) ?? []
         unresolved = try fields.optional("unresolved", fields.strings) ?? []
         sources = try (fields.optional("sources", fields.objects) ?? []).map { key throws(DocumentError) in
@@ -166,7 +169,7 @@ package struct Comparison: Equatable, Sendable {
             "build": .optional(build, JSONValue.strings), "build_seconds": .seconds(buildSeconds),
             "nodes": .array(nodes), "paths": .strings(paths),
             "outputs": .strings(outputs), "unresolved": .strings(unresolved),
-            "written": .strings(written), "guesses_sources": .bool(guessesSources),
+            "written": .strings(written), "linked": .strings(linked), "guesses_sources": .bool(guessesSources),
             "sources": .array(sources.map { ["patterns": .strings($0)] }),
         ]
         if !roles.isEmpty {

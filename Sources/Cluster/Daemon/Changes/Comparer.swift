@@ -217,8 +217,10 @@ final class Comparer {
         var comparison = Comparison(latest.plan, in: layout)
         comparison.problem = problem
         comparison.written = Set(nodes.all.flatMap { $0.ledger.mapped.written }).sorted()
+        comparison.linked = Set(nodes.all.flatMap { $0.planned.links(in: layout).map(\.source) }).sorted()
         comparison.settings = unappliedKeys(of: latest)
-        comparison.paths = Set(drifts.flatMap(\.paths)).sorted()
+        let listed = withNodes && problem == nil ? latest.plan.templates.flatMap(store.pathsInProject) : []
+        comparison.paths = Set(drifts.flatMap(\.paths) + listed).sorted()
         comparison.outputs = Set(drifts.flatMap(\.outputs)).subtracting(comparison.paths).sorted()
         comparison.unresolved = Set(drifts.flatMap(\.unresolved)).sorted()
         comparison.nodes = drifts.map { note($0, withLists: withLists) }

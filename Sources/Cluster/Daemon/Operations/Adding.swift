@@ -106,9 +106,10 @@ final class Adding {
         var notes = renames.map { "the nodes of \($0) now have the role \($1), and keep their data" }.sorted()
         notes += JobNotes(nodes: nodes, events: events, changes: changes).announce()
         notes += hooks.skipHooksOverKeptData(for: new, changes, in: decision.configuration.plan)
-        // `add` promises an empty node, so only the other requests warn.
+        // `add` promises an empty node, so only the other requests warn of missing files, and only `add` of old ones.
         let isAdding = if case .more = request.amount { true } else { false }
         if !isAdding { notes += hooks.notesOnMissingSetup(in: new) }
+        if isAdding { notes += GrowthNotes.onLinkedData(of: new.map(\.planned), among: nodes.planned, in: layout) }
         executor.begin(changes.steps)
         // Marking a skipped job as done releases the roles that wait for it. That comes after the steps have begun, so
         // that those roles still wait for the jobs that do run.

@@ -2,6 +2,7 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
+import Posix
 import Supervision
 
 /// The warnings of `up` and `add` about new nodes.
@@ -36,6 +37,20 @@ enum GrowthNotes {
         // A node without a health check may never use its port.
         (one.port == other.port || one.lifecycle.health == nil) && one.worker.directory?.contains("{{") != true
             && (try? one.filled(among: []).worker) == (try? other.filled(among: []).worker)
+    }
+
+    /// Returns a warning for each added node whose own linked folder has files, for example from a removed node.
+    static func onLinkedData(of added: [NodeSettings], among all: [NodeSettings], in layout: Layout) -> [String] {
+        let withLinks = added.filter { !$0.templateLinks.isEmpty }
+        if withLinks.isEmpty { return [] }
+        let userCounts = Dictionary(all.flatMap { $0.links(in: layout) }.map { ($0.source, 1) }, uniquingKeysWith: +)
+        return withLinks.compactMap { node in
+            let used = node.linkedFolders(in: layout).filter {
+                userCounts[$0] == 1 && (try? Directory.list($0))?.isEmpty == false
+            }
+            guard let folder = used.first else { return nil }
+            return "\(node.name) does not start empty, because \(layout.name(of: folder)) already has files"
+        }
     }
 
     /// Warns of the roles whose place in cluster.yaml has changed, so that a new cluster would give them other ports or

@@ -120,7 +120,7 @@ final class Launcher {
             // The built-in node reads `.env` itself, so its driver does not pass these variables on.
             variables = NodeEnvironment(inherited: node.environment).variables(
                 of: try filled(node),
-                with: .init(fromFolderOf: node),
+                with: withoutCopiedVariables(.init(fromFolderOf: node), of: node),
                 marker: ""
             )
         } catch {
@@ -145,7 +145,32 @@ final class Launcher {
         }
     }
 
+    /// Leaves out the variables of a `.env` that was copied from the project. A container would not get them either.
+    private func withoutCopiedVariables(_ additions: NodeEnvironment.Additions, of node: Node)
+        -> NodeEnvironment.Additions
+    {
+        guard node.settings.template.folder == nil, let template = try? templates.named(node.settings.template) else {
+            return additions
+        }
+        var result = additions
+        result.dotEnv = additions.dotEnv.filter { !template.copiedVariables.contains($0.key) }
+        return result
+    }
+
+    /// Creates the folders that the node's links lead to. The user may have deleted one since the node last ran.
+    private func prepareLinks(of node: Node) throws(TemplateError) {
+        do {
+            try node.settings.createLinkedFolders(in: layout)
+        } catch {
+            throw TemplateError("cannot create a folder that `template` links: \(error)")
+        }
+        for link in node.settings.links(in: layout) where (try? FileInfo(at: link.source)) == nil {
+            throw TemplateError("`template` links \(link.source), which does not exist; create that file")
+        }
+    }
+
     private func request(for node: Node) throws(TemplateError) -> SpawnRequest {
+        try prepareLinks(of: node)
         let settings = try filled(node)
         let inherited = node.environment
         let program = WorkerProgram.asConfigured(settings, in: templates, environment: inherited)
@@ -154,7 +179,7 @@ final class Launcher {
             arguments: program.arguments + settings.worker.command.dropFirst(),
             environment: NodeEnvironment(inherited: inherited).variables(
                 of: settings,
-                with: node.driver.environment,
+                with: withoutCopiedVariables(node.driver.environment, of: node),
                 marker: layout.marker(of: node.name)
             ),
             workingDirectory: node.workingPath,

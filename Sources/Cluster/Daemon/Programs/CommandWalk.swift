@@ -35,6 +35,7 @@ struct CommandWalk {
     private let node: NodeSettings
     private let environment: [String: String]
     private let templatePaths: Set<String>
+    private let links: [(place: String, source: String)]
     private let facts: FileFacts
 
     init(_ node: NodeSettings, _ environment: [String: String], templatePaths: Set<String>, _ facts: FileFacts) {
@@ -42,12 +43,13 @@ struct CommandWalk {
         self.environment = environment
         self.templatePaths = templatePaths
         self.facts = facts
+        links = node.links(in: facts.layout)
         folder = facts.layout.nodePath(node.name)
         start = node.workingPath(in: facts.layout)
     }
 
     /// Whether the node runs in its template's folder, as the user's own node-1 does.
-    var isOriginal: Bool { node.number == 1 && ClusterPlan.isOriginal(node.template) }
+    var isOriginal: Bool { node.number == 1 && node.template.isOriginal }
     private var layout: Layout { facts.layout }
     private var directory: String { layout.directory }
 
@@ -263,7 +265,8 @@ struct CommandWalk {
     ///
     /// - Parameter root: where Python looks for modules, besides the file's own folder.
     @discardableResult
-    mutating func add(_ path: String, _ evidence: FileEvidence = .imported, root: [String] = []) -> Bool {
+    mutating func add(_ named: String, _ evidence: FileEvidence = .imported, root: [String] = []) -> Bool {
+        let path = sourceBehindLink(named, evidence) ?? named
         let isInProject = !facts.isTool(path)
         guard let name = name(of: path) else { return false }
         inputs.all[name]?.evidence.formUnion(evidence)
@@ -275,6 +278,16 @@ struct CommandWalk {
         inputs.all[name] = input
         follow(path, isInProject: isInProject, root: root)
         return true
+    }
+
+    /// Returns the project's file that a path leads to through a link of the template. Returns nil for any other path,
+    /// and for a file that may be the node's data.
+    private func sourceBehindLink(_ path: String, _ evidence: FileEvidence) -> String? {
+        guard let link = links.first(where: { path.isWithin($0.place) }) else { return nil }
+        guard NameHint(path).isHandWritten || NameHint(path).isProgram || evidence.contains(.executable) else {
+            return nil
+        }
+        return link.source + path.dropFirst(link.place.count)
     }
 
     private mutating func follow(_ path: String, isInProject: Bool, root: [String] = []) {

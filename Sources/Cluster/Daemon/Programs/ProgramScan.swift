@@ -53,7 +53,9 @@ final class ProgramScan {
         if let sources = node.sources { walk.replaceGuesses(by: sources) }
         var inputs = walk.inputs
         if node.isJob { return inputs.narrowed(toJob: complete, environment, facts) }
+        // A linked folder is left out, because the node's start may yet have to create it.
         if let directory = node.worker.directory.map({ _ in node.workingPath(in: layout) }),
+            !node.links(in: layout).contains(where: { directory.isWithin($0.place) }),
             !layout.directory.isWithin(directory), let inode = facts.info(of: directory)?.identity.inode
         {
             inputs.all[.workingFolder(node.workingDirectory)] = .init(state: .content(Fingerprint(text: "\(inode)")))

@@ -15,7 +15,8 @@ struct ClusterSetup: Sendable {
     /// - Throws: ``ControlAPI/APIError/Code/configuration`` with file, line and column of every error.
     static func load(_ layout: Layout) throws(APIError) -> ClusterSetup {
         let plan = try ClusterPlan.load(layout)
-        let templates = try plan.templates.map { name throws(APIError) in try TemplateFolder.load(name, layout) }
+        let templates = try plan.templates.map { template throws(APIError) in try TemplateFolder.load(template, layout)
+        }
         return ClusterSetup(plan: plan, templates: templates)
     }
 

@@ -52,7 +52,7 @@ private struct ProgramSearch: Hashable {
     private let configured: NodeProgram
     private let searchPath: String
     /// Nil if the node works in another folder than its own.
-    private let template: String?
+    private let template: TemplatePlan?
 
     init(_ node: NodeSettings, _ environment: [String: String]) {
         configured = node.program
@@ -92,7 +92,10 @@ private struct ProgramSearch: Hashable {
         let inFolder = name.split(separator: "/").filter { $0 != "." }.joined(separator: "/")
         if inFolder.hasPrefix("..") || template.isLinked(inFolder) { return }
         guard template.template.outputPaths.contains(inFolder) else {
-            throw missing("the template has no such file")
+            throw missing(
+                template.listing == nil
+                    ? "the template has no such file" : "`template` copies no such file; build it first"
+            )
         }
         guard template.mode(of: inFolder) & 0o111 != 0 else {
             throw missing("the template's file is not executable; fix it with chmod +x")

@@ -185,10 +185,15 @@ final class DiskStore: NodeStore {
 
     // MARK: Existing folders
 
-    func reloadTemplate(_ name: String, for interest: TemplateFolder.Interest?) throws(APIError) {
+    func reloadTemplate(_ template: TemplatePlan, for interest: TemplateFolder.Interest?) throws(APIError) {
         // A start looks at the folders again, since the user may have deleted a copy that was in the way.
         if interest != .sources { compared.forgetDetails() }
-        try templates.reload(name, for: interest)
+        try templates.reload(template, for: interest)
+    }
+
+    func pathsInProject(of template: TemplatePlan) -> [String] {
+        // A template that cannot be read has been reported when it was reloaded.
+        template.folder == nil ? (try? templates.named(template))?.pathsInProject ?? [] : []
     }
 
     func changedFiles(
@@ -208,9 +213,10 @@ final class DiskStore: NodeStore {
         let template = try templates.named(node.settings.template)
         let rules = FileChanges.Rules(
             isClone: original != nil,
+            isFromProject: template.listing != nil,
             // A node that awaits its id lacks the files with ids, and the user's own clones lose nothing.
             deletes: !node.settings.awaitsID && node.folder != .original
-                && (template.isOnDisk || template.name == ClusterPlan.noTemplate)
+                && (template.isOnDisk || template.plan == .empty)
         )
         let changes = try withAPIError(.internalError, "cannot compare \(node.name) with the template") {
             () throws -> FileChanges in

@@ -35,6 +35,8 @@ extension FileChanges {
     struct Rules {
         /// True for `template: node-1`. That node runs in the template's folder, so a changed file may be its data.
         var isClone = false
+        /// True for a template that is a list. The project may hold logs, whose changes restart no node.
+        var isFromProject = false
         var deletes = true
     }
 
@@ -59,11 +61,10 @@ extension FileChanges {
         }
         for file in files {
             guard let new = file.record else {
-                if file.kind == .folder, !rules.isClone, try FileInfo.ifExists(at: "\(folder)/\(file.path)") == nil,
-                    try installed.mayReplace(file.path, in: folder)
-                {
-                    incidental.append(file)
-                }
+                guard file.kind == .folder, !rules.isClone else { continue }
+                let isMissing =
+                    try FileInfo.ifExists(at: "\(folder)/\(file.path)") == nil || deleted.contains(file.path)
+                if isMissing, try installed.mayReplace(file.path, in: folder) { incidental.append(file) }
                 continue
             }
             let old = installed.files[file.path]
@@ -73,7 +74,7 @@ extension FileChanges {
             // Earlier releases have recorded no roster. Then only a change of the template's file is known to be an edit.
             let isOnlyRelisted =
                 installed.roster == nil ? old?.source == new.source : old != nil && earlier?[file.path] == old?.content
-            let isData = rules.isClone && !file.isSource
+            let isData = rules.isClone && !file.isSource || rules.isFromProject && NameHint.isTransient(file.path)
             let isEdit = lacksMode || !isOnlyRelisted && !isData
             let isFree =
                 try installed.mayReplace(file.path, in: folder, by: new.content) || isMadeRoomFor(file.path, in: folder)
@@ -112,7 +113,7 @@ extension FileChanges {
     ) throws(SystemCallError) {
         var journals = Journals(in: folder, installed)
         for path in installed.files.keys.sorted() where !present.contains(path) {
-            guard !rules.isClone || NameHint(path).isProgram,
+            guard !rules.isClone || NameHint(path).isProgram, !rules.isFromProject || !NameHint.isTransient(path),
                 !path.split(separator: "/").contains(where: { $0 == ".." || NameHint(String($0)) == .litter }),
                 try FileInfo.ifExists(at: "\(folder)/\(path)") != nil
             else { continue }

@@ -171,15 +171,16 @@ struct NodeFolders {
         for path in paths { try File.remove("\(layout.nodePath(name))/\(path)") }
         for file in files {
             let path = "\(layout.nodePath(name))/\(file.path)"
+            // A file or a link may take the place of a folder that is empty now.
+            if file.kind != .folder { _ = rmdir(path) }
             guard file.kind == .regular else {
                 try File.remove(path)
                 try file.create(in: layout.nodePath(name))
                 continue
             }
-            // The file may take the place of a folder that is empty now.
-            _ = rmdir(path)
             try Directory.createParents(of: path)
             try File.replace(path, with: file.contents, mode: file.mode, isDurable: false)
+            try PythonCache.removeStaleCode(of: path)
         }
         try record(files, forgetting: paths + spared, in: name)
     }

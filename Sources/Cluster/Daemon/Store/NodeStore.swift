@@ -38,7 +38,9 @@ protocol NodeStore: AnyObject {
         throws(APIError)
 
     /// - Parameter interest: nil to read it even if no file seems to have changed.
-    func reloadTemplate(_ name: String, for interest: TemplateFolder.Interest?) throws(APIError)
+    func reloadTemplate(_ template: TemplatePlan, for interest: TemplateFolder.Interest?) throws(APIError)
+    /// Returns the project's files and folders that a template has listed when it was last read.
+    func pathsInProject(of template: TemplatePlan) -> [String]
     /// Fills in the template for a node, and compares the result with the node's folder.
     ///
     /// - Parameter inDetail: false if the incidental changes may be left out.
@@ -90,7 +92,7 @@ protocol NodeStore: AnyObject {
 
 extension NodeStore {
     func reloadTemplates(of plan: ClusterPlan, for interest: TemplateFolder.Interest?) throws(APIError) {
-        for name in plan.templates { try reloadTemplate(name, for: interest) }
+        for template in plan.templates { try reloadTemplate(template, for: interest) }
     }
 }
 

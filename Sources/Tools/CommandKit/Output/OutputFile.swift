@@ -85,7 +85,7 @@ package struct OutputFile {
         }
         // A configuration with mistakes names no files.
         let plan = (try? ClusterPlan.load(layout)) ?? ClusterPlan()
-        if plan.templates.contains(where: { target.isWithin(Directory.resolved(layout.path(of: $0))) }) {
+        if plan.templateFolders.contains(where: { target.isWithin(Directory.resolved(layout.path(of: $0))) }) {
             return "a file of the nodes' template"
         }
         if NamedPaths(of: plan, in: layout).contains(target) { return "named in the cluster's configuration" }

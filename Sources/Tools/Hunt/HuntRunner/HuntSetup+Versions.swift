@@ -73,16 +73,19 @@ extension HuntSetup {
     private func located(_ word: String, for role: RolePlan) -> String {
         func isFile(_ path: String) -> Bool { (try? FileInfo(at: path, followingLinks: true))?.kind == .regular }
         let node = cluster.sample(of: role)
-        let inNode: String =
+        let inNode: String? =
             if node.worksOutsideItsFolder(in: layout) {
                 "\(node.workingPath(in: layout))/\(word)"
             } else if word.hasPrefix("../") {
                 layout.directory + word.dropFirst(2)
+            } else if let template = role.template.folder {
+                "\(layout.path(of: template))/\(word)"
             } else {
-                "\(layout.path(of: role.template))/\(word)"
+                (try? TemplateListing(role.template.entries, in: layout))?.files[String(word.trimmingPrefix("./"))]?
+                    .source
             }
         let path = "\(layout.directory)/\(word)"
-        guard !word.hasPrefix("/"), !role.worker.command.contains(word), !isFile(inNode), isFile(path) else {
+        guard !word.hasPrefix("/"), !role.worker.command.contains(word), inNode.map(isFile) != true, isFile(path) else {
             return word
         }
         return Directory.resolved(File.split(path).folder) + "/" + File.split(path).name

@@ -128,7 +128,8 @@ struct HuntSetup {
         var cast = Cast()
         for number in 1...cluster.nodes { cast.ofNode[number] = cluster.role(of: number) }
         cast.jobs = Set(jobs.keys)
-        for node in cluster.foundingMembers where node.worksOutsideItsFolder(in: layout) {
+        for node in cluster.foundingMembers
+        where node.worksOutsideItsFolder(in: layout) || !node.linkedFolders(in: layout).isEmpty {
             cast.workingElsewhere.insert(node.role?.name)
         }
         cast.ofWrites = plan.traits.rolesOfWrites

@@ -255,7 +255,8 @@ final class HuntedCluster {
     /// Explains a flaw with its request, its answer and the last error of the node.
     func failure(_ flaw: Flaw) -> Failure {
         let call = flaw.call
-        let place = plan.prefix(forRequest: call.operation.name)
+        // Old data is not a mistake in hunt.yaml, so the message does not point to a line there.
+        let place = flaw.isOldData ? "" : plan.prefix(forRequest: call.operation.name)
         let error = lastError(of: call.node)
         client.cancelAll()
         let errors = client.processes.errorLines.map(\.text)
@@ -272,15 +273,24 @@ final class HuntedCluster {
         let mayLackRole = plan.traits.isDescribed && roles == nil && mesh.plan.memberRoles.count > 1
         let requests = plan.traits.isAdjustable ? "write and read" : "client"
         var hint = mayLackRole ? "If only some nodes take requests, name their `role` in \(requests)\n" : ""
-        if flaw.isOldData, !profile.cast.workingElsewhere.isEmpty {
-            hint =
-                "Each life begins with a copy of the nodes' `directory`, including the data that `up` has left there\n"
-        }
+        if flaw.isOldData { hint = hintOnOldData ?? "" }
         return Failure(
             .configuration,
             lines.compactMap(\.self).joined(separator: "\n"),
             advice: hint + (flaw.advice ?? usual)
         )
+    }
+
+    /// Names the folders outside the nodes' own in which cluster.yaml lets them work; nil if there are none.
+    private var hintOnOldData: String? {
+        let layout = mesh.layout
+        let folders = mesh.plan.foundingMembers.flatMap { node in
+            (node.worksOutsideItsFolder(in: layout) ? [node.workingPath(in: layout)] : [])
+                + node.linkedFolders(in: layout)
+        }
+        if folders.isEmpty { return nil }
+        let names = folders.distinct.map { $0 == layout.directory ? "your project" : layout.name(of: $0) }
+        return "The nodes use \(ReadableText.few(names)), where `up` may have left data\n"
     }
 
     /// Returns the latest crash of this node or of another, or else the latest error in the node's log.

@@ -14,7 +14,7 @@ struct ClusterPlanWritingTests {
         plan.name = "lab"
         plan.nodes = 5
         plan.basePort = 5000
-        plan.template = "../a template"
+        plan.template = .folder("../a template")
         plan.worker.command = ["node", "index.js", "--port", ""]
         plan.worker.environment = ["NODE_ENV": "test", "YES": "yes"]
         plan.worker.ports = ["client", "admin_2"]

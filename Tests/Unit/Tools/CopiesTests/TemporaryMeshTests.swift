@@ -42,8 +42,8 @@ import CommandKit
             "node-1/transactions.json": #"[{"a":1}]"#, "node-1/known-peers.json": #"["ws://localhost:4003"]"#,
         ]
         try withMesh(of: files) { mesh, _ in
-            let pool = try text(at: "\(mesh.plan.template)/transactions.json")
-            let peers = try text(at: "\(mesh.plan.template)/known-peers.json")
+            let pool = try text(at: "\(mesh.plan.templateFolders[0])/transactions.json")
+            let peers = try text(at: "\(mesh.plan.templateFolders[0])/known-peers.json")
             #expect(pool == "[]" && peers == #"["\#(mesh.node(3).address)"]"#)
         }
     }

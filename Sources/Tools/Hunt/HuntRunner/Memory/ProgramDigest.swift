@@ -48,13 +48,18 @@ struct ProgramDigest {
     private static func files(of setup: HuntSetup) -> Set<String> {
         let (cluster, layout) = (setup.cluster, setup.layout)
         var tree = SourceTree()
-        for template in cluster.templates {
+        for template in cluster.templateFolders {
             tree.addTemplate(at: layout.path(of: template), isNode: cluster.original != nil, below: layout.directory)
         }
         for texts in cluster.allRoles.compactMap(\.sources) {
             tree.merge(SourceTree(SourcePatterns(texts, in: layout.directory)))
         }
         var files = Array(tree.files.keys)
+        for template in cluster.templates where template.folder == nil {
+            // The start of the first copy reports a list that cannot be read.
+            let listed = (try? TemplateListing(template.entries, in: layout))?.files.values.map(\.source) ?? []
+            files += listed.filter { NameHint($0).isProgramOrSettings || File.beginsLikeProgram($0) }
+        }
         if cluster.guessesSources {
             let project = ProjectSources(around: layout.directory)
             files += project.tree.files.keys.filter { project.tracked.contains($0) || NameHint($0) == .code }

@@ -232,7 +232,8 @@ extension SimulatedMachine: NodeStore {
     // Nobody but the daemon touches a folder.
     func forgetComparison(of node: StoredNode) {}
     func movePort(of node: StoredNode, from old: Int, to new: Int) {}
-    func reloadTemplate(_ name: String, for interest: TemplateFolder.Interest?) {}
+    func reloadTemplate(_ template: TemplatePlan, for interest: TemplateFolder.Interest?) {}
+    func pathsInProject(of template: TemplatePlan) -> [String] { [] }
     func requireOwnFolders(of nodes: [StoredNode]) {}
     func wipe(_ node: StoredNode, among all: [NodeSettings]) {}
     func reclaimFolders(upTo size: Int, besides known: Set<Int>) -> [Int: FolderIdentity] { [:] }

@@ -1,0 +1,17 @@
+extension ConfigSection {
+    /// Reads the key `template`, which is the path of a folder or a list of entries.
+    func template(default fallback: TemplatePlan) -> TemplatePlan {
+        let key = "template"
+        let entry = ConfigValueKind.string(
+            "SOURCE:TARGET, SOURCE:TARGET:link, none:TARGET or !PATTERN, with a TARGET inside the node's folder "
+                + "and placeholders only in the SOURCE of a link",
+            schema: .string(pattern: "!.+|.+:.+")
+        ) { TemplateEntry(text: $0) != nil }
+        guard node(key)?.items != nil else {
+            record(.list(of: entry.schema()), of: key)
+            return value(key, as: .folder).map(TemplatePlan.folder) ?? fallback
+        }
+        let texts = list(key, of: entry, example: #"[".:.", "!*.md"]"#, default: [])
+        return .list(texts.compactMap(TemplateEntry.init))
+    }
+}

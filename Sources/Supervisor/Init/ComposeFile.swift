@@ -1,4 +1,7 @@
+import Basics
 import ClusterConfig
+import ClusterFiles
+import Posix
 import YAML
 
 /// The services of a compose file, and what they say about each other.
@@ -6,18 +9,20 @@ struct ComposeFile {
     /// The variables that make Compose read other files.
     static let fileVariables = ["COMPOSE_FILE", "COMPOSE_ENV_FILES", "COMPOSE_DISABLE_ENV_FILE"]
     static let profilesVariable = "COMPOSE_PROFILES"
-    static let dataWarning =
+    private static let dataWarning =
         "`supervisor down` keeps only the folders of the roles with `keep_data`; `supervisor down --keep` keeps all"
     private static let defaultStems = ["compose", "docker-compose"]
     private static let maxQuotationLength = 100
     private static let maxExtensions = 8
 
     let source: DraftSource
-    let variables: ComposeVariables
+    private(set) var variables: ComposeVariables
     private(set) var services: [ComposeService] = []
     private(set) var dependencies: [ComposeService.Setting] = []
     /// The words of all commands and variables that may be host names, each with the ports that follow it.
     private(set) var mentionedHosts: [String: [Int]] = [:]
+    /// The absolute paths of the bind-mounted folders in which any service stores data.
+    private(set) var dataFolders: [String] = []
     private let topLevelKeys: ComposeKeys
 
     init(_ source: DraftSource) throws(YAMLError) {
@@ -47,12 +52,18 @@ struct ComposeFile {
         shareBuilds()
         placeNumberedServices()
         for service in services { findHosts(in: service) }
+        dataFolders = mounts.filter(\.holdsData).compactMap(\.boundPath).distinct
     }
 
     var draft: Draft {
         var draft = Draft(origin: source.name)
         draft.top.set("hosts", "separate")
-        draft.top.set("worker", #"{hostname: "{{role}}-{{index}}"}"#, comment: "whatever the order of the roles")
+        let hostName = Draft.Setting(
+            key: "hostname",
+            value: .text("{{role}}-{{index}}"),
+            comment: "whatever the order of the roles"
+        )
+        draft.top.set("worker", entries: [hostName])
         draft.top.set("stop", "{timeout: 10s}", comment: "the default of Compose")
         if services.contains(where: { !volumeNames(of: $0).isEmpty }) { draft.top.addComment("\(Self.dataWarning).") }
         topLevelKeys.report(in: &draft.top, of: self)
@@ -65,13 +76,42 @@ struct ComposeFile {
             let role = ComposeRole(service, in: self, after: roles.last?.claims ?? ComposeRole.Claims())
             roles.append(role)
             draft.roles.append((service.role, role.section))
+            for gap in VariableCheck(role: role).gaps { draft[service.role].addGap(gap) }
         }
-        draft.missingFolders = roles.flatMap(\.mountedFolders).filter { !source.exists($0) }.distinct
+        draft.missingFolders = missingFolders
         draft = ServiceFamily.foldAll(roles, in: draft)
+        if let gap = VariableCheck.gap(aboutDotEnvOf: roles, isForAllRoles: draft.sharedVariableFile != nil) {
+            draft.top.addGap(gap)
+        }
         for service in services where service.role != service.name {
             draft[service.role].addComment("A role cannot be named \(service.name).")
         }
         return draft
+    }
+
+    /// This file as `docker compose config` prints it, with the values of `.env` in place of its variables.
+    var withVariablesFilledIn: ComposeFile {
+        var file = self
+        file.variables.fillsIn = true
+        return file
+    }
+
+    var hasJobs: Bool { services.contains { isAwaited($0, until: "service_completed_successfully") } }
+
+    private var mounts: [ComposeMount] { services.flatMap { $0.items("volumes") }.map { ComposeMount($0, in: self) } }
+
+    /// The bind-mounted folders of the project that do not exist. A missing file is left to the user.
+    private var missingFolders: [String] {
+        mounts.compactMap(\.boundPath).distinct.filter { path in
+            let isInProject = path.isWithin(source.folder) || path.isWithin(source.clusterDirectory)
+            return isInProject && !source.exists(path) && !File.looksLikeFile(path)
+        }
+    }
+
+    /// Returns how many containers mount a named volume.
+    func containerCount(usingVolume name: String) -> Int {
+        let users = services.filter { volumeNames(of: $0).contains(name) }
+        return users.reduce(0) { $0 + max(1, text($1.replicas?.value).flatMap { Int($0) }.map { min($0, 2) } ?? 1) }
     }
 
     /// Whether Compose starts anything without `--profile`.

@@ -51,7 +51,7 @@ extension ComposeRole {
             addGap(variable.origin, "PORT has the number in `port`, so check that")
         }
         // Several services often share these files, so their PORT may be meant for another one.
-        let shared = (variablesOfFiles["PORT"] ?? dockerfile.environment["PORT"]).flatMap {
+        let shared = (variablesOfFiles["PORT"] ?? dockerfile.environment["PORT"] ?? portInCopiedDotEnv).flatMap {
             ComposePort.range($0[...])?.first
         }
         let port = known.first { $0 == shared } ?? known.first ?? shared

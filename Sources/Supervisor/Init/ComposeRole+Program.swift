@@ -45,7 +45,7 @@ extension ComposeRole {
         section.set(
             "env_file",
             list: ((addsDotEnv ? [source.dotEnvPath] : []) + paths).map(source.rebased),
-            comment: addsDotEnv ? "for ${NAME}; unlike in Compose, the program gets all variables of .env" : nil
+            comment: addsDotEnv ? "for ${NAME}" : nil
         )
     }
 
@@ -93,6 +93,7 @@ extension ComposeRole {
         // A service's entrypoint also discards the image's command.
         command +=
             translateWords(of: "command") ?? translate(fromDockerfile: entrypoint == nil ? dockerfile.command : [])
+        if let path = command.first.flatMap({ pathOfCopiedProgram(named: $0) }) { command[0] = path }
         if entrypoint == nil, let stockImage { command = stockImage.command(with: command) }
         var advice = "install its program"
         if command.first.map({ $0.isEmpty || $0.hasPrefix("-") }) ?? true {
@@ -138,9 +139,15 @@ extension ComposeRole {
     /// Returns the variables of the Dockerfile and the service, without PORT. One without a value comes from the shell.
     private mutating func translateEnvironment() -> [(name: String, value: String?)] {
         var result: [(name: String, value: String?)] = []
+        let arguments = Set(service.buildArguments.map(\.name))
         let overridden = Set(service.environment.map(\.name) + ["PORT", ""]).union(variablesOfFiles.keys)
         for (name, value) in dockerfile.environment.sorted(by: { $0.key < $1.key }) where !overridden.contains(name) {
-            if name == "PATH" || dockerfile.unresolved.contains(name) {
+            let usesArgument = ComposeVariables.references(in: value).contains { arguments.contains($0.name) }
+            if dockerfile.unresolved.contains(name), usesArgument {
+                section.addGap(
+                    "the Dockerfile has `ENV \(name)=\(value)`, which uses a build argument: set \(name) under `env`"
+                )
+            } else if name == "PATH" || dockerfile.unresolved.contains(name) {
                 section.addLeftOut(["`ENV \(name)=\(value)`"], of: "the Dockerfile")
             } else {
                 result += translate(fromDockerfile: [value]).map { (name, $0) }

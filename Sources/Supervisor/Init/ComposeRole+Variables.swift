@@ -20,16 +20,12 @@ extension ComposeRole {
                 reportFixed(reference, of: entry)
                 continue
             }
-            let own = environment[name]?.value ?? variablesOfFiles[name]
-            if let own, !own.contains("$"), own != file.variables.values[name] {
-                addGap(entry, "unlike in Compose, \(name) may have the service's own value here, so check that")
-            }
             if file.variables.values[name] != nil { usesDotEnv = true }
             if file.variables.lacksValue(for: reference) {
                 addGap(entry, "no .env gives \(name) a value, so export it in your shell, or write its value")
             }
         }
-        return file.variables.translated(translatePaths(in: text, of: entry))
+        return Self.withPlaceholder(file.variables.translated(translatePaths(in: text, of: entry)))
     }
 
     mutating func reportFixedVariables() {
@@ -46,11 +42,19 @@ extension ComposeRole {
     /// Reports the entries of an `env_file` that interpolate other variables. Their values may differ under Compose,
     /// which looks those variables up in the shell and in `.env` first.
     mutating func reportVariables(inFile path: String) {
-        reportMountedPaths(inFile: path)
+        reportContainerPaths(inFile: path)
         let values = source.variables(in: path)
         for name in Set(values.values.flatMap(ComposeVariables.references).map(\.name)).sorted() {
             guard name != "PWD", values[name] != nil || file.variables.values[name] != nil else { continue }
             if values[name] == nil { usesDotEnv = true }
+            if path != source.dotEnvPath, let own = values[name], let shared = file.variables.values[name],
+                own != shared
+            {
+                section.addGap(
+                    "\(source.rebased(path)) both sets and uses \(name). Compose takes ${\(name)} from .env, "
+                        + "but here it has the file's own value: rename one of the two"
+                )
+            }
             section.addComment(
                 "Unlike in Compose, your shell cannot override ${\(name)} inside \(source.rebased(path))."
             )

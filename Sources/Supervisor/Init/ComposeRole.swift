@@ -2,7 +2,7 @@ import ClusterConfig
 import YAML
 
 /// Translates one service of a compose file into a role. The files `ComposeRole+….swift` translate the service's
-/// program, variables, files and addresses.
+/// program, variables, disk and addresses.
 struct ComposeRole {
     /// What the roles so far have taken or reported.
     struct Claims {
@@ -12,6 +12,8 @@ struct ComposeRole {
         var builds: [[String]: String] = [:]
         /// The first service in each working directory.
         var directories: [String: String] = [:]
+        /// The files that were searched for paths of the container, each time together with those paths.
+        var searches: Set<[String]> = []
     }
 
     private static let maxNodes = 1000
@@ -28,9 +30,9 @@ struct ComposeRole {
     var claims: Claims
     var section = Draft.Section()
     var dockerfile = Dockerfile()
-    var mounts: [Mount] = []
-    /// The absolute working directory; nil for the node's own folder.
-    var directory: String?
+    var disk: ContainerDisk
+    /// The working directory of the role's nodes.
+    var directory = ContainerDisk.Place.inNode(".")
     var nodeCount = 1
     /// The names, addresses and ports by which other services may mention this one.
     var identity: Set<String> = []
@@ -46,19 +48,20 @@ struct ComposeRole {
         self.service = service
         self.file = file
         self.claims = claims
+        disk = ContainerDisk(source: file.source)
         isJob = file.isAwaited(service, until: "service_completed_successfully")
         environment = Dictionary(service.environment.map { ($0.name, $0) }) { _, later in later }
         variablesOfFiles = file.environmentFiles(of: service)
             .reduce([:]) { $0.merging(file.source.variables(in: $1)) { _, later in later } }
         translateCount()
-        translateFolders()
+        arrangeDisk()
         translateProgram()
         translateAddresses()
         translateEnvironmentFiles()
         translateDependencies()
         translateRestart()
         translateStop()
-        reportMounts()
+        translateTemplate()
         reportFixedVariables()
         ComposeKeys(service).report(in: &section, of: file)
         self.claims.nodeCount += nodeCount

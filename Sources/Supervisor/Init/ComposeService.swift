@@ -94,6 +94,7 @@ struct ComposeVolume {
     let target: String
     let options: String?
     let isBound: Bool
+    let isReadOnly: Bool
 
     var name: String? { isBound ? nil : source }
 
@@ -104,6 +105,7 @@ struct ComposeVolume {
         source = parts.count > 1 ? parts[0] : nil
         target = DraftSource.path(of: parts.prefix(2).last ?? "", in: "/")
         options = parts.dropFirst(2).first
+        isReadOnly = options?.split(separator: ",").contains("ro") == true || file.flag(node["read_only"]) == true
         isBound = parts.count > 1 && ("./~".contains(parts[0].first ?? " ") || file.text(node["type"]) == "bind")
     }
 }

@@ -10,6 +10,8 @@ struct ComposeVariables {
 
     /// The variables of `.env`, and PWD. Those of the user's shell are left out, so that a draft depends only on files.
     let values: [String: String]
+    /// Whether ``translated(_:)`` fills in the variables, as `docker compose config` does. ``VariableCheck`` uses that.
+    var fillsIn = false
 
     /// Returns the text with the values of `.env` and the defaults filled in.
     func resolved(_ text: String) -> String {
@@ -18,6 +20,7 @@ struct ComposeVariables {
 
     /// Returns the text as cluster.yaml writes it. Variables stay variables, so no secret is copied from `.env`.
     func translated(_ text: String) -> String {
+        if fillsIn { return Draft.literal(resolved(text)) }
         var result = ""
         var plain = ""
         for token in Self.dialect.tokens(in: text) {

@@ -1,5 +1,6 @@
 import Basics
 import ClusterConfig
+import Posix
 import YAML
 
 /// What a Dockerfile says about running its image. Whatever its base image adds is unknown.
@@ -11,10 +12,37 @@ struct Dockerfile {
         var text: String { "\(keyword) \(argument)" }
     }
 
+    /// One source of a COPY or an ADD.
+    struct Copy {
+        enum Origin {
+            case context
+            /// An earlier stage of the same Dockerfile, which `--from` names.
+            indirect case stage(Dockerfile)
+        }
+
+        let origin: Origin
+        /// The path as it is written. It may have wildcards.
+        let source: String
+        /// The absolute path in the image.
+        let target: String
+        /// Whether the target is a folder that a file goes into, and not the file's new name.
+        let entersFolder: Bool
+
+        /// Whether an earlier stage has made the source with `mkdir`, as an image without a shell needs for its data.
+        var isOfEmptyFolder: Bool {
+            guard case .stage(let stage) = origin else { return false }
+            let path = DraftSource.path(of: source, in: "/")
+            let isFilled = path == stage.workingDirectory || stage.copies.contains { $0.target.isWithin(path) }
+            return stage.folders.contains(path) && !isFilled && !stage.pathsInBuildSteps.contains { $0.isBelow(path) }
+        }
+    }
+
     /// Bounds the growth of a value that repeats earlier ones. A longer one stays unexpanded.
     private static let maxValueLength = 4096
 
     private(set) var base = ""
+    /// The base images of this stage, and of the stages that it copies from.
+    private(set) var allBases: [String] = []
     private(set) var shell = ["sh", "-c"]
     private(set) var entrypoint: [String] = []
     private(set) var command: [String] = []
@@ -26,8 +54,13 @@ struct Dockerfile {
     private(set) var environment: [String: String] = [:]
     /// The names whose values use a variable that only the base image or the build knows.
     private(set) var unresolved: Set<String> = []
-    /// The first source and the destination of each COPY from the build context. A final slash is kept.
-    private(set) var copies: [(source: String, target: String)] = []
+    private(set) var copies: [Copy] = []
+    /// The absolute paths of the folders that VOLUME and `RUN mkdir` create.
+    private(set) var folders: [String] = []
+    /// Whether the stage has a RUN, which may create files.
+    private(set) var hasBuildSteps = false
+    /// The absolute paths that those instructions mention.
+    private var pathsInBuildSteps: [String] = []
     /// The instructions that a program usually runs without.
     private(set) var leftOut: [String] = []
     /// The instructions whose effect is unknown.
@@ -49,11 +82,17 @@ struct Dockerfile {
             if instruction.keyword == "FROM" {
                 let words = preamble.words(of: instruction).filter { !$0.hasPrefix("--") }.map { $0.lowercased() }
                 var image = stages.last { $0.name == words.first }?.image ?? Dockerfile()
-                if image.base.isEmpty { image.base = words.first ?? "" }
+                if image.base.isEmpty {
+                    image.base = words.first ?? ""
+                    image.allBases = [image.base]
+                }
                 image.inheritsCommand = true
                 stages.append((words.count == 3 ? words[2] : "", image))
             } else if stages.isEmpty {
                 preamble.apply(instruction, given: given, global: [:])
+            } else if ["COPY", "ADD"].contains(instruction.keyword) {
+                let earlier = Array(stages.dropLast())
+                stages[stages.count - 1].image.readCopy(instruction, after: earlier)
             } else {
                 stages[stages.count - 1].image.apply(instruction, given: given, global: preamble.arguments)
             }
@@ -161,19 +200,62 @@ struct Dockerfile {
             let numbers = words.compactMap { ComposePort.range($0.prefix { $0 != "/" })?.first }
             ports += numbers
             if numbers.count < words.count { leftOut.append(instruction.text) }
-        case "COPY", "ADD":
-            guard !argument.contains("--from"), let source = words.first(where: { !$0.hasPrefix("--") }) else { return }
-            copies.append((source, destination + (words.last?.hasSuffix("/") == true ? "/" : "")))
         case "ARG":
             for (name, value) in words.map(ComposeVariables.assignment) {
                 let chosen = given[name] ?? value ?? global[name] ?? arguments[name]
                 arguments[name] = chosen?.contains("$") == true ? nil : chosen
             }
         case "ENV" where !words.isEmpty: readVariables(argument)
-        case "USER", "VOLUME": leftOut.append(instruction.text)
-        // The gap of each build covers RUN, and the other two only describe the image.
-        case "RUN", "LABEL", "MAINTAINER": return
+        case "USER": leftOut.append(instruction.text)
+        case "VOLUME": addFolders(words)
+        case "RUN":
+            // The gap of each build covers the other commands.
+            hasBuildSteps = true
+            pathsInBuildSteps += words.filter { $0.hasPrefix("/") }
+            addFolders(Self.operandsOfMkdir(in: words))
+        case "LABEL", "MAINTAINER": return
         default: unread.append(instruction.text)
+        }
+    }
+
+    /// Reads `[OPTIONS] SOURCE… TARGET`. Downloads and the files of other images are left to the gap of the build.
+    private mutating func readCopy(_ instruction: Instruction, after stages: [(name: String, image: Dockerfile)]) {
+        var options: [String] = []
+        var rest = instruction.argument[...]
+        while rest.hasPrefix("--") {
+            let option = rest.prefix { !$0.isWhitespace }
+            options.append(option.lowercased())
+            rest = rest[option.endIndex...].drop(while: \.isWhitespace)
+        }
+        var origin = Copy.Origin.context
+        if let name = options.lazy.compactMap({ $0[...].behind("--from=") }).first {
+            let index = stages.indices.last { stages[$0].name == name || String($0) == name }
+            guard let index else { return }
+            origin = .stage(stages[index].image)
+            allBases = (stages[index].image.allBases + allBases).distinct
+        }
+        var sources = words(of: Instruction(keyword: instruction.keyword, argument: String(rest)))
+        guard let written = sources.popLast() else { return }
+        let target = DraftSource.path(of: written, in: workingDirectory ?? "/")
+        let isKnownFolder = target == workingDirectory ?? "/" || folders.contains(target) || target.hasSuffix("/bin")
+        let entersFolder = written.hasSuffix("/") || sources.count > 1 || isKnownFolder
+        for source in sources where !source.contains("://") && !source.hasPrefix("<<") {
+            copies.append(Copy(origin: origin, source: source, target: target, entersFolder: entersFolder))
+        }
+    }
+
+    private mutating func addFolders(_ paths: [String]) {
+        folders += paths.filter { !$0.contains(where: "${*~".contains) }
+            .map { DraftSource.path(of: $0, in: workingDirectory ?? "/") }
+    }
+
+    /// Returns the folders that the `mkdir` commands of a script create, up to its first `cd`.
+    private static func operandsOfMkdir(in words: [String]) -> [String] {
+        let separated = words.flatMap { $0.hasSuffix(";") ? [String($0.dropLast()), ";"] : [$0] }
+        let commands = separated.split(whereSeparator: ["&&", "||", ";"].contains).prefix { $0.first != "cd" }
+        return commands.filter { $0.first == "mkdir" }.flatMap { command in
+            // `-m` takes a value, which is a mode and not a folder.
+            zip(command, command.dropFirst()).filter { $0 != "-m" && !$1.hasPrefix("-") && !$1.isEmpty }.map(\.1)
         }
     }
 

@@ -10,6 +10,8 @@ import YAML
 //     ComposeService     one service as it is written; Dockerfile and StockImage know what its image adds
 //     ComposeKeys        names the keys that nothing translates
 //     ComposeRole        translates one service, with ComposeVariables for each `$NAME`
+//     VariableCheck      makes a gap of each value that would differ from that of Compose
+//     Disk/              gives each node the files and the mounts of its container
 //     Folding/           makes one role of numbered services
 //
 // Each setting becomes a key if its translation is certain, a comment if the program runs without it, and otherwise a gap.
@@ -113,6 +115,16 @@ struct Draft {
     var top = Section()
     var roles: [(name: String, section: Section)] = []
     var lists: [(name: String, list: NodeList)] = []
+    /// The `env_file` of all roles; nil if there is none.
+    var sharedVariableFile: String? {
+        get { top["worker"]?.entries?.first { $0.key == "env_file" }?.value.texts.first }
+        set {
+            guard let index = top.settings.firstIndex(where: { $0.key == "worker" }) else { return }
+            let others = (top.settings[index].value.entries ?? []).filter { $0.key != "env_file" }
+            let own = newValue.map { Setting(key: "env_file", value: .text($0), comment: "for ${NAME} in `lists`") }
+            top.settings[index].value = .mapping(others + [own].compactMap(\.self))
+        }
+    }
     /// The absolute paths of the bind-mounted folders that do not exist yet. Docker would create them.
     var missingFolders: [String] = []
 

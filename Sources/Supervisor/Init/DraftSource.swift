@@ -14,6 +14,8 @@ struct DraftSource {
     /// Returns nil for anything but a readable file.
     let read: (String) -> [UInt8]?
     let exists: (String) -> Bool
+    /// Returns the project's files that a template would copy, by their paths in a node's folder.
+    var copiedFiles: ([TemplateEntry]) -> [String: String] = { _ in [:] }
 
     var name: String { File.split(path).name }
     var folder: String { File.split(path).folder }
@@ -23,6 +25,8 @@ struct DraftSource {
     }
 
     func hasNeighbour(_ name: String) -> Bool { exists(Self.path(of: name, in: folder)) }
+
+    func isFolder(_ path: String) -> Bool { exists(path) && read(path) == nil && exists("\(path)/.") }
 
     func draft() throws(YAMLError) -> Draft {
         isProcfile ? try Procfile(self).draft : try ComposeFile(self).draft
@@ -45,6 +49,11 @@ struct DraftSource {
         if common == 0 { return path }
         let parts = [Substring](repeating: "..", count: start.count - common) + target[common...]
         return parts.isEmpty ? "." : parts.joined(separator: "/")
+    }
+
+    /// Returns the part of a path that follows a folder which contains it, or `.` for the folder itself.
+    static func relativePath(below folder: String, of path: String) -> String {
+        path == folder ? "." : String(path.dropFirst(folder.count).drop { $0 == "/" })
     }
 
     /// Returns the lines of a file without the blanks around them.

@@ -1,4 +1,5 @@
 import Basics
+import ClusterConfig
 import ClusterFiles
 import CommandKit
 import JSON
@@ -93,7 +94,9 @@ extension Init {
             contents: try reporting(File.read(path, limitInBytes: limitInBytes)),
             clusterDirectory: layout.directory,
             read: { kind(of: $0) == .regular ? try? File.read($0, limitInBytes: limitInBytes) : nil },
-            exists: { kind(of: $0) != nil }
+            exists: { kind(of: $0) != nil },
+            // `up` reports a template that cannot be read.
+            copiedFiles: { (try? TemplateListing($0, in: layout))?.files.mapValues(\.source) ?? [:] }
         )
     }
 

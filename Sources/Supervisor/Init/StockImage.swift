@@ -6,6 +6,8 @@ struct StockImage {
     /// Empty if the server needs more than one command.
     var command: [String] = []
     var advice: String?
+    /// The image's working directory, if the server stores its data there.
+    var workingDirectory: String?
 
     private static let clients: Set<Substring> = [
         "redis-cli", "redis-benchmark", "valkey-cli", "valkey-benchmark", "psql", "pg_dump", "pg_restore", "mysql",
@@ -55,7 +57,8 @@ struct StockImage {
         StockImage(
             port: 6379,
             command: [program, "--protected-mode", "no"],
-            advice: "other nodes reach it only with `--protected-mode no`"
+            advice: "other nodes reach it only with `--protected-mode no`",
+            workingDirectory: "/data"
         )
     }
 }

@@ -61,7 +61,7 @@ SETTINGS = [
     ("working_dir: /w, volumes: [{type: bind, source: ., target: /w}]", 'directory: "."'),
     ("volumes: ['.:/w:ro']", "`ro` is left out"),
     ("volumes: ['~/d:/w']", "use that path instead"),
-    ("scale: 2, volumes: ['d:/w']", "one folder for these files"),
+    ("scale: 2, volumes: ['d:/w']", "share the folder volumes/d"),
     ("build: {dockerfile: none}", "none cannot be read"),
     ("build: {dockerfile_inline: FROM x, target: t}", "has no stage t"),
     ("environment: {A: '$V ${V} ${V-a} ${V:-$V} ${V+a} ${V:+a} $$V'}", '"${V} ${V} ${V-a} ${V:-${V}} ${V+a} ${V:+a} $V"'),
@@ -79,18 +79,20 @@ INSTRUCTIONS = [
     ("ARG I=redis\nFROM $I", "redis-server"),
     ("FROM x\nARG A=1 GIVEN=1\nENV B=$A-$GIVEN-c", "B: 1-2-c"),
     ("ARG A=a\nFROM x\nARG A\nENV B $A", "B: a"),
-    ("FROM x\nARG SECRET=a\nENV B=$SECRET", "`ENV B=$SECRET`"),
+    ("FROM x\nARG SECRET=a\nENV B=$SECRET", "`ENV B=$SECRET`, which uses a build argument"),
     ("FROM x\nWORKDIR /w\nCOPY Dockerfile .\nADD .env .\nCMD [\"a\", \"/w/Dockerfile\", \"/w/.env\"]", "[a, ./Dockerfile, ./.env]"),
     ('FROM x AS s\nCMD ["a"]\nFROM s\nENTRYPOINT ["b"]', "command: [b]"),
     ('FROM x\nSHELL ["bash", "-c"]\nCMD a', '[bash, "-c", a]'),
     ('FROM x\nCMD ["a"]\nRUN python3 <<EOF\nfrom a import b\nEOF', "command: [a]"),
     ("FROM x\nEXPOSE 81", "port: 81"),
+    ("FROM x\nCOPY port.env .env\nEXPOSE 81 82", "port: 82"),
     ("FROM x\nEXPOSE $P", "`EXPOSE $P`"),
     ("FROM x\nHEALTHCHECK --interval=1s \\\n CMD [ -e ok ]", 'ready: [sh, "-c", "[ -e ok ]"]'),
     ("FROM x\nHEALTHCHECK CMD a\nHEALTHCHECK NONE", "has no health check"),
     ("FROM x\nSTOPSIGNAL SIGINT", "signal: INT"),
     ("FROM x\nSTOPSIGNAL SIGWINCH", "has `STOPSIGNAL SIGWINCH`"),
-    ("FROM x\nLABEL a=b\nMAINTAINER c\nUSER u\nVOLUME /v", "Dockerfile: `USER u`, `VOLUME /v`."),
+    ("FROM x\nLABEL a=b\nMAINTAINER c\nUSER u", "Dockerfile: `USER u`."),
+    ('FROM x\nVOLUME /v\nCMD ["a", "/v/log"]', '"none:v"'),
     ("FROM x\nONBUILD CMD a", "has `ONBUILD CMD a`"),
     ("FROM x\nNEW a", "has `NEW a`"),
     ("# escape=`\nFROM x", "has `# escape="),
@@ -141,7 +143,7 @@ def test_each_other_key_reaches_the_draft(draft):
 def test_each_instruction_reaches_the_draft(draft):
     compose = services("build: {args: [GIVEN=2, SECRET=$V]}", "depends_on: {a: {condition: service_healthy}}")
     for dockerfile, expected in INSTRUCTIONS:
-        assert expected in draft(compose, {"Dockerfile": dockerfile})[0], dockerfile
+        assert expected in draft(compose, {"Dockerfile": dockerfile, "port.env": "PORT=82"})[0], dockerfile
 
 
 @pytest.mark.parametrize(
@@ -160,7 +162,7 @@ def test_settings_in_other_files_are_named(draft, name, neighbour, contents, exp
 
 def test_a_named_volume_warns_of_down(draft):
     text, gaps = draft(services("image: redis, volumes: ['d:/data']"))
-    assert "down --keep" in gaps
+    assert "nothing is mounted" not in gaps
     assert "keep_data: true" in text.partition("roles:")[2]
     assert "down --keep" in text.partition("roles:")[0]
 

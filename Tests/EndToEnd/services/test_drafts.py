@@ -43,8 +43,9 @@ services:
 """,
     )
     result = json.loads(fresh.cluster.do("init", "--from", "deploy/compose.yaml", "--json"))
-    assert [gap["role"] for gap in result["gaps"]] == ["the_leader", "seed", "worker"]
-    assert "keep `job: once`" in result["gaps"][1]["text"] and "`job: always`" in result["gaps"][1]["text"]
+    assert [gap["role"] for gap in result["gaps"]] == [None, "the_leader", "seed", "worker"]
+    assert "(OUTER and WORD) also reach seed" in result["gaps"][0]["text"]
+    assert "keep `job: once`" in result["gaps"][2]["text"] and "`job: always`" in result["gaps"][2]["text"]
     refusal = fresh.say("up", code=4)
     assert all(gap["text"] in refusal for gap in result["gaps"])
     assert not fresh.path("node-1").exists()
@@ -53,8 +54,8 @@ services:
     assert "secret" not in draft
     fresh.write("cluster.yaml", re.sub(r" *todo:\n( +- .*\n)+", "", draft) + f"base_port: {fresh.cluster.base_port}\n")
     fresh.say("up")
-    assert greeting(port) == ["leader", str(fresh.path("app"))]
-    assert fresh.path("app/seeded").read_text() == "secret ${WORD} {{port}}\n"
+    assert greeting(port) == ["leader", str(fresh.path("node-1"))]
+    assert fresh.path("node-2/seeded").read_text() == "secret ${WORD} {{port}}\n"
     eventually(lambda: "reached leader" in fresh.cluster.do("logs", "worker"), "the worker has reached the leader")
 
 

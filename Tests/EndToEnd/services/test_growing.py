@@ -34,7 +34,7 @@ def folded(shop):
             "volumes": [f"${{PWD}}/data/{name}:/data"],
         }
     shop.path("cluster.yaml").unlink()
-    shop.write("Dockerfile", 'FROM python\nENTRYPOINT ["python3", "service.py"]\n')
+    shop.write("Dockerfile", 'FROM python\nWORKDIR /app\nCOPY service.py .\nENTRYPOINT ["python3", "service.py"]\n')
     shop.write("compose.yaml", json.dumps({"services": services}))
     assert "2 roles and 1 gap" in shop.say("init", "--from", "compose.yaml")
     draft = re.sub(r" *todo:\n( +- .*\n)+", "", shop.path("cluster.yaml").read_text())
@@ -54,8 +54,8 @@ def test_a_folded_role_grows_and_one_command_tells_the_others(folded):
 
     [advice] = re.findall(r"may lose data that is only in memory\): supervisor (restart .*)", folded.say("add"))
     assert advice == "restart gateway raft-0 raft-1 raft-2 raft-3 --update --rolling"
-    assert folded.cluster.do("exec", "peer4", "printenv", "ID", "PORT", "STATE").split() == ["4", "7104", "data/peer4/state"]
-    assert folded.path("data/peer4").is_dir()
+    assert folded.cluster.do("exec", "peer4", "printenv", "ID", "PORT", "STATE").split() == ["4", "7104", "./data/state"]
+    assert folded.path("node-6/data").resolve() == folded.path("data/peer4") and folded.path("data/peer4").is_dir()
     folded.say(*advice.split())
     eventually(lambda: "reached peer4" in folded.cluster.do("logs", "raft-0"), "the first node knows the newcomer")
     assert "earlier members" not in folded.say("up", "--update")
@@ -191,8 +191,6 @@ def test_send_does_not_quote_the_built_in_protocol_to_another_program(shop):
 
 
 def test_a_folded_role_is_exported_with_the_values_of_each_node(folded):
-    text = re.sub(r" *hooks:\n( +init: .*\n)", "", folded.path("cluster.yaml").read_text())
-    folded.write("cluster.yaml", text)
     exported = folded.cluster.do("export", "compose", "--image", "raft")
     for number in range(3):
         assert f"raft-{number}" in exported and f"{folded.cluster.port(10) + number}:{7100 + number}" in exported

@@ -9,12 +9,22 @@ from pathlib import Path
 from machine import FILES, REPOSITORY, comment, eventually, guide, shell
 
 IMAGE = "registry.example/programs:1"
+OWN_IMAGE = "registry.example/project:1"
 BUILD_IMAGE = f"SUPERVISOR_BUILD=/usr/local/bin {REPOSITORY}/Packaging/image"
 
 
 @cache
 def build_image_of_programs():
     shell(f"docker import /base.tar base && printf 'FROM base\\nCOPY . /\\n' | docker build --tag {IMAGE} --file - {FILES}")
+
+
+def build_image(program):
+    """Builds the image for a program of the user's own, and returns its name."""
+    build_image_of_programs()
+    if not program.has_dockerfile:
+        return IMAGE
+    shell(f"docker build --tag {OWN_IMAGE} .")
+    return OWN_IMAGE
 
 
 def number(program, node):
@@ -29,9 +39,9 @@ class Systemd:
     HOSTS = ["a.example", "b.example", "c.example", "d.example"]
 
     def start(self):
-        names = "".join(f"10.77.0.{number} {host} node-{number}\n" for number, host in enumerate(self.HOSTS, 1))
+        names = "".join(f"10.77.0.{number} {host} node-{number} peer{number}\n" for number, host in enumerate(self.HOSTS, 1))
         with open("/etc/hosts", "a") as file:
-            file.write(re.sub(" node-.", "", names))
+            file.write(re.sub(" node-.*", "", names))
         shell("ip link add hosts up type bridge && ip address add 10.77.0.254/24 dev hosts")
         for host in self.HOSTS:
             shell(f"""
@@ -122,8 +132,7 @@ class Compose:
         build, export, start = guide("Docker Compose").splitlines()
         if self.program.is_built_in:
             return build.replace("Packaging/image", BUILD_IMAGE), export, start
-        build_image_of_programs()
-        return "", export.replace(">", f"--image {IMAGE} >"), start
+        return "", export.replace(">", f"--image {build_image(self.program)} >"), start
 
     def deploy(self, program):
         self.program = program
@@ -168,9 +177,10 @@ class Kubernetes:
     def commands(self):
         """The guide's commands: one makes the secret, one exports, and one applies."""
         secret, export, apply = guide("Kubernetes").splitlines()
-        image = re.search(r"--image (\S+)", export)[1] if self.program.is_built_in else IMAGE
+        image = re.search(r"--image (\S+)", export)[1] if self.program.is_built_in else build_image(self.program)
         if image not in self.images:
-            shell(f"{BUILD_IMAGE} {image}") if self.program.is_built_in else build_image_of_programs()
+            if self.program.is_built_in:
+                shell(f"{BUILD_IMAGE} {image}")
             # This takes the place of a push.
             shell(f"docker save {image} | ctr --namespace k8s.io images import -")
             self.images.add(image)
@@ -215,7 +225,8 @@ class Kubernetes:
 
     def address_for_clients(self):
         host, port = self.address(self.program.nodes[-1])
-        return host if self.program.uses_udp else "peer" if self.program.has_roles else f"{self.program.name}-client", port
+        service = "peer" if self.program.nodes[-1].startswith("peer") else f"{self.program.name}-client"
+        return host if self.program.uses_udp else service, port
 
     def run_in(self, node, command):
         shell(f"kubectl exec {self.pod(node)} -- {command}")

@@ -29,7 +29,7 @@ class Program:
     newcomer = "node-4"
     #: The port for clients in a pod, if it is fixed; and its distance from the port of the mesh.
     fixed_port, distance = None, 0
-    is_built_in = uses_udp = has_roles = saves_at_stop = False
+    is_built_in = uses_udp = has_roles = saves_at_stop = has_dockerfile = False
 
     def configure(self):
         shutil.copytree(FILES, ".", dirs_exist_ok=True)
@@ -131,6 +131,26 @@ class Seeded(TwoRoles):
     config = TwoRoles.config.replace("after: [hub]", "after: [hub, seed]") + """\
   seed: {job: once, after: [hub], command: [python3, -c, "import os; os.mkdir('seeded')"]}
 """
+
+
+class Drafted(Store):
+    """Three numbered services of a compose file. They dial each other by name, and run in the image of their Dockerfile."""
+
+    nodes = ["peer-1", "peer-2", "peer-3"]
+    newcomer = "peer-4"
+    fixed_port = 7000
+    has_dockerfile = True
+
+    def configure(self):
+        shutil.copy(FILES / "store.py", ".")
+        Path("Dockerfile").write_text('FROM base\nWORKDIR /app\nCOPY store.py .\nCMD ["python3", "store.py", "tcp"]\n')
+        peers = {"PEERS": "peer1:7000,peer2:7000,peer3:7000"}
+        services = {
+            f"peer{number}": {"build": ".", "expose": [7000], "environment": peers, "volumes": [f"./logs{number}:/app/logs"], "stop_grace_period": "30s"}
+            for number in (1, 2, 3)
+        }
+        Path("project.yaml").write_text(json.dumps({"services": services}))
+        shell("supervisor init --from project.yaml && sed -i '/^ *todo:$/,/^$/d' cluster.yaml && grep 'nodes: 3' cluster.yaml")
 
 
 class Etcd(Program):

@@ -12,7 +12,7 @@ import pytest
 
 from engines import ENGINES, Kubernetes
 from machine import eventually, guide, servers, shell
-from programs import PROGRAMS, Mixed, Seeded
+from programs import PROGRAMS, Drafted, Mixed, Seeded
 
 
 @pytest.fixture(scope="session", params=ENGINES)
@@ -125,3 +125,11 @@ def test_a_job_with_once_does_not_run_at_the_next_start(engine, program, cluster
     cluster.write("first")
     engine.restart()
     cluster.expect("first")
+
+
+@pytest.mark.parametrize("program", [Drafted()], ids=["drafted"])
+def test_a_folded_draft_finds_its_peers_and_keeps_its_data(engine, program, cluster):
+    engine.deploy(program)
+    cluster.write("first")
+    engine.restart()
+    cluster.expect("first", "saved")

@@ -1,4 +1,5 @@
 import ClusterConfig
+import Posix
 import Testing
 import YAML
 
@@ -15,7 +16,7 @@ struct DraftTests {
             contents: Array(text.utf8),
             clusterDirectory: "/shop",
             read: { path in files[String(path.dropFirst("/shop/".count))].map { Array($0.utf8) } },
-            exists: { path in files.keys.contains { "/shop/\($0)/".hasPrefix("\(path)/") } }
+            exists: { path in files.keys.contains { "/shop/\($0)".isWithin(File.normalised(path)) } }
         ).draft()
         var errors: [ConfigError] = []
         do {
@@ -72,7 +73,7 @@ struct DraftTests {
     }
 
     @Test func aMountedFileIsReachedFromTheFolderOfTheNode() throws {
-        let compose = "services: {a: {image: a, command: load -f /mnt/plan.py, volumes: ['./tests:/mnt']}}"
+        let compose = "services: {a: {image: a, command: load -f /mnt/plan.py, volumes: ['./tests:/mnt:ro']}}"
         let text = try translate(compose, beside: ["tests/plan.py": ""]).text
         #expect(text.contains("../tests/plan.py]") && !text.contains("nothing is mounted"))
     }
@@ -108,13 +109,59 @@ struct DraftTests {
     @Test func valuesThatTheDraftCannotRewriteAreGaps() throws {
         let compose = "services: {a: {command: serve $TWO $NONE, volumes: ['./store:/data']}}"
         let text = try translate(compose, beside: [".env": "TWO=a b\nNONE=\nLOG=/data/log"]).text
-        #expect(text.contains("LOG in .env leads into /data") && text.contains("empty or has several words"))
+        #expect(text.contains("LOG in .env is a path in the container") && text.contains("empty or has several words"))
     }
 
     @Test func aFileThatIsCopiedIntoAFolderDoesNotStandForThatFolder() throws {
         let files = ["Dockerfile": "FROM a\nADD main.js /app/", "main.js": ""]
         let draft = try translate("services: {a: {build: ., command: node /app/main.js /app}}", beside: files)
-        #expect(draft["a"]["command"] == .list(["node", "./main.js", "/app"]))
+        #expect(draft["a"]["command"] == .list(["node", "./app/main.js", "/app"]))
+    }
+
+    @Test(arguments: [
+        ("WORKDIR /app\nCOPY a.py .\nCOPY . .", "", [".:."]),
+        ("WORKDIR /app\nCOPY src/ lib\nCOPY a.py conf/\nCOPY a.py b.py", "", ["src:lib", "a.py:conf/", "a.py:b.py"]),
+        ("WORKDIR /app\nCOPY [\"a.py\", \"src\", \"./\"]\nADD https://example.org/a .", "", ["a.py:.", "src:."]),
+        ("COPY . /app\nWORKDIR /app/src", "", ["none:src", ".:."]),
+        ("WORKDIR /app\nCOPY . .\nRUN mkdir -m 700 keys; cd src && mkdir other", "", ["none:keys", ".:."]),
+        ("WORKDIR /app\nCOPY . .", "volumes: ['v:/src'], command: a /src/log", [".:.", "none:mnt/src"]),
+        ("WORKDIR /app\nCOPY . .", "volumes: ['./db:/app/state']", [".:.", "!./db", "db:state:link"]),
+        ("WORKDIR /app\nCOPY . .", "volumes: ['./a.py:/app/.env']", [".:.", "a.py:.env"]),
+        ("WORKDIR /app\nCOPY src src\nRUN tsc\nCMD node dist/main.js", "", ["src:src", "dist:dist"]),
+        (
+            "RUN mkdir /data /out && cc -o /out/a\nFROM scratch\nCOPY --from=0 /data /data\nCOPY --from=0 /out/a /a",
+            "command: /a /data", ["none:data", "a:a"]
+        ),
+        ("WORKDIR /app\nCOPY a.py .\nCOPY --from=busybox /bin/sh /bin/sh", "", ["a.py:."]),
+    ])
+    func theTemplateHasWhatTheContainerHas(instructions: String, settings: String, entries: [String]) throws {
+        let files = ["Dockerfile": "FROM a\n\(instructions)", "a.py": "", "src/main.py": ""]
+        let draft = try translate("services: {a: {build: ., \(settings)}}", beside: files)
+        #expect(draft["a"]["template"] == .list(entries))
+    }
+
+    @Test(arguments: [
+        ("image: redis, volumes: ['./data:/data']", true), ("image: redis, volumes: ['./data:/data:ro']", false),
+        ("build: ., volumes: ['./data:/data']", false), ("build: ., volumes: ['data:/data']", true),
+        ("build: ., volumes: ['/data']", false),
+        ("image: a, volumes: ['/var/run/docker.sock:/run/docker.sock']", false),
+    ])
+    func onlyAStoreKeepsItsFolder(settings: String, keepsData: Bool) throws {
+        let draft = try translate("services: {a: {\(settings)}}", beside: ["Dockerfile": "FROM a"])
+        #expect((draft["a"]["keep_data"] != nil) == keepsData)
+    }
+
+    @Test(arguments: [
+        ("command: sh -c 'say $QUOTED'", "writes the value of QUOTED into the script"),
+        ("command: sh -c 'PLAIN=2; say $PLAIN'", "writes the value of PLAIN into the script"),
+        ("env_file: own.env", "own.env both sets and uses PLAIN"),
+        ("command: say $PLAIN", "its variables (PLAIN and QUOTED) also reach a"),
+    ])
+    func aValueThatMayDifferIsAGap(setting: String, gap: String) throws {
+        let files = [".env": "PLAIN=1\nQUOTED=\"'secret'\"", "own.env": "PLAIN=2\nOTHER=${PLAIN}"]
+        let draft = try translate("services:\n  a:\n    \(setting)", beside: files)
+        #expect(draft.gaps.contains { $0.text.contains(gap) })
+        #expect(!draft.text.contains("secret"))
     }
 
     @Test func unreadFilesAreGaps() throws {

@@ -1,13 +1,21 @@
 import ClusterConfig
 import ClusterFiles
 
-/// Proves a fold. It reads the drafts before and after as `up` would, and requires that each node gets the same.
-enum FoldCheck {
-    static func compare(_ folded: Draft, with earlier: Draft, role: String, services: [ComposeService])
-        throws(FoldObstacle)
-    {
-        let before = try nodes(of: earlier)
-        let after = try nodes(of: folded)
+/// Proves a fold. It reads the drafts before and after as `up` would, and requires that each node gets the same. That has
+/// to hold with the project's own files, and also if the user's shell sets the variables.
+struct FoldCheck {
+    /// The name of the new role.
+    let role: String
+    let services: [ComposeService]
+    let source: DraftSource
+
+    func compare(_ folded: Draft, with earlier: Draft) throws(FoldObstacle) {
+        for shell in Draft.Shell.allCases {
+            try compare(nodes(of: folded, shell: shell), with: nodes(of: earlier, shell: shell))
+        }
+    }
+
+    private func compare(_ after: [NodeSettings], with before: [NodeSettings]) throws(FoldObstacle) {
         let aliases = Dictionary(
             uniqueKeysWithValues: after.map { ($0.number, NodeAliases(role: $0.role, hostName: $0.configuredHostName)) }
         )
@@ -23,7 +31,8 @@ enum FoldCheck {
                 "env": new.environment == old.environment,
                 "port": old.worker.port == nil && old.usualPort == nil || new.port == old.port,
                 "publish": new.published == old.published,
-                "directory": old.worker.directory == nil || new.workingDirectory == old.workingDirectory,
+                "directory": Self.directory(of: new) == Self.directory(of: old),
+                "template": new.templateLinks.elementsEqual(old.templateLinks, by: ==),
                 "health": new.readiness == old.readiness && new.lifecycle == old.lifecycle,
             ]
             if let key = agreements.first(where: { !$0.value })?.key {
@@ -36,22 +45,14 @@ enum FoldCheck {
         }
     }
 
-    /// Returns the nodes of a draft, with their placeholders filled in. Each variable gets its own name as its value.
-    private static func nodes(of draft: Draft) throws(FoldObstacle) -> [NodeSettings] {
-        let text = draft.text(withRemarks: false)
-        let names = ShellLexer.Dialect.anyShell.references(in: text).map(\.name)
+    /// Returns a node's working directory without the node's name, which changes when the roles get another order.
+    private static func directory(of node: NodeSettings) -> Substring {
+        node.workingDirectory.trimmingPrefix(node.name)
+    }
+
+    private func nodes(of draft: Draft, shell: Draft.Shell) throws(FoldObstacle) -> [NodeSettings] {
         do {
-            let plan = try ClusterPlan.parse(
-                text,
-                file: "",
-                variables: Dictionary(zip(names, names)) { first, _ in first }
-            )
-            let all = (1...plan.nodes).map(plan.node)
-            return try all.map { node in
-                var filled = try node.filled(among: all)
-                filled.readiness = try node.readiness.map { try node.values(among: all).fill($0) }
-                return filled
-            }
+            return try draft.nodes(in: source, shell: shell)
         } catch {
             throw FoldObstacle((error as? ConfigErrors)?.list.first?.message ?? "\(error)")
         }

@@ -50,8 +50,20 @@ struct RoleFold {
         if startsInTurn, result.top["mesh"] == nil {
             result.top.set("mesh", "{start: in turn}", comment: "the nodes of \(name) depend on earlier ones")
         }
-        try FoldCheck.compare(result, with: draft, role: name, services: members.map(\.service))
+        shareDotEnvIfListsNeedIt(in: &result)
+        try FoldCheck(role: name, services: members.map(\.service), source: members[0].source).compare(
+            result,
+            with: draft
+        )
         return result
+    }
+
+    /// Lists stand outside the roles, so they see only the variables of an `env_file` under `worker`.
+    private func shareDotEnvIfListsNeedIt(in result: inout Draft) {
+        let (source, variables) = (members[0].source, members[0].file.variables)
+        let names = result.lists.flatMap { ShellLexer.Dialect.draft.references(in: $0.list.each) }.map(\.name)
+        guard names.contains(where: { variables.values[$0] != nil }) else { return }
+        result.sharedVariableFile = source.rebased(source.dotEnvPath)
     }
 
     private func compareUntranslatedKeys() throws(FoldObstacle) {
@@ -65,6 +77,11 @@ struct RoleFold {
                 throw obstacle("`\(key)`", texts)
             }
         }
+        // Only a link may differ from node to node, because all nodes of a role get copies of the same files.
+        let copies = members.map { member in
+            draft[member.service.role]["template"]?.texts.filter { !$0.hasSuffix(":link") }.joined(separator: ", ")
+        }
+        if Set(copies.map { $0 ?? "" }).count > 1 { throw obstacle("`template`", copies) }
         for dependency in members.flatMap(\.service.dependencies) where dependency.value == "service_healthy" {
             guard members.contains(where: { $0.service.name == dependency.name }) else { continue }
             throw FoldObstacle("`depends_on` waits until \(dependency.name) is healthy")
@@ -92,8 +109,7 @@ struct RoleFold {
                 "the services depend on each other, but these nodes start together: check that the program tries again"
             )
         }
-        addHookForFolders(to: &role)
-        if role["directory"]?.texts.first?.contains("{{index") == false {
+        if role["directory"]?.texts.first?.contains("{{") == false {
             role.addComment("All nodes have the same `directory`, and see the files that the others write there.")
         }
         mergeRemarks(of: sections, into: &role)
@@ -141,23 +157,6 @@ struct RoleFold {
     private static func withPlainOuterPort(_ entry: String) -> String {
         let outer = entry.prefix { $0 != ":" }
         return Progression(outer).flatMap { $0.step == 1 ? "\($0.first)\(entry[outer.endIndex...])" : nil } ?? entry
-    }
-
-    /// Makes each added node create its own bind-mounted folders, as Docker would.
-    private func addHookForFolders(to role: inout Draft.Section) {
-        let paths = members.map { member in
-            member.mountedFolders.map { NumberedText(Draft.literal(member.pathForProgram($0))) }
-        }
-        let own = (0..<(paths.map(\.count).min() ?? 0)).compactMap { index in
-            NumberedText.Series(paths.map { $0[index] }, from: 1)
-        }
-        .filter(\.varies).map(\.pattern)
-        if own.isEmpty { return }
-        let command = ["sh", "-c", #"mkdir -p "$@" && echo {{name}}"#, "sh"] + own
-        role.set(
-            "hooks",
-            entries: [Draft.Setting(key: "init", value: .list(command), comment: "creates a new node's folders")]
-        )
     }
 
     /// Keeps one of the comments, and one of the gaps, that differ only in their numbers.

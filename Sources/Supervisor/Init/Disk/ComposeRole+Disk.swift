@@ -1,0 +1,227 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import Posix
+import YAML
+
+/// The working directory, the mounts, and the keys `directory`, `keep_data` and `template`.
+extension ComposeRole {
+    /// PostgreSQL, MySQL and MongoDB run the scripts in this folder when they create a database.
+    private static let folderOfSetupScripts = "/docker-entrypoint-initdb.d"
+
+    /// An anonymous volume with one of these names only protects the image's own folder from the mounted project.
+    private static let buildFolders = [
+        "node_modules", "vendor", "venv", ".venv", "__pycache__", "build", "dist", "target", ".next",
+    ]
+
+    /// The working directory in the container; nil if only the image knows it.
+    private var containerDirectory: String? {
+        let written = file.text(service["working_dir"]?.value).map { DraftSource.path(of: $0, in: "/") }
+        return written ?? dockerfile.workingDirectory ?? stockImage?.workingDirectory ?? buildContext.map { _ in "/" }
+    }
+
+    /// What the copies from the project leave out: the files in `.dockerignore`, and the data of all services.
+    var exclusions: [TemplateEntry] {
+        let copied = disk.copies.filter { $0.kind != .built }.map(\.source)
+        let data = file.dataFolders.filter { folder in copied.contains(where: folder.isBelow) }.map(source.rebased)
+        let patterns = data.map { folder in
+            // An added node gets a folder with the next number.
+            let pattern = NumberedText(folder).literals.joined(separator: "[0-9]*")
+            let hasSiblings = data.count { NumberedText($0).literals == NumberedText(folder).literals } > 1
+            return (folder.hasPrefix("..") || folder.hasPrefix("/") ? "" : "./") + (hasSiblings ? pattern : folder)
+        }
+        return ([ignoreFile.map(source.rebased)].compactMap(\.self) + patterns).distinct.map {
+            .exclusion(pattern: Draft.literal($0))
+        }
+    }
+
+    /// The PORT in the `.env` that the container has in its working directory; nil if there is none.
+    var portInCopiedDotEnv: String? {
+        let copies = disk.entries(ofCopies: .fromContext) + exclusions + disk.entries(ofCopies: .fromMount)
+        guard !disk.copies.isEmpty, let path = source.copiedFiles(copies)[NodeTemplate.settingsFile] else { return nil }
+        return source.variables(in: path)["PORT"]
+    }
+
+    /// Decides where the container's files are. The paths in the command and the variables can be translated afterwards.
+    mutating func arrangeDisk() {
+        readBuild()
+        addMounts()
+        chooseDirectory()
+        translateKeptData()
+        reportBuild()
+    }
+
+    /// Sets `template`, and reports the mounts that the program may not find. Call this after all paths are translated.
+    mutating func translateTemplate() {
+        let entries = disk.templateEntries(excluding: exclusions)
+        section.set("template", list: entries.map(\.text), comment: "the files in each node's own folder")
+        for mount in disk.mounts { report(mount) }
+        reportFixedPaths()
+    }
+
+    // MARK: Mounts
+
+    private mutating func addMounts() {
+        for item in service.items("volumes") {
+            let mount = ComposeMount(item, in: file)
+            if let options = mount.volume.options { addComment(item, "`\(options)` is left out") }
+            let name = File.split(mount.target).name
+            let isAnonymous = mount.content == .volume(outlastsDown: false)
+            if mount.isVolume, name == "node_modules" || isAnonymous && Self.buildFolders.contains(name) {
+                addComment(item, "the program uses the \(name) of your project")
+            } else if !isRepeatedByOtherMount(mount) {
+                disk.mounts.append(mount)
+            }
+        }
+        for mount in disk.mounts { copyIfNotLinkable(mount) }
+    }
+
+    /// Returns whether an earlier bind mount has the same files at the same place, as `.:/app` has for `./src:/app/src`.
+    private func isRepeatedByOtherMount(_ mount: ComposeMount) -> Bool {
+        guard let outer = disk.mount(around: mount.target), let folder = outer.boundPath else { return false }
+        return mount.boundPath == File.normalised(folder + "/" + mount.target.dropFirst(outer.target.count))
+    }
+
+    /// Turns a bind mount into a copy if no link can stand for it.
+    private mutating func copyIfNotLinkable(_ mount: ComposeMount) {
+        guard let path = mount.boundPath, !mount.holdsData, source.exists(path) else { return }
+        // The supervisor writes each node's PORT into its `.env`.
+        let isDotEnv = mount.target == containerDirectory.map { Directory.path(of: NodeTemplate.settingsFile, in: $0) }
+        let inner = disk.mounts.filter { $0.target.isBelow(mount.target) }.map(\.target)
+        guard isDotEnv || !inner.isEmpty else { return }
+        disk.mounts.removeAll { $0.target == mount.target }
+        disk.copies = disk.copies.filter { !disk.fullTarget(of: $0).isWithin(mount.target) }
+        disk.copies.append(
+            ContainerDisk.Copy(source: path, target: mount.target, entersFolder: false, kind: .fromMount)
+        )
+        if isDotEnv || mount.volume.isReadOnly { return }
+        addGap(
+            mount.entry,
+            "this folder has another mount inside it (\(inner[0])), so each node gets its own copy. Files that a node "
+                + "writes into that copy do not reach your project or the other nodes, and are deleted with the node's "
+                + "folder: check that the program keeps no data there"
+        )
+    }
+
+    private mutating func report(_ mount: ComposeMount) {
+        if mount.isSharedVolume, let path = mount.boundPath {
+            addGap(
+                mount.entry,
+                "all nodes with this volume share the folder \(source.rebased(path)), which starts empty. "
+                    + "`down --volumes` does not delete it, so delete it yourself when you want a fresh start"
+            )
+        }
+        if mount.isInNodeFolder {
+            addGap(
+                mount.entry,
+                "folders such as node-1 belong to the supervisor, so the draft uses a volume instead, which "
+                    + "`down --volumes` deletes. To keep the bind mount or its data, rename that folder, also in "
+                    + "\(source.name), and write a new draft"
+            )
+        }
+        if mount.isDataFile, disk.isLinked(mount) {
+            addGap(
+                mount.entry,
+                "each node gets a link to this file. If the program renames a new file over it, that replaces the "
+                    + "link, and the data stays in the node's folder: mount the file's folder if your project needs the data"
+            )
+        }
+        if mount.target.isWithin(Self.folderOfSetupScripts) {
+            return addGap(mount.entry, "only the image runs these scripts, so run them in a role with `job: once`")
+        }
+        // The program may reach these mounts by relative paths.
+        let isFound = disk.isInRoot(mount.target) && disk.ownsRoot && (mount.isVolume || disk.isLinked(mount))
+        if isFound || disk.usedTargets.contains(mount.target) || mount.boundPath == mount.target { return }
+        let advice: String
+        if mount.isVolume {
+            let folder = pathForProgram(.inNode("."))
+            advice = "store these files in " + (folder == "." ? "its working directory" : folder)
+        } else if let place = disk.place(of: mount.target, in: mount) {
+            advice = "use \(pathForProgram(place)) instead"
+        } else {
+            advice = "use that path instead"
+        }
+        let danger = mount.volume.isReadOnly ? "" : ". If it writes to \(mount.target), all nodes share those files"
+        addGap(mount.entry, "nothing is mounted, so make the program \(Self.withPlaceholder(advice))\(danger)")
+    }
+
+    // MARK: The working directory
+
+    private mutating func chooseDirectory() {
+        guard let inContainer = containerDirectory else { return }
+        let mount = disk.mount(around: inContainer)
+        if let mount, let folder = mount.boundPath {
+            let path = File.normalised(folder + "/" + inContainer.dropFirst(mount.target.count))
+            return work(in: path, mountedBy: mount, at: inContainer)
+        }
+        if let context = buildContext, disk.copies.isEmpty,
+            disk.mounts.allSatisfy({ !$0.target.isBelow(inContainer) }) || inContainer == "/",
+            let named = wordsOfCommand.first(where: { source.read(DraftSource.path(of: "./\($0)", in: context)) != nil }
+            )
+        {
+            return work(inUncopiedContext: context, becauseOf: named)
+        }
+        // With `COPY . /app` and `WORKDIR /app/server`, the program may need `../shared`.
+        let outerFolders =
+            disk.copies.filter { source.isFolder($0.source) }.map(\.target) + [mount?.target].compactMap(\.self)
+        let root = outerFolders.filter(inContainer.isBelow).min { $0.count < $1.count } ?? inContainer
+        disk.root = root
+        let isKnownImage = buildContext != nil || stockImage != nil || disk.copies.contains { $0.target == root }
+        disk.ownsRoot = root != "/" && isKnownImage
+        addBuiltPrograms(runningIn: inContainer)
+        guard root != inContainer else { return }
+        disk.folders.append(inContainer)
+        directory = .inNode(disk.pathInNode(inContainer))
+        section.set("directory", text: "{{name}}/\(Draft.literal(disk.pathInNode(inContainer)))")
+    }
+
+    /// Runs the role in a bind-mounted folder. All containers with that mount share it, and so do the nodes.
+    private mutating func work(in path: String, mountedBy mount: ComposeMount, at inContainer: String) {
+        directory = .onMachine(path)
+        // Through its link, the supervisor creates a data folder for each new node, and an export keeps it in a volume.
+        let isLinked = disk.isLinked(mount) && inContainer == mount.target
+        let text =
+            isLinked ? "{{name}}/\(Draft.literal(disk.pathInNode(inContainer)))" : Draft.literal(source.rebased(path))
+        section.set("directory", text: text)
+        disk.workingMount = mount.target
+        _ = disk.use(inContainer)
+        if let other = claims.directories[path] {
+            section.addComment(
+                "The service \(other) has the same `directory`, and sees the files that this one writes."
+            )
+        } else {
+            claims.directories[path] = service.name
+        }
+    }
+
+    /// Runs the role in the project, although its image would not have the project's files.
+    private mutating func work(inUncopiedContext context: String, becauseOf name: String) {
+        guard let entry = service["build"] else { return }
+        let path = Draft.literal(source.rebased(context))
+        directory = .onMachine(context)
+        section.set("directory", text: path)
+        addGap(
+            entry,
+            "the Dockerfile copies no files, but the command needs \(name), so the role runs in your project. "
+                + "All nodes share the files that they write there, and `down` does not delete them. "
+                + "To give each node a copy, replace `directory` with `template: [\"\(path):.\"]`"
+        )
+    }
+
+    // MARK: Kept data
+
+    private mutating func translateKeptData() {
+        if disk.mounts.contains(where: { $0.content == .volume(outlastsDown: true) || $0.isSharedVolume }) {
+            return section.set("keep_data", "true", comment: "for the volume; the node's whole folder outlasts `down`")
+        }
+        if disk.mounts.contains(where: { $0.isDataFile && disk.isLinked($0) }) {
+            return section.set("keep_data", "true", comment: "the program may replace the link to its mounted file")
+        }
+        // A mounted folder outlasts `down` anyway. The key tells the jobs that the store is not new. It would also keep
+        // the other files of the node, which Compose deletes, so a built service gets it only if the file has a job.
+        let isStore = !isJob && (service["build"] == nil || file.hasJobs)
+        if isStore, disk.mounts.contains(where: \.holdsData) {
+            section.set("keep_data", "true", comment: "the data in the mounted folder outlasts `down`")
+        }
+    }
+}

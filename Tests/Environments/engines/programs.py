@@ -142,6 +142,8 @@ class Drafted(Store):
     has_dockerfile = True
 
     def configure(self):
+        # The export for systemd asks for a project that all users can read.
+        Path().chmod(0o755)
         shutil.copy(FILES / "store.py", ".")
         Path("Dockerfile").write_text('FROM base\nWORKDIR /app\nCOPY store.py .\nCMD ["python3", "store.py", "tcp"]\n')
         peers = {"PEERS": "peer1:7000,peer2:7000,peer3:7000"}

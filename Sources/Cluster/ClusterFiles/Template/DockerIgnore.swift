@@ -13,6 +13,8 @@ package struct DockerIgnore {
     private struct Pattern {
         let parts: [Substring]
         let isException: Bool
+        /// The last part, which rules out most paths at little cost.
+        let lastPart: String
     }
 
     private let folder: String
@@ -32,15 +34,20 @@ package struct DockerIgnore {
             let isException = trimmed.first == "!"
             let glob = Self.trimmed(trimmed.dropFirst(isException ? 1 : 0))
             let parts = File.normalised("/\(glob)").split(separator: "/").flatMap(Self.withWholeWildcard)
-            if !parts.isEmpty { patterns.append(Pattern(parts: parts, isException: isException)) }
+            guard let last = parts.last else { continue }
+            patterns.append(Pattern(parts: parts, isException: isException, lastPart: String(last)))
         }
     }
 
     /// Returns whether Docker leaves out an absolute path. The last pattern that matches it, or a folder above it, decides.
     package func ignores(_ path: String) -> Bool {
         let parts = parts(of: path)
+        let names = parts.map(String.init)
         let last = patterns.last { pattern in
-            parts.indices.contains { GitIgnore.matches(pattern.parts[...], parts[...$0]) }
+            names.indices.contains { index in
+                fnmatch(pattern.lastPart, names[index], 0) == 0
+                    && GitIgnore.matches(pattern.parts[...], parts[...index])
+            }
         }
         return last?.isException == false
     }

@@ -154,12 +154,8 @@ extension ComposeRole {
             let path = File.normalised(folder + "/" + inContainer.dropFirst(mount.target.count))
             return work(in: path, mountedBy: mount, at: inContainer)
         }
-        if let context = buildContext, disk.copies.isEmpty,
-            disk.mounts.allSatisfy({ !$0.target.isBelow(inContainer) }) || inContainer == "/",
-            let named = wordsOfCommand.first(where: { source.read(DraftSource.path(of: "./\($0)", in: context)) != nil }
-            )
-        {
-            return work(inUncopiedContext: context, becauseOf: named)
+        if let context = buildContext, let name = uncopiedFile(in: context, runningIn: inContainer) {
+            return work(inUncopiedContext: context, becauseOf: name)
         }
         // With `COPY . /app` and `WORKDIR /app/server`, the program may need `../shared`.
         let outerFolders =
@@ -173,6 +169,16 @@ extension ComposeRole {
         disk.folders.append(inContainer)
         directory = .inNode(disk.pathInNode(inContainer))
         section.set("directory", text: "{{name}}/\(Draft.literal(disk.pathInNode(inContainer)))")
+    }
+
+    /// Returns a file of the project that the command names, although neither a COPY nor a mount provides it.
+    private func uncopiedFile(in context: String, runningIn inContainer: String) -> String? {
+        let hasMountInside = inContainer != "/" && disk.mounts.contains { $0.target.isBelow(inContainer) }
+        guard disk.copies.isEmpty, !hasMountInside else { return nil }
+        return wordsOfCommand.first { word in
+            let isMounted = disk.mount(around: DraftSource.path(of: word, in: inContainer)) != nil
+            return !isMounted && source.read(DraftSource.path(of: "./\(word)", in: context)) != nil
+        }
     }
 
     /// Runs the role in a bind-mounted folder. All containers with that mount share it, and so do the nodes.

@@ -1,6 +1,7 @@
 import Basics
 import ClusterConfig
 import ClusterFiles
+import Glibc
 import Posix
 import YAML
 
@@ -96,6 +97,9 @@ extension ComposeRole {
     }
 
     private static func firstPath(in text: String, beginningWith beginnings: [String]) -> String? {
+        // Splitting is slow, and most files contain none of the paths.
+        let stems = beginnings.map { $0 == "~/" ? $0 : String($0.dropLast()) }
+        guard stems.contains(where: { strstr(text, $0) != nil }) else { return nil }
         let words = text.utf8.split { " \t\r\n\"'`=,;()".utf8.contains($0) }
         let found = words.first { word in
             // `/app` is the folder itself, and `/apple` is something else.

@@ -273,7 +273,7 @@ def test_the_advice_for_a_large_project_works(project):
         ({"environment": {"LOG": "/tmp/wal.log"}}, DOCKERFILE, "Otherwise all nodes share what they write there"),
         ({"volumes": ["data#:/data"]}, DOCKERFILE, "If it writes to /data, all nodes share those files"),
         ({"volumes": ["data:/app/data"]}, DOCKERFILE, "all nodes with this volume share the folder volumes/data"),
-        ({}, DOCKERFILE, "/app/state.json in store.py"),
+        ({}, DOCKERFILE, "/data in settings.py and /app/state.json in store.py"),
         ({"env_file": "paths.env"}, DOCKERFILE, "LOG in paths.env is a path in the container"),
         ({"volumes": ["./node-#/data:/app/data"]}, DOCKERFILE, "which `down --volumes` deletes"),
         ({"volumes": [".:/app", "data#:/app/data"]}, DOCKERFILE, "do not reach your project or the other nodes"),
@@ -282,5 +282,6 @@ def test_the_advice_for_a_large_project_works(project):
 )
 def test_what_cannot_be_arranged_is_a_gap(bare, settings, dockerfile, gap):
     bare.write("store.py", "STATE = '/app/state.json'")
+    bare.write("settings.py", 'FOLDER = "/data"')
     bare.write("paths.env", "LOG=/app/wal.log")
     assert gap in draft(bare, peers(bare, **settings), dockerfile)

@@ -14,7 +14,7 @@ extension ComposeRole {
         "/dev/", "/proc/", "/bin/sh", "/bin/bash", "/usr/bin/env", "/ip4/", "/ip6/", "/dns",
     ]
     /// Each container has its own files below these paths, but the nodes would share them.
-    private static let privatePaths = ["/tmp/", "/var/lib/", "/var/log/", "/var/tmp/", "~/"]
+    private static let privatePaths = ["/data/", "/tmp/", "/var/lib/", "/var/log/", "/var/tmp/", "~/"]
     private static let maxSearchedFiles = 2000
 
     /// Returns a translated text with the placeholder for the node's own folder.
@@ -79,7 +79,11 @@ extension ComposeRole {
         let ownFolders =
             (disk.ownsRoot ? [disk.root] : []).compactMap(\.self)
             + disk.folders.filter { !disk.usedTargets.contains($0) }
-        let beginnings = (ownFolders.filter { $0 != "/" }.map { "\($0)/" } + Self.privatePaths).distinct
+        // A mount that the program may not find has a gap of its own.
+        let otherFolders = Self.privatePaths.filter { path in
+            !(disk.usedTargets + disk.mounts.map(\.target)).contains { "\($0)/" == path }
+        }
+        let beginnings = (ownFolders.filter { $0 != "/" }.map { "\($0)/" } + otherFolders).distinct
         guard claims.searches.insert(copies.map(\.text) + beginnings).inserted else { return }
         let files = source.copiedFiles(copies).filter { path, _ in
             [.code, .settings].contains(NameHint(path)) && !path.contains("test") && !path.hasSuffix("Makefile")

@@ -118,7 +118,7 @@ extension TemporaryMesh {
 
     private func advice(on path: String?) -> String {
         let naming =
-            "Name it by a path that begins at the working directory, or pass it in cluster.yaml: both lead to the copy"
+            "Name it by a relative path, or pass it in cluster.yaml: both lead to the copy"
         guard let path else {
             guard let first = contents.linkedData.first ?? contents.linked.first else { return naming }
             return "The copy has only links to \(ReadableText.few(contents.linked)). "

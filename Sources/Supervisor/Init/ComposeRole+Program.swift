@@ -11,7 +11,8 @@ extension ComposeRole {
 
     mutating func translateProgram() {
         let command = translateCommand()
-        let variables = translateEnvironment()
+        var variables = translateEnvironment()
+        variables += variablesOfScript(in: command, besides: Set(variables.map(\.name)))
         let plain = variables.filter { Self.fitsEnv($0.name) }
         // cluster.yaml's `env` rejects variable names such as `discovery.type`. The draft sets those variables by
         // prefixing the command with env(1).
@@ -171,6 +172,17 @@ extension ComposeRole {
             }
         }
         return result
+    }
+
+    /// Returns an entry `NAME: ${NAME}` for each variable that a script takes from `.env`. The node's shell would otherwise
+    /// get the value in that file even if the user's shell has another, which Compose prefers.
+    private func variablesOfScript(in command: [String], besides own: Set<String>) -> [(name: String, value: String?)] {
+        guard let index = ShellScript.index(in: command) else { return [] }
+        let names = ShellLexer.Dialect.draft.references(in: command[index]).map(\.name).distinct.filter { name in
+            let isOwn = own.contains(name) || variablesOfFiles[name] != nil
+            return file.variables.values[name] != nil && !isOwn && Self.fitsEnv(name)
+        }
+        return names.map { ($0, "${\($0)}") }
     }
 
     private mutating func translate(fromDockerfile words: [String]) -> [String] {

@@ -32,8 +32,11 @@ struct VariableCheck {
             gap(about: command, using: variables(in: section["command"]), own),
             gap(about: check, using: variables(in: section["health"]), own),
         ]
-        for setting in section["env"]?.entries ?? []
-        where ours.environment[setting.key] != theirs.environment[setting.key] {
+        for setting in section["env"]?.entries ?? [] {
+            // The draft may add a variable that only serves its script.
+            guard let expected = theirs.environment[setting.key], ours.environment[setting.key] != expected else {
+                continue
+            }
             gaps.append(gap(aboutDifferenceIn: "env.\(setting.key)", using: variables(in: setting.value), own))
         }
         return gaps.compactMap(\.self)

@@ -89,7 +89,8 @@ def compare(project, seed):
     assert {name: seen["variables"].get(name) for name in variables} == variables, vars(case)
 
 
-@pytest.mark.parametrize("seed", range(20))
+# In seed 206, both the shell and .env set the variable of a script.
+@pytest.mark.parametrize("seed", [*range(20), 206])
 def test_a_value_is_that_of_compose_or_a_gap(project, seed):
     compare(project, seed)
 

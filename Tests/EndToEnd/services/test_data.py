@@ -340,6 +340,9 @@ def test_a_row_in_the_postgresql_of_the_guide_survives_everything(shop, postgres
         for verb in "up --update", "down", "up":
             shop.say(*verb.split())
     shop.say("run", "--", "true")
+    server = shop.path("node-1/pg/data/postmaster.pid").read_text().split()[0]
     eventually(lambda: kill(shop.cluster.processes()) or not shop.cluster.processes(), "all processes have exited")
+    # PostgreSQL takes a zombie for a running server, and the machine's process 1 may be slow to reap it.
+    eventually(lambda: not os.path.exists(f"/proc/{server}"), "the server has been reaped")
     shop.say("up")
     assert psql(shop, "store", "select * from t") == "7\n"

@@ -77,7 +77,8 @@ struct FolderScript: Equatable, Sendable {
     /// Returns a command that fills the folder, and then becomes another command in the node's working directory.
     func command(running command: [String]) -> [String] { Self.command(command, after: lines, in: directory) }
 
-    /// Returns a command that runs a check in the node's working directory. An engine would run it in that of the image.
+    /// Returns a command that runs a check in the node's working directory. Without the `cd`, a container would run
+    /// the check in the image's working directory.
     func command(checking check: [String]) -> [String] { Self.command(check, after: [], in: directory) }
 
     private static func command(_ command: [String], after lines: [String], in directory: String) -> [String] {

@@ -130,7 +130,7 @@ struct KubernetesManifest {
         ] + unknown.map { "\($0): this name does not resolve on Kubernetes; dial \($0.asHostName)-1 instead" }
     }
 
-    /// The further names that lead to single nodes under `up`, apart from those that already have a Service.
+    /// The host names, such as `peer1`, that resolve to a node under `up` and are not yet the name of a Service.
     private var hostNames: [(name: String, node: ExportedNode)] {
         guard deployment.plan.hosts == .separate else { return [] }
         let taken = Set(deployment.nodes.map(\.name) + Self.clientServices(of: deployment.plan) + [name])

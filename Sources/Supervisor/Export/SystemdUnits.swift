@@ -214,7 +214,8 @@ struct SystemdUnits {
         return node.folderScript?.command(running: node.command) ?? absolute(node.command, of: node)
     }
 
-    /// A script that fills the node's folder changes to the working directory itself, which it may have to create first.
+    /// Returns the directory in which systemd starts the node. A ``FolderScript`` starts in the node's folder, because the
+    /// program's working directory may not exist until the script has created it.
     private func workingDirectory(of node: ExportedNode) -> String {
         (node.folderScript == nil ? node.directory : nil) ?? folder(of: node)
     }

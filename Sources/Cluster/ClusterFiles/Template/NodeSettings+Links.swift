@@ -2,7 +2,7 @@ import ClusterConfig
 import Posix
 
 extension NodeSettings {
-    /// Returns the absolute paths of the links that the template gives this node, and of what they lead to.
+    /// Returns each link that the template gives this node, as the link's own path and the path that it points to.
     package func links(in layout: Layout) -> [(place: String, source: String)] {
         templateLinks.map { ("\(layout.nodePath(name))/\($0.target)", File.normalised(layout.path(of: $0.source))) }
     }

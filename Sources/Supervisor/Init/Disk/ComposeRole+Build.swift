@@ -169,7 +169,7 @@ extension ComposeRole {
         return ContainerDisk.Copy(source: inProject, target: copy.target, entersFolder: copy.entersFolder, kind: kind)
     }
 
-    /// Returns the path in the project at which the user's own build creates a file of an image; nil if that is unknown.
+    /// Returns where a file of the image appears when the user runs the build steps in the project; nil if we cannot tell.
     private func pathInProject(of path: String, among copies: [Dockerfile.Copy], root: String?, context: String)
         -> String?
     {

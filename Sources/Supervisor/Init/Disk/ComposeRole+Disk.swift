@@ -9,7 +9,8 @@ extension ComposeRole {
     /// PostgreSQL, MySQL and MongoDB run the scripts in this folder when they create a database.
     private static let folderOfSetupScripts = "/docker-entrypoint-initdb.d"
 
-    /// An anonymous volume with one of these names only protects the image's own folder from the mounted project.
+    /// People put an anonymous volume on these folders so that mounting the project does not hide what the image has
+    /// installed there. Such a volume holds no data, so the draft ignores it.
     private static let buildFolders = [
         "node_modules", "vendor", "venv", ".venv", "__pycache__", "build", "dist", "target", ".next",
     ]

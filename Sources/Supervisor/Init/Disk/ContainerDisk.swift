@@ -45,7 +45,8 @@ struct ContainerDisk {
 
     let source: DraftSource
     var root: String?
-    /// Whether all files below the root belong to the service. That is unknown for an image that we know nothing about.
+    /// Whether every path below the root is mapped to the node's folder. This is false for an unknown image, where such a
+    /// path may be a program that the user has to install.
     var ownsRoot = false
     var copies: [Copy] = []
     var mounts: [ComposeMount] = []

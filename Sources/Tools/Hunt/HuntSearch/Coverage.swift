@@ -305,7 +305,7 @@ package struct Coverage: Sendable {
         ].compactMap(\.self)
     }
 
-    /// Returns the gap that is left if every fault was shorter than the program's start. A slow start suggests long
+    /// Returns an item for "not checked" if every fault was shorter than the program's start. A slow start suggests long
     /// timeouts, and such faults have not reached them.
     private func longerFaults(_ profile: Profile) -> String? {
         let start = profile.startTime

@@ -6,7 +6,7 @@ import DaemonNetwork
 import Posix
 import Supervision
 
-/// Builds the parts that decide and the operations, and routes the events between all parts. It decides nothing itself.
+/// Builds the parts of the daemon, and passes each event of a node or of the network to the parts that it concerns.
 final class Cluster {
     private enum Event {
         case registry(NodeRegistry.Event, Node)
@@ -44,8 +44,9 @@ final class Cluster {
     )
     private(set) lazy var hooks = Hooks(parts, gate, store, saver)
     private(set) lazy var faults = ClusterFaults(nodes, parts.events, saver) { [unowned self] in handle($0) }
-    private(set) lazy var comparer = Comparer(parts, store, platform)
-    private(set) lazy var adding = Adding(parts, update, hooks, executor)
+    private(set) lazy var changeReporter = ChangeReporter(parts, reader, finder)
+    private(set) lazy var deletedNodes = DeletedNodes(parts, store)
+    private(set) lazy var up = UpOperation(parts, updater, hooks, executor, deletedNodes)
     private(set) lazy var shutdown = Shutdown(disposal, marks, executor, parts.waiters) { [unowned self] in handle($0) }
     private var nodes: NodeRegistry { parts.nodes }
     private(set) lazy var disposal = Disposal(parts, store, platform)
@@ -80,11 +81,18 @@ final class Cluster {
 
     // MARK: Operations
 
-    private var update: Update {
-        Update(
+    private var reader: ConfigurationReader { ConfigurationReader(parts, store) }
+
+    private var finder: ChangeFinder {
+        ChangeFinder(layout: parts.layout, nodes: nodes, store: store, platform: platform)
+    }
+
+    private var updater: NodeUpdater {
+        NodeUpdater(
             applied: parts.applied,
             nodes: nodes,
-            comparer: comparer,
+            reader: reader,
+            finder: finder,
             store: store,
             platform: platform,
             gate: gate,
@@ -94,7 +102,7 @@ final class Cluster {
         )
     }
 
-    var marks: DataMarks { DataMarks(nodes: nodes, comparer: comparer, layout: parts.layout) }
+    var marks: DataMarks { DataMarks(nodes: nodes, reader: reader, layout: parts.layout) }
 
     var requests: NodeRequests {
         NodeRequests(
@@ -103,7 +111,7 @@ final class Cluster {
             waiters: parts.waiters,
             hooks: hooks,
             saver: saver,
-            update: update,
+            updater: updater,
             executor: executor,
             disposal: disposal
         )
@@ -137,7 +145,7 @@ final class Cluster {
         )
         .perform(at: parts.loop.now)
         // The state file does not say which members a process was started with, so assume the present ones.
-        for node in nodes.all { node.noteMembers() }
+        for node in nodes.all { node.recordMembers() }
         saver.changed()
     }
 
@@ -213,7 +221,7 @@ final class Cluster {
     private func handle(_ event: NodeRegistry.Event, of node: Node) {
         switch event {
         case .added:
-            if node.planned.awaitsID, let id = store.id(of: node.planned) { node.identify(as: id) }
+            if node.wanted.awaitsID, let id = store.id(of: node.wanted) { node.identify(as: id) }
             handle(.settingsChanged(from: node.settings), of: node)
         case .removed:
             parts.mesh.change { $0.remove(node.name) }
@@ -227,17 +235,12 @@ final class Cluster {
 
     private func handle(_ event: Node.Event, of node: Node) {
         switch event {
-        case .wantsProcess(let id):
-            // The last process may have written its data only as it stopped, after the update had looked.
-            let obstacle = FolderData(layout: parts.layout).obstacle(toMoving: node, to: node.planned)
-            guard let failure = node.ledger.failure.take() ?? obstacle else { return gate.admit(node, id) }
-            node.spawnFailed(id, .permanent(failure))
+        case .wantsProcess(let id): gate.admit(node, id)
         case .launched:
             nodes.hasRunNodes = true
             nodes.agenda.launched(node.number)
-            node.ledger.launched()
             parts.mesh.change { $0.launched(node.name, at: parts.loop.now) }
-        case .vacated: update.deliverFiles(to: node)
+        case .vacated: updater.finishDelayedCopy(to: node)
         case .settingsChanged(let old):
             DaemonLog.noting { try store.movePort(of: node.stored, from: old.port, to: node.settings.port) }
             if old.role != node.settings.role { recordNewRole(of: node) }
@@ -278,7 +281,8 @@ final class Cluster {
     private func recordNewRole(of node: Node) {
         DaemonLog.noting { try store.recordRole(of: node.stored) }
         // Commands resolve role names from the state file, so save the new name before `up` returns.
-        parts.waiters.once({ node.lastSettings.role == node.planned.role || node.lifecycle.isRemoved }) { [saver] in
+        parts.waiters.once({ node.lastStart.settings.role == node.wanted.role || node.lifecycle.isRemoved }) {
+            [saver] in
             saver.saveChanges()
         }
     }
@@ -295,7 +299,9 @@ final class Cluster {
         case .warning(let text, let node):
             parts.events.record(.warning, node: node, message: node.map { "\($0): \(text)" } ?? text)
         case .hint(let text, let node): parts.events.record(.nodeState, node: node, message: "\(node): \(text)")
-        case .lostCalls(let names): adding.replaceCutOff(names.compactMap { nodes[$0] })
+        case .lostCalls(let names):
+            CutOffNodes(mode: parts.mode, events: parts.events, executor: executor)
+                .restart(names.compactMap { nodes[$0] }, hasHadUp: up.hasHadRequest)
         case .wireExited: parts.mesh.change { $0.isDisturbed = true }
         case .listening, .refusedDial, .loop, .pipes: break
         }

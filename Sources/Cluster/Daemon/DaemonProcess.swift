@@ -6,7 +6,7 @@ import Posix
 // RunningDaemon builds the parts that touch the system; Cluster builds the others, and routes the events of all.
 //
 //     API, Page        ControlServer answers commands at the control socket, and browsers at the PageListener
-//     Operations       the Reconciler decides what `up` and `add` do; Reset and Shutdown are state machines
+//     Operations       the UpPlanner decides what `up` and `add` do; Reset and Shutdown are state machines
 //     Order            plans the stops and starts of each request, and carries them out
 //     Changes          compares the nodes with the files, and brings them up to date; Programs finds a program's files
 //     Data             enforces `keep_data`, decides when a job runs again, and handles renamed roles

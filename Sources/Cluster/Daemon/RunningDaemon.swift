@@ -116,8 +116,8 @@ struct RunningDaemon {
         let (cluster, nodes) = (server.cluster, server.parts.nodes)
         // The loop keeps the watch.
         let watch = try FolderWatch(cluster.parts, FileRepair(cluster.parts, cluster.saver, platform))
-        watch.foldersChanged = { [adding = cluster.adding] in
-            adding.removeIfFolderIsLost(nodes.all.filter { !$0.lifecycle.isAtRest })
+        watch.foldersChanged = { [deleted = cluster.deletedNodes] in
+            deleted.removeIfFolderIsLost(nodes.all.filter { !$0.lifecycle.isAtRest })
         }
         watch.willAbandon = { [hooks = cluster.hooks] in hooks.cancel(because: APIError.goingDown.message) }
     }

@@ -31,7 +31,7 @@ struct SharedParts {
         copy: TemporaryCopy? = nil,
         gateways: HostBlock? = nil
     ) {
-        applied = AppliedConfiguration(Configuration(plan, environment: environment))
+        applied = AppliedConfiguration(LoadedConfiguration(plan, environment: environment))
         self.layout = layout
         self.loop = loop
         self.copy = copy

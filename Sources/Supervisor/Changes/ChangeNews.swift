@@ -9,7 +9,7 @@ import Posix
 //
 //     ChangeNews    says what a verb has applied, and what is still out of date
 //     OtherSources  names the changed files that no node is known to use
-//     Watch         applies each save, for `up --watch`
+//     WatchMode     applies each save, for `up --watch`
 //     SourceWatch   notices changed files; WatchState, in ClusterFiles, decides what they call for
 
 /// The sentences about a comparison.
@@ -115,7 +115,7 @@ struct ChangeNews {
     static func reportOldLists(_ client: ControlClient, _ console: Console) {
         guard (try? client.layout.loadPlan())?.lists.isEmpty != true else { return }
         do {
-            try client.compare(isExact: false, withLists: true).map(ChangeNews.init)?.oldLists.forEach(console.note)
+            try client.compare(.nodesAndPeerLists).map(ChangeNews.init)?.oldLists.forEach(console.note)
         } catch {
             // The nodes have been added or removed, so a daemon that no longer answers must not fail the command.
             console.note("cannot tell whether the running nodes still list the earlier members: \(error.message)")

@@ -70,7 +70,7 @@ enum Add {
             invocation.console.note("skipped \(path): \(FolderOrigin(of: path).text)")
         }
         // The daemon has time for the comparison while the new nodes start.
-        let news = try client.compare(isExact: false).map(ChangeNews.init)
+        let news = try client.compare(.nodes).map(ChangeNews.init)
         for note in news?.unapplied(paused: before.pausedNodes) ?? [] { invocation.console.note(note) }
         defer { ChangeNews.reportOldLists(client, invocation.console) }
         let progress = FormationProgress(wanted: wanted, before: before)

@@ -37,7 +37,7 @@ enum Lesson {
         let layout = try LessonFolder.findOrCreate(in: invocation.exactLayout())
         let client = try DaemonStart(layout, console, DaemonWaiter(invocation, layout)).findOrStart().client
         // The page starts the nodes that do not run, and waits for the mesh.
-        if try client.status().nodes.isEmpty { _ = try client.addNodes(AddNodes(.configured), updates: false) }
+        if try client.status().nodes.isEmpty { _ = try client.addNodes(AddNodes(.configured)) }
         let address = try client.pageAddress()
         let url = try UI.url(of: address, layout).split(separator: "#").joined(separator: "?lesson#")
         if invocation.wantsJSON {

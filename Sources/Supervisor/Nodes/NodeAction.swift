@@ -92,7 +92,7 @@ struct NodeAction: Sendable {
     func prepared(_ client: ControlClient, _ invocation: Invocation) throws(Failure) -> NodeAction {
         let updates = startsNodes && invocation.arguments.has(ChangeNews.option)
         guard updates || operation == .restart else { return self }
-        let comparison = try client.compare(isExact: updates, withNodes: false)
+        let comparison = try client.compare(.settings, for: updates ? .update : .plain)
         if updates, comparison == nil { try client.requireLaterRelease() }
         let build = comparison.map(Build.init) ?? (try? client.layout.loadPlan()).flatMap(Build.init)
         try build?.run(in: client.layout, invocation.console, until: invocation.deadline)

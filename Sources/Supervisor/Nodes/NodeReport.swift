@@ -69,7 +69,7 @@ struct NodeReport {
 
     /// Finds out what the started nodes have got, and what is out of date.
     mutating func compare(_ client: ControlClient) throws(Failure) {
-        news = try client.compare(isExact: false).map(ChangeNews.init)
+        news = try client.compare(.nodes).map(ChangeNews.init)
     }
 
     /// Prints the successes, and throws the failures as one.

@@ -40,8 +40,10 @@ package struct WatchState {
     private let layout: Layout
     private var files: [String: History] = [:]
     private var rebuilds: [String: Int] = [:]
-    /// The files that seem to cause an endless loop, each with whether it has changed since the last round.
-    private var setAside: [String: Bool] = [:]
+    /// The files that are ignored, because they seem to cause an endless loop.
+    private var setAside: Set<String> = []
+    /// The ignored files that git tracks, and that have changed since the last round.
+    private var changedWhileSetAside: Set<String> = []
     /// How many rounds in a row each file has caused, however far apart.
     private var streaks: [String: Int] = [:]
     private var endOfRound = Instant.origin
@@ -58,7 +60,7 @@ package struct WatchState {
     }
 
     package mutating func compared(_ latest: Comparison) {
-        if latest.sources != comparison?.sources { setAside = [:] }
+        if latest.sources != comparison?.sources { setAside = [] }
         written.formUnion(latest.written)
         comparison = latest
     }
@@ -69,35 +71,74 @@ package struct WatchState {
     package mutating func looked(at changes: Changes, _ latest: Comparison, gone: [String], hasMissedSaves: Bool)
         -> Step
     {
-        // Stop ignoring a tracked file once it changes twice with no build or restart in between. A restarting node
-        // cannot have made the second change, so the user is probably editing the file.
-        for (path, hasChanged) in setAside where changes[path]?.evidence.contains(.tracked) == true {
-            setAside[path] = hasChanged ? nil : true
-        }
-        let stale = latest.outOfDate.subtracting(written.union(setAside.keys).map(layout.name))
-        // `changes` misses files that the watch does not monitor yet, such as a new module. The daemon does find those,
-        // so a change in its list of out-of-date inputs also triggers an update.
-        let isNews = latest.outOfDate != comparison?.outOfDate
-        // A program that has just been deleted, as by `make clean`, calls for a build. If that happened during the last
-        // update, the previous comparison lists the file already, and only `changes` shows that the deletion is new.
-        let handled = comparison?.outOfDate.subtracting(changes.keys.map(layout.name)) ?? []
-        let isCleaned = !latest.outOfDate.subtracting(handled).isDisjoint(with: gone.map(layout.name))
+        takeBackEditedFiles(among: changes)
+        let isBehind = needsUpdate(accordingTo: latest, after: changes)
+        let wasCleaned = hasLostProgram(accordingTo: latest, after: changes, gone: gone)
         compared(latest)
-        var hasSaves = hasMissedSaves || isCleaned
+        let hasSavedSources = record(changes)
+        let hasSaves = hasSavedSources || hasMissedSaves || wasCleaned
+        // A needless update could undo that of another shell.
+        guard hasSaves || isBehind else { return .wait }
+
+        if latest.build == nil {
+            needsBuild = false
+        } else if hasSaves || latest.build != builtWith {
+            needsBuild = true
+        }
+        if !needsBuild { return .update }
+        // After a failed build, only a save is a reason to try again.
+        return hasSaves ? .build : .wait
+    }
+
+    /// Stops ignoring a tracked file once it changes twice with no build or restart in between. A restarting node cannot
+    /// have made the second change, so the user is probably editing the file.
+    private mutating func takeBackEditedFiles(among changes: Changes) {
+        for path in setAside where changes[path]?.evidence.contains(.tracked) == true {
+            if changedWhileSetAside.contains(path) {
+                setAside.remove(path)
+                changedWhileSetAside.remove(path)
+            } else {
+                changedWhileSetAside.insert(path)
+            }
+        }
+    }
+
+    /// Returns whether the daemon's comparison calls for an update.
+    private func needsUpdate(accordingTo latest: Comparison, after changes: Changes) -> Bool {
+        // The update shows the error in cluster.yaml to the user.
+        if latest.problem != nil, !changes.isEmpty { return true }
+        let ignored = written.union(setAside).map(layout.name)
+        if latest.outOfDate.subtracting(ignored).isEmpty { return false }
+        // The daemon also finds files that the watch does not monitor yet, such as a new module.
+        return !changes.isEmpty || latest.outOfDate != comparison?.outOfDate
+    }
+
+    /// Returns whether a file of a program has just been deleted, as by `make clean`. That calls for a build.
+    private func hasLostProgram(accordingTo latest: Comparison, after changes: Changes, gone: [String]) -> Bool {
+        // If the file was deleted during the last update, the previous comparison lists it already. Then only `changes`
+        // shows that the deletion is new.
+        let handled = comparison?.outOfDate.subtracting(changes.keys.map(layout.name)) ?? []
+        return !latest.outOfDate.subtracting(handled).isDisjoint(with: gone.map(layout.name))
+    }
+
+    /// Notes the changed files for the next update, and returns whether any of them may be a source.
+    private mutating func record(_ changes: Changes) -> Bool {
+        var hasSavedSources = false
         for (path, change) in changes {
             let (kind, reason) = classify(path, change.evidence)
-            if kind == .data { explain(path, change.evidence, reason) } else { pending.insert(path) }
-            guard kind == .source || kind == .unknown else { continue }
-            hasSaves = true
-            files[path, default: History()].content = change.content
-            files[path]?.wasSaved = true
+            switch kind {
+            case .data:
+                explain(path, change.evidence, reason)
+            case .artefact:
+                pending.insert(path)
+            case .source, .unknown:
+                pending.insert(path)
+                files[path, default: History()].content = change.content
+                files[path]?.wasSaved = true
+                hasSavedSources = true
+            }
         }
-        // A needless update could undo that of another shell.
-        let isStale = !stale.isEmpty && (isNews || !changes.isEmpty) || latest.problem != nil && !changes.isEmpty
-        guard hasSaves || isStale else { return .wait }
-        needsBuild = latest.build != nil && (needsBuild || hasSaves || latest.build != builtWith)
-        // After a failed build, only a save is a reason to try again.
-        return !needsBuild ? .update : hasSaves ? .build : .wait
+        return hasSavedSources
     }
 
     package mutating func built(with command: [String], succeeded: Bool) {
@@ -135,7 +176,7 @@ package struct WatchState {
         guard let comparison, hasStartedNodes || comparison.build != nil else { return }
         let isEcho = time.lowerBound - exchange(&endOfRound, with: time.upperBound) < Self.maxPause || !hasStartedNodes
         let earlier = exchange(&streaks, with: [:])
-        setAside = setAside.mapValues { _ in false }
+        changedWhileSetAside = []
         let templates = comparison.templates.map(layout.path).filter { !layout.isInNodeFolder($0) }
         for path in causes.sorted() where !NameHint(path).isProgram && !templates.contains(where: path.isWithin) {
             // A file that the command names may be the node's output, even if it looks like a source.
@@ -150,7 +191,7 @@ package struct WatchState {
             files[path]?.echoes = echoes % limit
             streaks[path] = earlier[path, default: 0] + 1
             if echoes >= limit {
-                setAside[path] = false
+                setAside.insert(path)
                 noteGivingUp(path, hasStartedNodes ? "restarting" : "building")
             } else if streaks[path] == Self.maxEchoes.untracked {
                 notes.append(
@@ -162,7 +203,7 @@ package struct WatchState {
 
     private mutating func classify(_ path: String, _ evidence: FileEvidence) -> (kind: FileKind, reason: String) {
         files[path, default: History()].evidence = evidence
-        if setAside[path] != nil { return (.data, "keeps causing builds or restarts") }
+        if setAside.contains(path) { return (.data, "keeps causing builds or restarts") }
         let isLinkedData = comparison?.isLinkedData(path) == true && !evidence.contains(.declared)
         let isWritten = written.contains(path) || comparison?.outputs.contains(path) == true || isLinkedData
         return FileKind.classify(path, evidence.union(isWritten ? .writtenByNode : []))

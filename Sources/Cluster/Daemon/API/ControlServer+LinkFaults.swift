@@ -19,8 +19,8 @@ extension ControlServer {
             guard network.hasClient else { throw APIError(.nodeNotFound, APIError.noClient) }
         }
         let named = Set(wanted.nodes).subtracting(cluster.faults.current.nodes)
-        if let job = parts.nodes.all.first(where: { $0.planned.isJob && named.contains($0.name) }) {
-            throw APIError(.conflict, "\(job.planned.nameWithRole) is a job, which gets no faults; leave it out")
+        if let job = parts.nodes.all.first(where: { $0.wanted.isJob && named.contains($0.name) }) {
+            throw APIError(.conflict, "\(job.wanted.nameWithRole) is a job, which gets no faults; leave it out")
         }
         if !wanted.isEmpty { try network.require(for: "faults") }
         if !wanted.areBasic, let note = status.noteOnOldWorkers { throw APIError(.conflict, note) }

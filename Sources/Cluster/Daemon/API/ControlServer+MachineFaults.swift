@@ -70,7 +70,7 @@ extension ControlServer {
         }
         let names =
             list == "all"
-            ? parts.nodes.all.filter { !$0.planned.isJob }.map(\.name)
+            ? parts.nodes.all.filter { !$0.wanted.isJob }.map(\.name)
             : list.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
         let named = try names.map(findNodes).joined()
         let text = request.head.query("torn") ?? "0"
@@ -123,8 +123,8 @@ extension ControlServer {
     }
 
     func requireMember(_ node: Node) throws(APIError) {
-        guard node.planned.isJob else { return }
-        throw APIError(.conflict, "\(node.planned.nameWithRole) is a job, which gets no faults; leave it out")
+        guard node.wanted.isJob else { return }
+        throw APIError(.conflict, "\(node.wanted.nameWithRole) is a job, which gets no faults; leave it out")
     }
 
     private func pageCache() throws(APIError) -> PageCache {

@@ -33,7 +33,7 @@ extension ControlServer {
         if let name = other.nodes.first(where: { NodeName.number(ofName: $0) == nil }) {
             throw APIError(.badRequest, "\"\(name)\" is not the name of a node; expected one such as node-1")
         }
-        let named = parts.nodes.all.first { other.nodes.contains($0.name) }?.planned
+        let named = parts.nodes.all.first { other.nodes.contains($0.name) }?.wanted
         // Without a node, the role whose ports the command may use is unknown.
         if let sample = named ?? (parts.plan.roles.count < 2 ? parts.plan.node(1) : nil) {
             try cluster.platform.check(other.program, in: sample)

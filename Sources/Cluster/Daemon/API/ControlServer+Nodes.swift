@@ -15,7 +15,7 @@ extension ControlServer {
     /// If this fails before any node has run under this daemon, the daemon exits: it was started for this request, and a
     /// failed start leaves nothing behind except the data of earlier nodes, including removed ones.
     func addNodes(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
-        cluster.adding.begin(try request.addNodes(), updates: try request.flag("update")) { [self] result in
+        cluster.up.begin(try request.addNodes(), try request.startMode()) { [self] result in
             guard case .failure = result, !parts.nodes.hasRunNodes, parts.mode.current != .goingDown else {
                 return reply(result.map(\.json))
             }
@@ -26,12 +26,9 @@ extension ControlServer {
     }
 
     func compare(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
-        let comparison = cluster.comparer.compareAll(
-            in: try request.shell(),
-            isExact: try request.flag("exact"),
-            withNodes: try request.flag("nodes", default: true),
-            withLists: try request.flag("lists")
-        )
+        let shell = try request.shell()
+        let mode: StartMode = try request.flag("exact") ? .update : .plain
+        let comparison = cluster.changeReporter.compareAll(try request.comparisonScope(), in: shell, for: mode)
         reply(.success(comparison.json))
     }
 
@@ -41,13 +38,13 @@ extension ControlServer {
         let (nodes, answer) = try select(name, reply)
         let (downtime, timeToReady) = (try request.seconds("for"), try request.seconds("ready"))
         let spawning = nodes.filter { operation == .restart || operation == .start && !$0.hasProcess }
-        let updates = spawning.isEmpty ? false : try request.flag("update")
-        for port in spawning.flatMap(\.planned.listeningPorts) { BorrowedPort.claim(port) }
+        let mode = spawning.isEmpty ? .plain : try request.startMode()
+        for port in spawning.flatMap(\.wanted.listeningPorts) { BorrowedPort.claim(port) }
         try cluster.requests.change(
             nodes,
             operation,
-            updates: updates,
-            shell: updates ? try request.shell() : nil,
+            startMode: mode,
+            shell: mode == .update ? try request.shell() : nil,
             downtime: downtime,
             timeToReady: timeToReady,
             done: answer
@@ -95,5 +92,16 @@ extension ControlServer {
             eventStreams.endAll()
             logStreams.endAll()
         }
+    }
+}
+
+extension ControlRequest {
+    fileprivate func startMode() throws(APIError) -> StartMode { try flag("update") ? .update : .plain }
+
+    fileprivate func comparisonScope() throws(APIError) -> ComparisonScope {
+        let hasNodes = try flag("nodes", default: true)
+        let hasLists = try flag("lists")
+        guard hasNodes else { return .settings }
+        return hasLists ? .nodesAndPeerLists : .nodes
     }
 }

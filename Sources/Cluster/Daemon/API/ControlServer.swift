@@ -31,7 +31,7 @@ final class ControlServer: ConnectionDelegate {
         logStreams = LogStreams(parts.layout, parts.loop)
         feedStreams = FeedStreams(parts.loop)
         memory = MemoryTrimmer(parts.loop)
-        status = StatusReport(parts, cluster.platform, cluster.hooks, cluster.comparer)
+        status = StatusReport(parts, cluster.platform, cluster.hooks, cluster.changeReporter)
         page = PageListener(directory: parts.layout.directory)
         page.moved = { [unowned cluster] address, note in
             cluster.page = address
@@ -159,7 +159,7 @@ final class ControlServer: ConnectionDelegate {
         // The other verbs and the page ask for the status often, and get the result of the latest comparison.
         let compares =
             [.status, .node, .nodes].contains(operation) && client != nil && !request.isMinimal && parts.copy == nil
-        let problem = compares ? cluster.comparer.compareAll().problem : nil
+        let problem = compares ? cluster.changeReporter.compareAll().problem : nil
         switch operation {
         case .status: try answerStatus(request, noting: problem, reply)
         case .start, .stop, .restart, .kill, .pause, .resume: try change(name, operation, request, reply)

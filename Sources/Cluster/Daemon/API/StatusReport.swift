@@ -15,16 +15,16 @@ final class StatusReport {
     private let platform: any Platform
     private let hooks: Hooks
     private let startedAt: Instant
-    private let comparer: Comparer
+    private let changeReporter: ChangeReporter
     private var nodes: [Node] { parts.nodes.all }
     private var network: Network { parts.network }
 
-    init(_ parts: SharedParts, _ platform: any Platform, _ hooks: Hooks, _ comparer: Comparer) {
+    init(_ parts: SharedParts, _ platform: any Platform, _ hooks: Hooks, _ changeReporter: ChangeReporter) {
         self.parts = parts
         self.platform = platform
         self.hooks = hooks
         startedAt = parts.loop.now
-        self.comparer = comparer
+        self.changeReporter = changeReporter
     }
 
     /// Whether the counts of bytes are cheap enough for every status. `up`, `add` and `down` do without them.
@@ -39,7 +39,7 @@ final class StatusReport {
             var status = status(since: sync)
             for (index, node) in nodes.enumerated() {
                 status.nodes[index].traffic = traffic(of: node)
-                status.nodes[index].edited = comparer.edits(ofFinished: node)
+                status.nodes[index].edited = changeReporter.edits(ofFinished: node)
             }
             status.notes += Self.notes(onEditedJobsAmong: status.nodes)
             done(status)
@@ -51,7 +51,7 @@ final class StatusReport {
             platform.measureMemory(of: [node])
             var status = status(of: node, NodeLabels(parts.nodes.aliases))
             status.traffic = traffic(of: node)
-            status.edited = comparer.edits(ofFinished: node)
+            status.edited = changeReporter.edits(ofFinished: node)
             done(status)
         }
     }
@@ -80,7 +80,7 @@ final class StatusReport {
     /// Names the nodes of one role that have separate hosts, and yet the same host name; nil if there are none.
     private var noteOnHostNames: String? {
         guard parts.plan.hosts == .separate else { return nil }
-        let roles = Dictionary(grouping: nodes.filter { $0.aliases.hostName == nil }, by: \.planned.role?.name)
+        let roles = Dictionary(grouping: nodes.filter { $0.aliases.hostName == nil }, by: \.wanted.role?.name)
         let names = roles.filter { $0 != nil && $1.count > 1 }.values.joined().map(\.name)
         if names.isEmpty { return nil }
         return "\(NodeName.text(of: names)) keep the machine's host name, under which they may have stored data; "
@@ -151,7 +151,7 @@ final class StatusReport {
             )
         }
         if parts.mesh.current.isObserved { describePools(in: &status) }
-        status.unappliedConfiguration = comparer.unappliedFile()
+        status.unappliedConfiguration = changeReporter.unappliedFile()
         for (index, node) in nodes.enumerated() where !node.hasSynced(sync) {
             status.nodes[index].transactions = nil
             status.mesh.isConverged = false

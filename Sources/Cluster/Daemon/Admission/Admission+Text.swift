@@ -5,36 +5,36 @@ import Supervision
 extension Admission {
     /// Returns why a node that should start has no process yet; nil if neither `setup` nor an earlier role is the reason.
     func reasonToWait(of node: Node) -> String? {
-        guard node.state == .starting, !node.hasProcess, !node.planned.awaitsID else { return nil }
+        guard node.state == .starting, !node.hasProcess, !node.wanted.awaitsID else { return nil }
         if awaitsSetup(node) { return "waits for the hook `setup`" }
         let awaited = awaited(by: node)
         // The earliest role holds up the others.
         guard
-            let role = awaited.min(by: { $0.planned.prerequisites.count < $1.planned.prerequisites.count })?.planned
+            let role = awaited.min(by: { $0.wanted.prerequisites.count < $1.wanted.prerequisites.count })?.wanted
                 .role
         else { return nil }
-        let late = awaited.filter { $0.planned.role?.name == role.name && !staysReady($0) }
+        let late = awaited.filter { $0.wanted.role?.name == role.name && !staysReady($0) }
         if late.isEmpty { return "waits for the hook `ready` of \(role.name)" }
         let halted = late.first { !$0.isWanted }
         let state = halted.map {
-            "\($0.planned.name) \($0.state == .failed ? "has failed" : "is \($0.state.rawValue)")"
+            "\($0.wanted.name) \($0.state == .failed ? "has failed" : "is \($0.state.rawValue)")"
         }
-        return "waits for \(role.name) (\(state ?? NodeName.text(of: late.map(\.planned.name))))"
+        return "waits for \(role.name) (\(state ?? NodeName.text(of: late.map(\.wanted.name))))"
     }
 
     /// Names a hook that has not run yet, because the running nodes may need it.
     var notesOnPendingHooks: [String] {
         guard let first = nodes.first else { return [] }
-        if first.planned.hooks.commands[.setup] != nil, !isSetUp, hasMembers {
+        if first.wanted.hooks.commands[.setup] != nil, !isSetUp, hasMembers {
             return ["the hook `setup` has not run: it runs only in a new cluster, and this one started without it"]
         }
         let late = nodes.filter { $0.hasRun && !$0.isReadyOrDone && $0.membership != .member }
         let ofRole = late.first(where: awaitsHookOfRole)
-        guard ofRole != nil || !late.isEmpty && !hasMembers && first.planned.hooks.commands[.ready] != nil else {
+        guard ofRole != nil || !late.isEmpty && !hasMembers && first.wanted.hooks.commands[.ready] != nil else {
             return []
         }
-        let role = ofRole?.planned.role?.name
-        let names = NodeName.text(of: late.filter { role == nil || $0.planned.role?.name == role }.map(\.planned.name))
+        let role = ofRole?.wanted.role?.name
+        let names = NodeName.text(of: late.filter { role == nil || $0.wanted.role?.name == role }.map(\.wanted.name))
         return [
             "the hook `ready`\(role.map { " of \($0)" } ?? "") has not run, because it waits for \(names). "
                 + "A node that needs the hook belongs in a role that comes `after` the hook's role"

@@ -13,7 +13,7 @@ import Supervision
 
 /// What ``Admission`` knows of a node.
 protocol AdmissionCandidate {
-    var planned: NodeSettings { get }
+    var wanted: NodeSettings { get }
     var state: NodeState { get }
     var membership: Membership { get }
     var isWanted: Bool { get }
@@ -56,16 +56,16 @@ struct Admission<Node: AdmissionCandidate> {
     var hasMembers: Bool { nodes.contains { $0.membership == .member } }
 
     /// Whether a node is kept from starting because it has no id.
-    var awaitsIDs: Bool { nodes.contains { $0.planned.awaitsID && $0.state == .starting && !$0.hasProcess } }
+    var awaitsIDs: Bool { nodes.contains { $0.wanted.awaitsID && $0.state == .starting && !$0.hasProcess } }
 
     /// Whether a node cannot start until the hook `setup` has run.
     var awaitsSetup: Bool { nodes.contains { awaitsSetup($0) && $0.state == .starting && !$0.hasProcess } }
 
-    func awaitsSetup(_ node: Node) -> Bool { node.planned.hooks.commands[.setup] != nil && !isSetUp && !hasMembers }
+    func awaitsSetup(_ node: Node) -> Bool { node.wanted.hooks.commands[.setup] != nil && !isSetUp && !hasMembers }
 
     /// Whether the hook `ready` of the node's role has yet to succeed.
     func awaitsHookOfRole(_ node: Node) -> Bool {
-        node.planned.hooks.commands[.readyOfRole] != nil
+        node.wanted.hooks.commands[.readyOfRole] != nil
             && !role(of: node).contains { [.founder, .member].contains($0.membership) }
     }
 
@@ -75,60 +75,60 @@ struct Admission<Node: AdmissionCandidate> {
     /// are on their way. A node that has run waits only for those that the same request starts. A job with
     /// `job: always` is treated as if it had not run yet, because `up` may start it while its store recovers from a crash.
     func awaited(by node: Node) -> [Node] {
-        if node.planned.prerequisites.isEmpty { return [] }
-        let companions = agenda.starts(awaitedBy: node.planned.number)
-        let hasRun = node.hasRun && node.planned.job != .always
+        if node.wanted.prerequisites.isEmpty { return [] }
+        let companions = agenda.starts(awaitedBy: node.wanted.number)
+        let hasRun = node.hasRun && node.wanted.job != .always
         if hasRun, companions.isEmpty { return [] }
-        let earlier = nodes.filter { node.planned.comesAfter($0.planned) }
+        let earlier = nodes.filter { node.wanted.comesAfter($0.wanted) }
         guard role(of: node).contains(where: { $0.hasRun || [.founder, .member].contains($0.membership) }) else {
             return earlier.filter { !staysReady($0) || awaitsHookOfRole($0) }
         }
         return earlier.filter { other in
             // With settings from different versions of cluster.yaml, two nodes may come after each other.
-            if other.planned.comesAfter(node.planned) { return false }
+            if other.wanted.comesAfter(node.wanted) { return false }
             // A node that waits for the hook `adding` does not hold up a server. It does hold up a job if its role has no
             // other member, because the job would then have no store to work on.
-            if holdsBack(other) { return node.planned.isJob && !hasMembers(inRoleOf: other) }
+            if holdsBack(other) { return node.wanted.isJob && !hasMembers(inRoleOf: other) }
             // A node that comes back only for its users' last writes is stopped before the earlier roles.
-            if agenda.action(for: node.planned.number) != nil, other.state == .ready { return false }
-            if companions.contains(other.planned.number) { return !staysReady(other) }
-            if other.planned.isJob { return !hasRun && !other.isDone }
+            if agenda.action(for: node.wanted.number) != nil, other.state == .ready { return false }
+            if companions.contains(other.wanted.number) { return !staysReady(other) }
+            if other.wanted.isJob { return !hasRun && !other.isDone }
             return !hasRun && [.created, .starting, .backoff].contains(other.state)
         }
     }
 
     /// Whether a node is ready or done, and no request is about to stop it.
-    func staysReady(_ node: Node) -> Bool { node.isReadyOrDone && agenda.action(for: node.planned.number) == nil }
+    func staysReady(_ node: Node) -> Bool { node.isReadyOrDone && agenda.action(for: node.wanted.number) == nil }
 
-    func role(of node: Node) -> [Node] { nodes.filter { $0.planned.role?.name == node.planned.role?.name } }
+    func role(of node: Node) -> [Node] { nodes.filter { $0.wanted.role?.name == node.wanted.role?.name } }
 
     private func hasMembers(inRoleOf node: Node) -> Bool { role(of: node).contains { $0.membership == .member } }
 
     /// Whether the node has to wait for the hook `adding` before it starts for the first time.
     func holdsBack(_ node: Node) -> Bool {
-        node.membership == .new && node.planned.hooks.commands[.adding] != nil && hasMembers && !awaitsHookOfRole(node)
+        node.membership == .new && node.wanted.hooks.commands[.adding] != nil && hasMembers && !awaitsHookOfRole(node)
     }
 
     /// Decides whether a node that wants a process gets it now.
     func decision(on node: Node) -> Decision {
         let condition = node.startCondition
-        if node.planned.awaitsID || holdsBack(node) || condition == .freePort { return .wait }
+        if node.wanted.awaitsID || holdsBack(node) || condition == .freePort { return .wait }
         if awaitsSetup(node) || !awaited(by: node).isEmpty { return .wait }
-        let number = node.planned.number
-        if node.planned.mesh.start == .inTurn {
+        let number = node.wanted.number
+        if node.wanted.mesh.start == .inTurn {
             if node.skipsTurn { return .start }
-            let earlier = nodes.prefix { $0.planned.number != number }.filter { !$0.planned.isJob }
+            let earlier = nodes.prefix { $0.wanted.number != number }.filter { !$0.wanted.isJob }
             return earlier.contains { isComing($0) || $0.state == .backoff } ? .wait : .start
         }
         guard condition == .knownPeer else { return .start }
-        let seeds = node.planned.mesh.knownPeers.compactMap { seed in
-            nodes.first { $0.planned.number == seed && $0.planned.place.canBeDialled && !$0.planned.isJob }
+        let seeds = node.wanted.mesh.knownPeers.compactMap { seed in
+            nodes.first { $0.wanted.number == seed && $0.wanted.place.canBeDialled && !$0.wanted.isJob }
         }
-        if seeds.contains(where: { $0.planned.number != number && $0.state == .ready }) { return .start }
-        let coming = seeds.prefix { $0.planned.number != number }.filter(isComing)
+        if seeds.contains(where: { $0.wanted.number != number && $0.state == .ready }) { return .start }
+        let coming = seeds.prefix { $0.wanted.number != number }.filter(isComing)
         if coming.isEmpty { return .start }
         // Without `health.ready` or reports, a node that serves its port is ready.
-        return node.planned.readiness != nil || node.planned.worker.reports ? .startIfListening(coming) : .wait
+        return node.wanted.readiness != nil || node.wanted.worker.reports ? .startIfListening(coming) : .wait
     }
 
     /// Returns the hook that is due, apart from `init`, `setup` and `removed`. No other may be running.
@@ -139,27 +139,27 @@ struct Admission<Node: AdmissionCandidate> {
         let founders = nodes.filter { $0.membership != .member && awaitsHookOfRole($0) }
         for node in founders where node.isReadyOrDone {
             let role = role(of: node)
-            let isDue = role.allSatisfy { $0.isReadyOrDone && !failed.contains($0.planned.name) }
+            let isDue = role.allSatisfy { $0.isReadyOrDone && !failed.contains($0.wanted.name) }
             if isDue { return (.readyOfRole, role[0], role) }
         }
         guard hasMembers else {
             return failed.isEmpty && nodes.allSatisfy(\.isReadyOrDone)
-                ? (.ready, nodes.first { !$0.planned.isJob } ?? first, nodes) : nil
+                ? (.ready, nodes.first { !$0.wanted.isJob } ?? first, nodes) : nil
         }
         // The hooks `adding` and `added` usually talk to the existing members, so they run only after those members have
         // started. One case would deadlock: a member waits for a job, that job waits for a new store, and the store
         // waits for its hook `adding`. The hooks do not wait for such a member.
-        let starting = nodes.filter { $0.membership == .member && $0.state == .starting && !$0.planned.isJob }
+        let starting = nodes.filter { $0.membership == .member && $0.state == .starting && !$0.wanted.isJob }
         let waitsForNewStore = { (member: Node) in
-            awaited(by: member).contains { job in job.planned.isJob && awaited(by: job).contains(where: holdsBack) }
+            awaited(by: member).contains { job in job.wanted.isJob && awaited(by: job).contains(where: holdsBack) }
         }
         if !starting.allSatisfy(waitsForNewStore) { return nil }
         let new = nodes.filter {
-            $0.membership != .member && !failed.contains($0.planned.name) && !awaitsHookOfRole($0)
+            $0.membership != .member && !failed.contains($0.wanted.name) && !awaitsHookOfRole($0)
         }
         let ready = new.filter(\.isReadyOrDone)
         if let next = ready.first {
-            let hasHook = { (node: Node) in node.planned.hooks.commands[.added] != nil }
+            let hasHook = { (node: Node) in node.wanted.hooks.commands[.added] != nil }
             return (.added, next, hasHook(next) ? [next] : ready.filter { !hasHook($0) })
         }
         // A consensus protocol takes one newcomer at a time.

@@ -60,7 +60,7 @@ final class Hooks {
 
     /// Whether a node waits for another that will not get ready by itself, or for a hook that has failed.
     func isBlocked(_ node: Node) -> Bool {
-        !node.planned.prerequisites.isEmpty && node.state == .starting
+        !node.wanted.prerequisites.isEmpty && node.state == .starting
             && nodes.admission.awaited(by: node).contains { !$0.isWanted && !$0.isDone || failures[$0.name] != nil }
     }
 
@@ -86,7 +86,7 @@ final class Hooks {
             if problem == nil { for node in admitted { node.advance(to: membership) } }
             saver.changed()
             guard hook == .readyOfRole else { return }
-            if problem == nil { nodes.readyHooks.noteSuccess(of: node.planned) }
+            if problem == nil { nodes.readyHooks.noteSuccess(of: node.wanted) }
             // If this daemon is killed while the next role starts, the next one must not run the hook again.
             saver.saveChanges()
             gate.reconsider()
@@ -142,30 +142,30 @@ final class Hooks {
     // MARK: Kept data
 
     /// Skips each hook `ready` that would run again over kept data because of these new nodes. Returns a note for each.
-    func skipHooksOverKeptData(for new: [Node], _ changes: Changes, in plan: ClusterPlan) -> [String] {
+    func skipHooksOverKeptData(for new: [Node], _ changes: UpPlan, in plan: ClusterPlan) -> [String] {
         let marked = nodes.all.filter(\.isMarked)
         if marked.isEmpty { return [] }
-        let roles = StoreRoles(of: changes.all, marked: marked.map(\.planned))
+        let roles = StoreRoles(of: changes.all, marked: marked.map(\.wanted))
         var notes: [String] = []
         for members in Dictionary(grouping: new, by: \.role).values.sorted(on: \.[0].number) {
             let first = members[0]
             guard nodes.admission.awaitsHookOfRole(first), nodes.admission.role(of: first).count == members.count,
-                let store = nodes.readyHooks.keptStore(ofHookIn: first.planned, changes, roles, in: plan)
+                let store = nodes.readyHooks.keptStore(ofHookIn: first.wanted, changes, roles, in: plan)
             else { continue }
             let membership: Membership = nodes.admission.hasMembers ? .member : .founder
             for member in members { member.advance(to: membership) }
-            nodes.readyHooks.noteSuccess(of: first.planned)
+            nodes.readyHooks.noteSuccess(of: first.wanted)
             saver.changed()
-            notes.append(GrowthNotes.onSkipped(.readyOfRole, in: first.planned, keptStore: store, among: nodes.planned))
+            notes.append(GrowthNotes.onSkipped(.readyOfRole, in: first.wanted, keptStore: store, among: nodes.wanted))
         }
         // After `remove --keep` of all members, the cluster looks new although it gets its data back.
-        let takenBack = Set(changes.create.filter { $0.source != .template }.map(\.settings.number))
+        let takenBack = Set(changes.create.filter { $0.folder != .fromTemplate }.map(\.settings.number))
         if !nodes.admission.hasMembers, plan.hooks.commands[.ready] != nil,
             let store = marked.first(where: { takenBack.contains($0.number) }),
             let first = nodes.all.first(where: { !$0.isJob })
         {
             skipsReadyOfCluster = true
-            notes.append(GrowthNotes.onSkipped(.ready, in: first.planned, keptStore: store.name, among: nodes.planned))
+            notes.append(GrowthNotes.onSkipped(.ready, in: first.wanted, keptStore: store.name, among: nodes.wanted))
         }
         return notes
     }
@@ -173,13 +173,13 @@ final class Hooks {
     /// Warns of new nodes that lack the files which the hook `setup` gave to the first nodes.
     func notesOnMissingSetup(in new: [Node]) -> [String] {
         guard nodes.isSetUp else { return [] }
-        let lacking = new.filter { $0.planned.hooks.commands[.setup] != nil && !$0.isJob && !ids.isSetUp($0.stored) }
-        return lacking.isEmpty ? [] : [GrowthNotes.onMissingSetup(in: lacking.map(\.planned))]
+        let lacking = new.filter { $0.wanted.hooks.commands[.setup] != nil && !$0.isJob && !ids.isSetUp($0.stored) }
+        return lacking.isEmpty ? [] : [GrowthNotes.onMissingSetup(in: lacking.map(\.wanted))]
     }
 
     // MARK: Ids
 
-    private var nodesWithoutID: [Node] { nodes.all.filter(\.planned.awaitsID) }
+    private var nodesWithoutID: [Node] { nodes.all.filter(\.wanted.awaitsID) }
 
     /// Runs the hook `init` in the next node, or assigns the ids once it has run in all. The ids are assigned together,
     /// because a node's files and command may contain those of other nodes.
@@ -187,9 +187,9 @@ final class Hooks {
         let pending = nodesWithoutID
         do throws(APIError) {
             while let next = try ids.firstUninitialised(among: pending.map(\.stored)) {
-                let node = pending[next].planned
+                let node = pending[next].wanted
                 guard node.hooks.givesIDs else {
-                    if let problem = ids.save(node.name, of: node, among: nodes.planned) {
+                    if let problem = ids.save(node.name, of: node, among: nodes.wanted) {
                         throw APIError(.internalError, "\(node.name): \(problem)")
                     }
                     continue
@@ -200,11 +200,11 @@ final class Hooks {
             }
             let given = try ids.complete(
                 pending.map(\.stored),
-                among: nodes.planned,
+                among: nodes.wanted,
                 isFirst: !nodes.admission.hasMembers
             )
             for (node, (id, isNew)) in zip(pending, given) {
-                if isNew, let twin = nodes.all.first(where: { $0.planned.id == .known(id) }) {
+                if isNew, let twin = nodes.all.first(where: { $0.wanted.id == .known(id) }) {
                     node.warn("has the same id as \(twin.name)", advice: "Let the hook `init` make a key for each node")
                 }
                 node.identify(as: id)
@@ -223,11 +223,11 @@ final class Hooks {
     /// Saves the id that the hook `init` has printed. Returns what went wrong, or nil.
     private func acceptID(from result: NodeCommand.Result, of node: Node) -> String? {
         if let complaint = result.complaint {
-            return complaint + ids.noteOnWithheldFiles(of: node.planned, among: nodes.planned)
+            return complaint + ids.noteOnWithheldFiles(of: node.wanted, among: nodes.wanted)
         }
         switch PrintedID(lines: result.output) {
         case .invalid(let reason): return reason
-        case .valid(let id): return ids.save(id, of: node.planned, among: nodes.planned)
+        case .valid(let id): return ids.save(id, of: node.wanted, among: nodes.wanted)
         }
     }
 
@@ -277,7 +277,7 @@ final class Hooks {
         while cancelCommand == nil, let job = jobs.first {
             if let command = takeCommand(of: job) {
                 let (spawner, plan) = (job.node.spawner, job.node.configuration.plan)
-                let timeout = ([.setup, .ready].contains(job.hook) ? plan.hooks : job.node.planned.hooks).timeout
+                let timeout = ([.setup, .ready].contains(job.hook) ? plan.hooks : job.node.wanted.hooks).timeout
                 let done = { [unowned self] in ended($0) }
                 cancelCommand =
                     job.hook == .setup
@@ -301,7 +301,7 @@ final class Hooks {
             skipsReadyOfCluster = false
             return nil
         }
-        return job.node.planned.hooks.commands[job.hook]
+        return job.node.wanted.hooks.commands[job.hook]
     }
 
     private func ended(_ result: NodeCommand.Result) {

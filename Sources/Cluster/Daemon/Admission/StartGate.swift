@@ -36,7 +36,15 @@ final class StartGate {
     ///
     /// A restart that need not wait takes no timer and no turn of the loop.
     func admit(_ node: Node, _ id: SpawnID) {
-        if node.isWanted, mayStart(node) { start(node, id) } else { waiting.append((node, id)) }
+        // The last process may have written its data only as it stopped, after the update had looked.
+        let dataLeftBehind = FolderData(layout: node.services.layout).obstacle(toMoving: node, to: node.wanted)
+        if let reason = node.takeReasonToFailStart() ?? dataLeftBehind {
+            node.spawnFailed(id, .permanent(reason))
+        } else if node.isWanted, mayStart(node) {
+            start(node, id)
+        } else {
+            waiting.append((node, id))
+        }
     }
 
     /// Creates the processes that no longer have to wait.
@@ -73,7 +81,7 @@ final class StartGate {
         reconsider()
     }
 
-    var areMovesOver: Bool { !moving.contains { $0.planned.leavesPorts(of: $0.settings) } }
+    var areMovesOver: Bool { !moving.contains { $0.wanted.leavesPorts(of: $0.settings) } }
 
     /// Gives up the start of a node that waits.
     func refuse(_ node: Node, _ reason: String) {

@@ -1,35 +1,48 @@
-/// Records for one node which edits have been applied to it, and which are still pending.
-final class ChangeLedger {
-    /// What the latest requested start has done about changes.
-    struct Renewal {
-        /// The keys, programs and files that it has brought up to date.
-        var reasons: [String] = []
-        /// The files of the template that the node has got, and those that it has not.
-        var updated: [String] = []
-        var outdated: [String] = []
-        /// The inherited variables that it has taken from the node, or given a new value.
-        var variables: [String] = []
-    }
-
-    /// The template's changes that a node gets when its processes have ended.
-    struct Delivery {
-        /// False to deliver only the files with placeholders.
-        let isComplete: Bool
-        /// The paths that differed while the node was still running.
-        let expected: [String]
-    }
-
-    /// What has changed since the node's start, according to the latest comparison.
-    var outOfDate: [String] = []
-    var renewal = Renewal()
+/// What the daemon has found out about the changes of one node, and what it has done about them.
+struct ChangeLedger {
+    /// The changes that the latest comparison has found, and that the node will not get without a command.
+    var pending: [Change] = []
+    var applied = AppliedChanges()
     var mapped = MappedFiles()
-    var delivery: Delivery?
-    /// The error from copying the template's files. It fails the node's next start, as the copy may be incomplete.
-    var failure: String?
+    /// The template's files that the node gets as soon as its processes have exited.
+    var delayedCopy: DelayedCopy?
+    /// Why copying those files has failed. The node's next start fails with this, because the copy may be incomplete.
+    var copyFailure: String?
+}
 
-    /// Drops what was known of the node's earlier process.
-    func launched() {
-        outOfDate = []
-        mapped.forgetProcesses()
+/// What the latest command that started a node has brought up to date.
+struct AppliedChanges {
+    /// The changes in the order in which they are shown.
+    var changes: [Change] = []
+    /// The template's files that were copied into the node's folder.
+    var copiedFiles: [String] = []
+    /// The template's files that have changed, but that the node did not get because `--update` was not given.
+    var skippedFiles: [String] = []
+    /// The inherited variables that the node has lost, or that have a new value.
+    var shellVariables: [String] = []
+
+    /// Takes back the files that were not copied after all.
+    mutating func remove(files: [String]) {
+        copiedFiles.removeAll(where: files.contains)
+        changes.removeAll { change in
+            guard let file = change.editedFile else { return false }
+            return files.contains(file)
+        }
+    }
+}
+
+/// A copy of the template's changes that waits until a node's processes have exited.
+struct DelayedCopy {
+    let selection: FileChanges.Selection
+    /// The paths that differed while the node was still running.
+    let expected: [String]
+
+    /// Returns whether the copy is going to apply a change.
+    func includes(_ change: Change) -> Bool {
+        switch change {
+        case .templateFile(_, let hasPlaceholders): selection == .all || hasPlaceholders
+        case .deletedFile: selection == .all
+        case .setting, .variable, .programFile, .workingFolder: false
+        }
     }
 }

@@ -18,7 +18,7 @@ import Supervision
 /// because the file of another branch may lack the key or the whole role.
 struct DataMarks {
     let nodes: NodeRegistry
-    let comparer: Comparer
+    let reader: ConfigurationReader
     let layout: Layout
 
     /// Returns the protected nodes. It reads cluster.yaml first, so that a new mark needs no `up --update`.
@@ -26,7 +26,7 @@ struct DataMarks {
         if layout.mentionsKeptData {
             // If cluster.yaml cannot be parsed, we cannot tell which roles have `keep_data`, so all nodes are
             // protected.
-            guard let latest = try? comparer.read(in: nil, isExact: false) else { return nodes.all }
+            guard let latest = try? reader.read() else { return nodes.all }
             for node in nodes.all { node.takeMark(from: latest) }
         }
         return nodes.all.filter(\.keepsData)
@@ -46,12 +46,12 @@ struct DataMarks {
 }
 
 extension Node: AdvisedNode {
-    var role: String? { planned.role?.name }
-    var isJob: Bool { planned.isJob }
-    var jobKind: JobKind? { planned.job }
-    var comesWithSupervisor: Bool { planned.traits.comesWithSupervisor }
+    var role: String? { wanted.role?.name }
+    var isJob: Bool { wanted.isJob }
+    var jobKind: JobKind? { wanted.job }
+    var comesWithSupervisor: Bool { wanted.traits.comesWithSupervisor }
     var laterJobs: [any AdvisedNode] {
-        isJob ? [] : services.allNodes().filter { $0.mayHaveFilled(self) && !planned.comesAfter($0.planned) }
+        isJob ? [] : services.allNodes().filter { $0.mayHaveFilled(self) && !wanted.comesAfter($0.wanted) }
     }
 
     /// Whether `down` and `remove` must keep this node. A job is kept if it comes before or after a role with
@@ -59,12 +59,12 @@ extension Node: AdvisedNode {
     var keepsData: Bool { isMarked || isJob && services.allNodes().contains { $0.isMarked && mayHaveFilled($0) } }
 
     func mayHaveFilled(_ other: Node) -> Bool {
-        guard isJob, !planned.runsOnRequest else { return false }
+        guard isJob, !wanted.runsOnRequest else { return false }
         if jobKind != .whenChanged, other.isMarked, !other.isJob, !comesAfterServer { return true }
         // After a rename, only the settings of the last start may still agree on the names.
-        let pairs = [(planned, other.planned), (lastSettings, other.lastSettings)]
+        let pairs = [(wanted, other.wanted), (lastStart.settings, other.lastStart.settings)]
         return pairs.contains { $0.comesAfter($1) || $1.comesAfter($0) }
     }
 
-    private var comesAfterServer: Bool { services.allNodes().contains { !$0.isJob && planned.comesAfter($0.planned) } }
+    private var comesAfterServer: Bool { services.allNodes().contains { !$0.isJob && wanted.comesAfter($0.wanted) } }
 }

@@ -39,7 +39,7 @@ struct FolderData {
     }
 
     /// Throws if a configuration would start a role or one of the covered nodes without its data.
-    func check(_ latest: Configuration, for covered: [Node], among all: [Node]) throws(APIError) {
+    func check(_ latest: LoadedConfiguration, for covered: [Node], among all: [Node]) throws(APIError) {
         if let refusal = latest.renames.refusal { throw refusal }
         for (old, new) in latest.renames.names
         where covered.count(where: { $0.role == old }) < all.count(where: { $0.role == old }) {
@@ -50,8 +50,8 @@ struct FolderData {
             )
         }
         let hasDirectories = latest.plan.allRoles.contains { $0.worker.directory != nil }
-        for node in covered where hasDirectories || node.lastSettings.worker.directory != nil {
-            if let obstacle = obstacle(toMoving: node, to: node.wanted(by: latest)) {
+        for node in covered where hasDirectories || node.lastStart.settings.worker.directory != nil {
+            if let obstacle = obstacle(toMoving: node, to: latest.settings(for: node)) {
                 throw APIError(.conflict, obstacle)
             }
         }
@@ -59,7 +59,7 @@ struct FolderData {
 
     /// Returns why a node must not start in another `directory`; nil if it leaves no data behind.
     func obstacle(toMoving node: Node, to wanted: NodeSettings) -> String? {
-        let earlier = node.lastSettings
+        let earlier = node.lastStart.settings
         guard !wanted.isJob, earlier.workingDirectory != wanted.workingDirectory else { return nil }
         let (from, to) = (earlier.workingPath(in: layout), wanted.workingPath(in: layout))
         let (old, new) = (entries(of: earlier), Set(entries(of: wanted)))

@@ -49,7 +49,7 @@ extension Node {
     /// Returns the record of a job's last run, fitted to the inputs that count now. So no edit of `sources`, rename or
     /// upgrade runs the job by itself.
     func inputsOfLastRun(asOf wanted: NodeSettings, _ now: ProgramInputs, _ renames: RoleRenames) -> RecordedInputs? {
-        guard let started else { return nil }
+        guard let started = knownStart else { return nil }
         // Releases up to 0.22.0 have recorded the bytes of each `.env` instead of its values.
         guard var recorded = started.inputs, recorded[.dotEnv] == nil else {
             return now.completing(
@@ -70,41 +70,5 @@ extension Node {
         files.all = now.all.filter { $1.value == nil }
         let kept = recorded.filter { now.all[$0.key] != nil }
         return files.completing(kept, since: (started.time ?? history.exitedAt)?.interval(until: .now()) ?? 0..<0)
-    }
-}
-
-extension Drift {
-    /// Drops the differences that are no reason to run a job again.
-    mutating func narrowToJob(startedWith earlier: NodeSettings, in layout: Layout) {
-        keys = keys.filter { key in
-            guard key.hasPrefix("env."), key != "env.PATH" else { return key == "command" || key == "job" }
-            // A variable that has only moved to or from `env_file` has kept its value.
-            let name = String(key.trimmingPrefix("env."))
-            return inputs.contains(InputName.variable(name).text)
-                || earlier.environment[name] != nil && wanted.environment[name] != nil
-        }
-        let named = keys.map { InputName.variable(String($0.trimmingPrefix("env."))).text }
-        inputs.removeAll(where: named.contains)
-        let (folder, hasSources) = (layout.nodePath(wanted.name), wanted.sources != nil)
-        files.edited.removeAll { [wanted] file in
-            guard file.path == NodeTemplate.settingsFile else {
-                return hasSources || file.roster != nil && earlier.port != wanted.port
-            }
-            let values = [try? DotEnv.load(from: folder), DotEnv(file.contents)].map {
-                $0?.environment.filter { $0.key != "PORT" }
-            }
-            return values[0] == values[1]
-        }
-        if hasSources { files.deleted = [] }
-        if wanted.runsOnRequest { self = Drift(node: node, wanted: wanted, paths: paths) }
-    }
-
-    /// Turns the differences of a job with `job: once` into ``edits``, which no update acts on.
-    mutating func setAsideEdits(since start: Node.Start) {
-        if let command = start.commandOfLastRun {
-            keys.removeAll { $0 == "command" }
-            if command != wanted.worker.command { keys.insert("command", at: 0) }
-        }
-        self = Drift(node: node, wanted: wanted, edits: reasons, paths: paths)
     }
 }

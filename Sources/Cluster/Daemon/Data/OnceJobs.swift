@@ -21,7 +21,7 @@ struct OnceJobs {
     /// - Parameters:
     ///   - existing: the settings that the request gives the existing nodes, in the order of the registry.
     ///   - additions: the nodes that the request creates.
-    func rule(for existing: [NodeSettings], and additions: Changes, renames: RoleRenames) -> OnceRule {
+    func rule(for existing: [NodeSettings], and additions: UpPlan, renames: RoleRenames) -> OnceRule {
         let search = DataSearch(in: layout)
         var subjects = zip(nodes.all, existing).map { node, settings in
             let keepsRunning = node.hasProcess && node.settings.workingDirectory == settings.workingDirectory
@@ -29,9 +29,10 @@ struct OnceJobs {
             let renamed = Set(listed.map { renames.names[$0] ?? $0 })
             return OnceRule.Subject(settings: settings, isMarked: node.isMarked, pendingJobs: renamed)
         }
-        for (node, source) in additions.create {
+        for (node, folder) in additions.create {
             let listed =
-                source == .template ? pendingJobs(ofNew: node) : pendingJobs(of: node, checkingDirectoryWith: search)
+                folder == .fromTemplate
+                ? pendingJobs(ofNew: node) : pendingJobs(of: node, checkingDirectoryWith: search)
             subjects.append(OnceRule.Subject(settings: node, isMarked: node.keepsData == true, pendingJobs: listed))
         }
         return rule(for: subjects, searchingWith: search)
@@ -59,27 +60,27 @@ struct OnceJobs {
     func listPendingJobsAfterReset() throws(SystemCallError) {
         guard nodes.all.contains(where: { $0.jobKind == .once }) else { return }
         let subjects = nodes.all.map {
-            OnceRule.Subject(settings: $0.planned, isMarked: $0.isMarked, pendingJobs: pendingJobs(ofNew: $0.planned))
+            OnceRule.Subject(settings: $0.wanted, isMarked: $0.isMarked, pendingJobs: pendingJobs(ofNew: $0.wanted))
         }
         let lists = rule(for: subjects, searchingWith: DataSearch(in: layout)).pendingJobsOfNewNodes
-        for node in nodes.all { try ownList(of: node.planned).write(lists[node.number] ?? []) }
+        for node in nodes.all { try ownList(of: node.wanted).write(lists[node.number] ?? []) }
     }
 
     // MARK: Running
 
     /// Returns whether the stores of a job still need it.
-    func isPending(_ job: Node) -> Bool { !job.planned.runsOnRequest && obstacle(to: job) == nil }
+    func isPending(_ job: Node) -> Bool { !job.wanted.runsOnRequest && obstacle(to: job) == nil }
 
     /// Returns whether a node may get its process now. Any node may, except for a job with `job: once` that is neither
     /// pending nor requested. A store may have been restored while the job waited, so this looks at the disk again.
     func admit(_ node: Node) -> Bool {
-        guard node.settings.job == .once, !node.isRequested else { return true }
-        if node.planned.runsOnRequest { return false }
+        guard node.settings.job == .once, !node.isRequestedByName else { return true }
+        if node.wanted.runsOnRequest { return false }
         if let obstacle = obstacle(to: node) {
             events.record(.warning, node: node.name, message: obstacle.announcement(of: node))
             return false
         }
-        for store in nodes.all { DaemonLog.noting { try moveListToDirectory(of: store.planned) } }
+        for store in nodes.all { DaemonLog.noting { try moveListToDirectory(of: store.wanted) } }
         return true
     }
 
@@ -109,9 +110,9 @@ struct OnceJobs {
 
     private func obstacle(to job: Node) -> OnceRule.Obstacle? {
         let subjects = nodes.all.map {
-            OnceRule.Subject(settings: $0.planned, isMarked: $0.isMarked, pendingJobs: pendingJobs(of: $0.planned))
+            OnceRule.Subject(settings: $0.wanted, isMarked: $0.isMarked, pendingJobs: pendingJobs(of: $0.wanted))
         }
-        return OnceRule(subjects).obstacle(to: job.planned)
+        return OnceRule(subjects).obstacle(to: job.wanted)
     }
 
     // MARK: The lists
@@ -146,7 +147,7 @@ struct OnceJobs {
     }
 
     private func changeLists(_ change: (Set<String>) -> Set<String>) throws(SystemCallError) {
-        for node in nodes.planned where node.role != nil {
+        for node in nodes.wanted where node.role != nil {
             for case let list? in [ownList(of: node), listInDirectory(of: node)] {
                 let before = list.read()
                 let after = change(before)

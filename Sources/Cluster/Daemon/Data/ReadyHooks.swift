@@ -20,7 +20,7 @@ struct ReadyHooks {
     /// Returns the store with kept data that the hook of a new node's role might overwrite; nil if the hook may run.
     ///
     /// - Parameter changes: the request that creates the node.
-    func keptStore(ofHookIn node: NodeSettings, _ changes: Changes, _ roles: StoreRoles, in plan: ClusterPlan)
+    func keptStore(ofHookIn node: NodeSettings, _ changes: UpPlan, _ roles: StoreRoles, in plan: ClusterPlan)
         -> String?
     {
         guard let role = node.role?.name, let command = node.hooks.commands[.readyOfRole] else { return nil }
@@ -28,19 +28,19 @@ struct ReadyHooks {
         var stores = roles.stores(after: node.prerequisites)
         // The hook of a role with `keep_data` works on that role's own data, and perhaps on the roles before it.
         if marked.contains(role) { stores = stores.intersection(node.prerequisites).union([role]) }
-        let sources = Dictionary(uniqueKeysWithValues: changes.create.map { ($0.settings.number, $0.source) })
+        let folders = Dictionary(uniqueKeysWithValues: changes.create.map { ($0.settings.number, $0.folder) })
         let kept = changes.all.filter { store in
             let name = store.role?.name ?? ""
             // A store that starts only after the hook cannot be what the hook works on.
             return stores.contains(name) && marked.contains(name) && !store.comesAfter(node)
-                && sources[store.number] != .template
+                && folders[store.number] != .fromTemplate
         }
         let hasRunUnderOldName = commands.contains {
             plan.role(named: $0.key) == nil && $0.value == Self.text(of: command)
         }
         if commands[role] != nil || hasRunUnderOldName { return kept.first?.role?.name }
         // A folder that is taken back may come from a cluster of which there is no record any more.
-        return kept.first { sources[$0.number] != nil }?.role?.name
+        return kept.first { folders[$0.number] != nil }?.role?.name
     }
 
     private static func text(of command: [String]) -> String { command.joined(separator: " ") }

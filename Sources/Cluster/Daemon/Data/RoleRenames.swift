@@ -17,19 +17,19 @@ struct RoleRenames {
 
     /// - Parameter hasData: whether a node's program has stored anything in its working directory.
     init(of nodes: [Node], in plan: ClusterPlan, _ layout: Layout, hasData: (Node) -> Bool) {
-        let orphans = nodes.filter { $0.role != nil && !plan.describes($0.planned) }
+        let orphans = nodes.filter { $0.role != nil && !plan.describes($0.wanted) }
         for name in orphans.compactMap(\.role).distinct {
             let members = orphans.filter { $0.role == name }
-            let (old, earlier) = (members[0].planned, members[0].configuration.plan)
+            let (old, earlier) = (members[0].wanted, members[0].configuration.plan)
             let candidates = plan.roleNames.filter { new in
-                let indices = nodes.filter { $0.role == new }.map(\.planned.role?.index)
-                return earlier.role(named: new) == nil && !members.contains { indices.contains($0.planned.role?.index) }
+                let indices = nodes.filter { $0.role == new }.map(\.wanted.role?.index)
+                return earlier.role(named: new) == nil && !members.contains { indices.contains($0.wanted.role?.index) }
             }
             .map { plan.node(old.number, as: NodeRole($0, index: old.role?.index ?? 1)) }.filter {
                 $0.isJob == old.isJob
             }
             if candidates.isEmpty { continue }
-            let rivals = orphans.filter { $0.role != name }.map(\.planned)
+            let rivals = orphans.filter { $0.role != name }.map(\.wanted)
             if let new = Self.successor(of: old, among: candidates, rivals: rivals) {
                 names[name] = new.role?.name
                 continue
@@ -39,9 +39,9 @@ struct RoleRenames {
             // file only when it stops. If the new role ran in the same directory, the two servers would overwrite each
             // other's file. So a shared directory is treated like one with data.
             let holdsData = members.contains { node in
-                let directory = node.lastSettings.workingDirectory
+                let directory = node.lastStart.settings.workingDirectory
                 return node.isMarked || hasData(node)
-                    || node.lastSettings.worksOutsideItsFolder(in: layout)
+                    || node.lastStart.settings.worksOutsideItsFolder(in: layout)
                         && candidates.contains { $0.workingDirectory == directory }
             }
             let similar = candidates.first { new in
@@ -102,10 +102,10 @@ struct RoleRenames {
 
     private static func refusal(of new: NodeSettings, beside members: [Node], _ layout: Layout) -> APIError {
         let (name, old) = (new.role?.name ?? "", members[0].role ?? "")
-        let places = ReadableText.few(members.map { $0.lastSettings.workingPath(in: layout) }.distinct)
+        let places = ReadableText.few(members.map { $0.lastStart.settings.workingPath(in: layout) }.distinct)
         var way =
             "To carry the nodes over, rename one role at a time, and change its command afterwards. It must not use {{role}}"
-        let earlier = members[0].lastSettings
+        let earlier = members[0].lastStart.settings
         if let pattern = earlier.worker.hostName, new.worker.command == earlier.worker.command,
             new.configuredHostName != earlier.configuredHostName
         {

@@ -16,7 +16,7 @@ extension Node {
     var aliases: NodeAliases {
         let hasOwnHost = settings.host != NodeSettings.sharedHost
         let hostName = hasOwnHost ? settings.configuredHostName ?? folder.hostName : nil
-        return NodeAliases(role: planned.role, hostName: hostName, published: settings.published)
+        return NodeAliases(role: wanted.role, hostName: hostName, published: settings.published)
     }
 
     func status() -> NodeStatus {
@@ -29,11 +29,11 @@ extension Node {
             isPublic: settings.isPublic,
             directory: folderPath
         )
-        status.role = planned.role?.name
-        status.index = planned.role?.index
+        status.role = wanted.role?.name
+        status.index = wanted.role?.index
         status.isJob = settings.isJob
         status.jobKind = settings.job
-        status.runsOnRequest = planned.runsOnRequest
+        status.runsOnRequest = wanted.runsOnRequest
         status.isDone = isDone
         status.keepsData = keepsData
         status.published = settings.published
@@ -54,9 +54,9 @@ extension Node {
         }
         status.restarts = lifecycle.restarts
         status.lastExit = lastExit
-        status.updated = ledger.renewal.updated
-        status.outdated = ledger.renewal.outdated
-        status.outOfDate = ledger.outOfDate
+        status.updated = ledger.applied.copiedFiles
+        status.outdated = ledger.applied.skippedFiles
+        status.outOfDate = ledger.pending.names
         if let remark = spawner.hangWatch?.remark(after: status.reason) {
             status.isSlowToStart = state == .starting && status.reason == nil
             status.reason = remark
@@ -95,7 +95,7 @@ extension Node {
             number: number,
             name: name,
             port: settings.port,
-            isPrivateByRequest: planned.isPrivateByRequest,
+            isPrivateByRequest: wanted.isPrivateByRequest,
             folder: folder,
             process: spawner.record,
             intent: lifecycle.intent,
@@ -106,15 +106,15 @@ extension Node {
         )
         record.aliases = aliases
         // The role has to be one of the recorded configuration. After a crash, the next daemon repeats the rename.
-        if planned.role != nil { record.role = lastSettings.role ?? planned.role }
+        if wanted.role != nil { record.role = lastStart.settings.role ?? wanted.role }
         record.isDone = isDone
         record.isMarked = isMarked
         if settings.worker.directory != nil { record.workingDirectory = settings.workingDirectory }
         // Membership matters only to hooks and roles. Without them, a constant saves a write when the nodes get ready.
-        record.membership = planned.hooks.commands.isEmpty && planned.role == nil ? .member : membership
-        record.configuration = started?.configuration.text ?? (services.mayStart ? configuration.text : nil)
-        record.inputs = started?.inputs
-        record.commandOfLastRun = started?.commandOfLastRun
+        record.membership = wanted.hooks.commands.isEmpty && wanted.role == nil ? .member : membership
+        record.configuration = knownStart?.configuration.text ?? (services.mayStart ? configuration.text : nil)
+        record.inputs = knownStart?.inputs
+        record.commandOfLastRun = knownStart?.commandOfLastRun
         return record
     }
 }

@@ -7,8 +7,10 @@ import Posix
 import Supervision
 import WireCalls
 
-/// Carries out what a node's ``NodeLifecycle`` decides: with a ``Spawner`` for its processes, and a ``NodeDriver`` for
-/// its program. It knows no other node.
+/// One node of the cluster, as the daemon supervises it.
+///
+/// The node passes each event to its ``NodeLifecycle``, and carries out what that decides. Its ``Spawner`` starts and
+/// signals the processes, and its ``NodeDriver`` talks to the program.
 final class Node {
     enum Event {
         /// The node waits until ``spawn(_:)`` or ``spawnFailed(_:_:)`` is called.
@@ -46,42 +48,22 @@ final class Node {
         let report: (Node, Event) -> Void
     }
 
-    /// What a process was started with.
-    struct Start {
-        var settings: NodeSettings
-        var configuration: Configuration
-        /// Nil if they are unknown.
-        var inputs: RecordedInputs?
-        /// Nil for a process that had ended before this daemon came.
-        var time: Timestamp?
-        var isOfEarlierDaemon = true
-        /// The nodes that the lists in its command and variables were made of; nil if cluster.yaml has no lists.
-        var members: NodeRoster?
-        /// The command that a job with `job: once` has run, if ``settings`` have followed an edit of it since.
-        var commandOfLastRun: [String]?
-    }
-
     private static let healthGrain: Duration = .milliseconds(100)
     /// For how long after its exit a restarted store delays the stop of an app. A store with a mistake may never get ready.
     private static let returnTimeout: Duration = .seconds(10)
 
     let services: Services
-    /// The specification of the node's next process.
-    private(set) var planned: NodeSettings {
-        didSet {
-            settings.id = planned.id
-            started?.settings.id = planned.id
-        }
-    }
-    /// The configuration from which ``planned`` derives.
-    private(set) var configuration: Configuration
-    /// The variables that its next process inherits.
-    private(set) var environment: [String: String]
-    /// The specification of the present process. It differs from ``planned`` for one that was adopted, or that an update
-    /// is about to replace.
+    /// The settings that the node's process was started with. While it has no process, these equal ``wanted``.
     private(set) var settings: NodeSettings
-    /// The latest start, also that of an earlier daemon; nil if none is known.
-    private(set) var started: Start?
+    /// The settings for the node's next process. They differ from ``settings`` while an update waits for the old
+    /// process to exit, and after this daemon has taken over a process that an older cluster.yaml has started.
+    private(set) var wanted: NodeSettings
+    /// The cluster.yaml from which ``wanted`` came.
+    private(set) var configuration: LoadedConfiguration
+    /// The variables that the next process inherits.
+    private(set) var environment: [String: String]
+    /// The record of the latest start, also of one under an earlier daemon; nil if no start is known.
+    private(set) var knownStart: StartRecord?
     let folder: FolderIdentity
     private(set) var options: SupervisionOptions
     private(set) var lifecycle: NodeLifecycle
@@ -100,7 +82,7 @@ final class Node {
     private(set) var isDone = false
     /// Whether the user has asked for this job by its name, as in `supervisor start seed`. A job with `job: once` needs
     /// such a request to run on a store that already exists.
-    private(set) var isRequested = false
+    private(set) var isRequestedByName = false
     /// How far the node has joined the cluster, according to the hooks.
     private(set) var membership = Membership.new
     /// Whether the hook `removed` was begun ahead of the removal.
@@ -109,18 +91,17 @@ final class Node {
     private(set) var keepsFolder = false
     /// Whether the node has the mark of `keep_data`; see ``DataMarks``.
     private(set) var isMarked: Bool
-    /// The ``Comparer`` and ``Update`` write their results here. The node only reads them for its status.
     private(set) var ledger = ChangeLedger()
 
     init(
         _ settings: NodeSettings,
-        from configuration: Configuration,
+        from configuration: LoadedConfiguration,
         folder: FolderIdentity,
         past: LifecycleRecord,
         _ options: SupervisionOptions,
         _ services: Services
     ) {
-        planned = settings
+        wanted = settings
         self.settings = settings
         self.configuration = configuration
         environment = configuration.environment
@@ -131,8 +112,8 @@ final class Node {
         lifecycle = NodeLifecycle(policy: options.policy(of: settings), record: past)
     }
 
-    var name: String { planned.name }
-    var number: Int { planned.number }
+    var name: String { wanted.name }
+    var number: Int { wanted.number }
     var state: NodeState { lifecycle.state }
     var process: LatestProcess? { spawner.process }
     var loop: EventLoop { services.loop }
@@ -141,12 +122,12 @@ final class Node {
     /// Whether its processes are being stopped or cleared away.
     var isEnding: Bool { state == .stopping || state == .backoff && hasProcesses }
     var isRunningJob: Bool { settings.isJob && state == .starting && hasProcess }
-    /// The settings of its latest process, also of one under an earlier daemon.
-    var lastSettings: NodeSettings { started?.settings ?? settings }
+    /// The record of the latest start. A node that has never run counts as started with what it has now.
+    var lastStart: StartRecord { knownStart ?? StartRecord(settings: settings, configuration: configuration) }
     var folderPath: String { services.layout.nodePath(name) }
     var workingPath: String { settings.workingPath(in: services.layout) }
     var logPath: String { services.layout.logPath(of: name) }
-    var stored: StoredNode { StoredNode(settings: planned, folder: folder) }
+    var stored: StoredNode { StoredNode(settings: wanted, folder: folder) }
 
     /// Returns where the daemon finds one of the node's ports, in the order in which it should try.
     func addresses(of port: Int) -> [SocketAddress] {
@@ -171,13 +152,13 @@ final class Node {
 
     func stop(for purpose: StopPurpose) {
         stopPurpose = purpose
-        isRequested = false
+        isRequestedByName = false
         history.stopMishaps = []
         history.hasEndedByItself = false
         handle { $0.stopRequested(at: loop.now) }
     }
 
-    func expectReturn() { restartedAt = hasRun && planned.role != nil && !planned.isJob ? loop.now : nil }
+    func expectReturn() { restartedAt = hasRun && wanted.role != nil && !wanted.isJob ? loop.now : nil }
 
     /// Until when the later roles wait for this node to come back from a restart; nil if they do not.
     var returnDeadline: Instant? {
@@ -210,7 +191,7 @@ final class Node {
         isDone = false
         membership = .new
         isDeparting = false
-        if planned.id != .unused { planned.id = .awaited }
+        if wanted.id != .unused { setID(.awaited) }
     }
 
     // MARK: News from other parts
@@ -218,7 +199,7 @@ final class Node {
     /// Takes over what an earlier daemon has recorded, apart from the processes.
     ///
     /// - Parameter earlier: the configuration of the latest start, if it is known.
-    func recall(_ recorded: NodeRecord, startedWith earlier: Configuration?) {
+    func recall(_ recorded: NodeRecord, startedWith earlier: LoadedConfiguration?) {
         history.exitedAt = recorded.lastExit?.at
         keepsFolder = recorded.keepsFolder
         membership = recorded.membership
@@ -227,9 +208,13 @@ final class Node {
         if earlier == nil, isDone { assumeDone() }
         guard let earlier else { return }
         var settings = earlier.plan.node(recorded)
-        settings.id = planned.id
-        started = Start(settings: settings, configuration: earlier, inputs: recorded.inputs)
-        started?.commandOfLastRun = recorded.commandOfLastRun
+        settings.id = wanted.id
+        knownStart = StartRecord(
+            settings: settings,
+            configuration: earlier,
+            inputs: recorded.inputs,
+            commandOfLastRun: recorded.commandOfLastRun
+        )
         refitInputs(to: settings, from: configuration)
     }
 
@@ -240,22 +225,26 @@ final class Node {
         isDone = true
         let past = LifecycleRecord(intent: .stopped, lastSpawn: lifecycle.record.lastSpawn)
         lifecycle = NodeLifecycle(policy: lifecycle.policy, record: past)
-        if services.mayStart { noteStart() }
+        if services.mayStart { recordStart() }
         report(.changed)
     }
 
-    func setRequested(_ isRequested: Bool) { self.isRequested = isRequested }
+    func setRequestedByName(_ isRequested: Bool) { isRequestedByName = isRequested }
 
-    func takeMark(from latest: Configuration) {
-        let wanted = wanted(by: latest)
-        isMarked =
-            latest.plan.describes(wanted) ? wanted.keepsData ?? isMarked : isMarked || latest.plan.keepsData == true
+    /// Takes the value of `keep_data` from cluster.yaml. Only an explicit `false` removes the mark.
+    func takeMark(from latest: LoadedConfiguration) {
+        let new = latest.settings(for: self)
+        if latest.plan.describes(new) {
+            isMarked = new.keepsData ?? isMarked
+        } else if latest.plan.keepsData == true {
+            isMarked = true
+        }
     }
 
     func mark() { isMarked = true }
 
     /// Takes the id that the hook `init` has printed.
-    func identify(as id: String) { planned.id = .known(id) }
+    func identify(as id: String) { setID(.known(id)) }
     func advance(to membership: Membership) { self.membership = membership }
     func beginDeparture() { isDeparting = true }
     /// Spares the folder when the node is removed. No later request can undo that.
@@ -263,63 +252,68 @@ final class Node {
     /// Records why the latest process has ended; nil if nobody knows, or if the cause has been removed.
     func explainExit(_ explanation: LastExit.Explanation?) { history.explanation = explanation }
 
+    // MARK: The ledger of changes
+
+    func recordPendingChanges(_ changes: [Change]) { ledger.pending = changes }
+    func recordAppliedChanges(_ applied: AppliedChanges) { ledger.applied = applied }
+    func recordMappedFiles(_ mapped: MappedFiles) { ledger.mapped = mapped }
+    func delayCopy(_ copy: DelayedCopy) { ledger.delayedCopy = copy }
+    func takeDelayedCopy() -> DelayedCopy? { ledger.delayedCopy.take() }
+    func failNextStart(because reason: String) { ledger.copyFailure = reason }
+    func takeReasonToFailStart() -> String? { ledger.copyFailure.take() }
+
     // MARK: Settings
 
-    /// Returns the settings that a configuration gives this node; the present ones if it lacks the node's role.
-    func wanted(by configuration: Configuration) -> NodeSettings {
-        let role = planned.role.map { NodeRole(configuration.renames.names[$0.name] ?? $0.name, index: $0.index) }
-        var wanted = configuration.plan.node(number, as: role, isPrivate: planned.isPrivateByRequest)
-        guard configuration.plan.describes(wanted) else { return planned }
-        wanted.id = planned.id
-        return wanted
-    }
-
     /// Sets what the next process is started with.
-    func plan(_ wanted: NodeSettings, from configuration: Configuration) {
-        guard configuration.plan.describes(wanted) else { return }
-        planned = wanted
+    func setWanted(_ new: NodeSettings, from configuration: LoadedConfiguration) {
+        guard configuration.plan.describes(new) else { return }
+        wanted = new
+        setID(new.id)
         self.configuration = configuration
         environment = configuration.environment
-        if !hasProcesses { return use(wanted) }
+        if !hasProcesses { return use(new) }
         // A user who has raised `stop.timeout` wants that for this stop, unless it is meant for another program.
-        guard wanted.worker.command == settings.worker.command else { return }
+        guard new.worker.command == settings.worker.command else { return }
         var policy = lifecycle.policy
-        policy.stop = wanted.lifecycle.stop
+        policy.stop = new.lifecycle.stop
         setPolicy(policy)
     }
 
-    /// Takes settings that differ only in what the present process can follow, such as `health`.
-    func follow(_ wanted: NodeSettings, from configuration: Configuration) {
-        guard configuration.plan.describes(wanted) else { return }
+    /// Applies settings that differ only in keys that need no new process, such as `health`.
+    func applyWithoutRestart(_ new: NodeSettings, from configuration: LoadedConfiguration) {
+        guard configuration.plan.describes(new) else { return }
         // The program may read variables that cluster.yaml does not name, and needs them again after a crash.
         let inherited = environment
-        plan(wanted, from: configuration)
+        setWanted(new, from: configuration)
         environment = inherited
-        refitInputs(to: wanted, from: configuration)
-        if wanted.job == .once, let start = started, start.settings.worker.command != wanted.worker.command {
-            started?.commandOfLastRun = start.commandOfLastRun ?? start.settings.worker.command
-        }
-        started?.settings = wanted
-        started?.configuration = configuration
-        guard wanted != settings else { return }
-        let old = exchange(&settings, with: wanted)
-        setPolicy(options.policy(of: wanted))
+        refitInputs(to: new, from: configuration)
+        knownStart?.follow(new, from: configuration)
+        guard new != settings else { return }
+        let old = exchange(&settings, with: new)
+        setPolicy(options.policy(of: new))
         report(.settingsChanged(from: old))
-        if old.lifecycle.health != wanted.lifecycle.health || old.readiness != wanted.readiness {
+        if old.lifecycle.health != new.lifecycle.health || old.readiness != new.readiness {
             driver.healthPolicyChanged()
         }
+    }
+
+    /// The id belongs to the node and not to one of its processes, so a new id is no reason for a restart.
+    private func setID(_ id: NodeSettings.ID) {
+        settings.id = id
+        wanted.id = id
+        knownStart?.settings.id = id
     }
 
     /// Changes the ``settings``. The node must have no process.
     private func use(_ specification: NodeSettings) {
         var new = specification
-        new.id = planned.id
+        new.id = wanted.id
         // The network applies a new region or NAT at once. A built-in node learns only at its start whether it is public.
-        new.place = planned.place
+        new.place = wanted.place
         if new.traits.discoversPeers { new.place.isPublic = specification.isPublic }
         guard new != settings else { return }
         let old = exchange(&settings, with: new)
-        var policy = options.policy(of: planned)
+        var policy = options.policy(of: wanted)
         policy.stop = new.lifecycle.stop
         policy.health = options.policy(of: new).health
         setPolicy(policy)
@@ -332,62 +326,118 @@ final class Node {
         if !actions.isEmpty { carryOut(actions) }
     }
 
-    private var inputs: ProgramInputs { services.platform.inputs(of: settings, environment: environment) }
+    // MARK: The record of the latest start
 
-    private func noteStart() {
-        let built = settings.hooks.build == nil ? nil : BuildResult.lastSuccess(in: services.layout)
-        let record = inputs.record(
-            after: started?.settings.sources == settings.sources ? started?.inputs : nil,
-            unbuilt: built?.interval(until: .now())
+    private func scanInputs() -> ProgramInputs { services.platform.inputs(of: settings, environment: environment) }
+
+    private func recordStart() {
+        let lastBuild = settings.hooks.build == nil ? nil : BuildResult.lastSuccess(in: services.layout)
+        let hasSameSources = knownStart?.settings.sources == settings.sources
+        let inputs = scanInputs().record(
+            after: hasSameSources ? knownStart?.inputs : nil,
+            unbuilt: lastBuild?.interval(until: .now())
         )
-        started = Start(settings: settings, configuration: configuration, inputs: record, time: .now())
-        started?.isOfEarlierDaemon = false
-        noteMembers()
+        knownStart = StartRecord(
+            settings: settings,
+            configuration: configuration,
+            inputs: inputs,
+            time: .now(),
+            isOfEarlierDaemon: false
+        )
+        recordMembers()
     }
 
-    func noteMembers() {
-        let members = settings.lists.isEmpty ? nil : NodeRoster(services.allNodes().map(\.planned))
-        started?.members = members
+    /// Records that the node's lists of peers contain the present members.
+    func recordMembers() {
+        let members = settings.lists.isEmpty ? nil : NodeRoster(services.allNodes().map(\.wanted))
+        knownStart?.members = members
     }
 
-    private func refitInputs(to job: NodeSettings, from configuration: Configuration) {
+    private func refitInputs(to job: NodeSettings, from configuration: LoadedConfiguration) {
         guard job.isJob, services.mayStart else { return }
         let now = services.platform.inputs(of: job, environment: configuration.environment)
         let refitted = inputsOfLastRun(asOf: job, now, configuration.renames)
-        started?.inputs = refitted
+        knownStart?.inputs = refitted
     }
 
-    private func noteAdoption(ofStartAt time: Timestamp) {
-        var start = started ?? Start(settings: settings, configuration: configuration)
-        var found = inputs
-        // A variable that the record lacks was unset at the start.
-        if start.inputs != nil { found.all = found.all.filter { $1.path != nil } }
-        start.inputs = found.completing(start.inputs ?? [:], since: time.interval(until: .now()))
-        start.time = time
-        started = start
+    private func recordAdoption(ofStartAt time: Timestamp) {
+        var start = lastStart
+        start.complete(with: scanInputs(), startedAt: time)
+        knownStart = start
     }
 
-    // MARK: Processes
+    /// Records which of the files that were absent at the start are outputs of the process that has just exited.
+    private func recordOutputs() {
+        guard let atStart = knownStart?.inputs else { return }
+        guard settings.isJob || atStart.values.contains(where: { !$0.exists }) else { return }
+        let settled = scanInputs().settling(atStart, isJob: settings.isJob)
+        knownStart?.inputs = settled
+    }
 
-    /// Creates the process that the node has asked for.
+    /// Drops what the ledger says about the previous process, and tells the cluster about the new one.
+    private func noteLaunch() {
+        ledger.pending = []
+        ledger.mapped.forgetProcesses()
+        report(.launched)
+    }
+
+    // MARK: From an exit to the next process
+    //
+    // A crash passes through the next three methods in order. `NodeLifecycle` decides each step, and `carryOut` does it.
+
+    /// Step 1: the main process has exited. The lifecycle decides whether and when the node restarts, and has the
+    /// remaining processes killed.
+    func mainProcessExited(_ id: SpawnID, _ status: ExitStatus) {
+        // A process that exited while no daemon was running has never had a driver.
+        let wasWatched = process != nil
+        if wasWatched {
+            // Many programs exit once the hook `removed` has told the others, and must not start again.
+            if isDeparting, state != .stopping { stop(for: .request) }
+            if let reason = history.crashWhileStopping(status) { reportCrashWhileStopping(reason) }
+            driver.exited(status)
+            report(.exited(status))
+        }
+        // A job that exits with 0 at the stop signal has not finished its work.
+        isDone = settings.isJob && status.isSuccess && state != .stopping
+        if isDone { report(.succeeded) }
+        if state != .stopping, wasWatched { recordOutputs() }
+        history.exited(at: Timestamp.now())
+        handle { $0.exited(id, status: status, at: loop.now, using: &random) }
+    }
+
+    /// Step 2: waits until the remaining processes have exited too. The lifecycle then asks for a new process, either
+    /// at once or after its backoff, and the ``StartGate`` grants it.
+    func checkRemainingProcesses(of id: SpawnID) {
+        guard spawner.releaseIfAllExited() else {
+            handle { $0.groupNotEmpty(id, at: loop.now) }
+            return
+        }
+        report(.vacated)
+        use(wanted)
+        handle { $0.groupEmptied(id, at: loop.now) }
+    }
+
+    /// Step 3: creates the process that the node has asked for. A first start begins here.
     func spawn(_ id: SpawnID) {
         // The program's files are scanned before the spawn. Afterwards, a file that the new process has just created
         // would be mistaken for one of its inputs.
-        noteStart()
+        recordStart()
         do {
             try spawner.spawn(id)
         } catch {
             return spawnFailed(id, error)
         }
         hasRun = true
-        report(.launched)
+        noteLaunch()
         handle { $0.spawned(id, at: loop.now) }
         if let process { driver.attach(to: process) }
     }
 
+    // MARK: Other news of processes
+
     /// Cancels the start of a job that is waiting for its process, and marks the job as done.
     func skipRun(_ id: SpawnID) {
-        noteStart()
+        recordStart()
         isDone = true
         stop(for: .request)
         spawnFailed(id, .permanent("the job was skipped"))
@@ -402,17 +452,18 @@ final class Node {
     ///
     /// - Parameter restartsLost: false leaves the node stopped if its process has exited meanwhile.
     func adopt(_ recorded: NodeRecord, in record: ClusterRecord, restartsLost: Bool) throws(SystemCallError) -> Bool {
-        if let started, recorded.process != nil { use(started.settings) }
+        if let knownStart, recorded.process != nil { use(knownStart.settings) }
         let survivor = try spawner.adopt(recorded, in: record)
         // The record tells nothing of a process that is newer than it.
-        if survivor == nil || survivor?.kind == .unrecorded { use(planned) }
+        if survivor == nil || survivor?.kind == .unrecorded { use(wanted) }
         guard let survivor else { return false }
         hasRun = restartsLost || process != nil
         isDone = false
-        let (now, isPaused) = (loop.now, recorded.intent == .paused && process != nil)
+        let now = loop.now
+        let isPaused = recorded.intent == .paused && process != nil
         if process != nil {
-            if services.mayStart { noteAdoption(ofStartAt: survivor.startedAt) }
-            report(.launched)
+            if services.mayStart { recordAdoption(ofStartAt: survivor.startedAt) }
+            noteLaunch()
         }
         handle {
             $0.adopted(survivor.spawn, startedAt: Instant(of: survivor.startedAt, now: now), paused: isPaused, at: now)
@@ -426,42 +477,9 @@ final class Node {
         }
         if case .lost(let hasLeftOthers) = survivor.kind {
             if hasLeftOthers { handle { $0.survivorsFound(at: now) } }
-            spawner.firstProcessEnded(survivor.spawn, .unknown)
+            spawner.mainProcessExited(survivor.spawn, .unknown)
         }
         return true
-    }
-
-    func processEnded(_ id: SpawnID, _ status: ExitStatus) {
-        // A process that was lost has never had a driver.
-        if process != nil {
-            // Many programs exit once the hook `removed` has told the others, and must not start again.
-            if isDeparting, state != .stopping { stop(for: .request) }
-            if let reason = history.crashWhileStopping(status) { reportCrashWhileStopping(reason) }
-            driver.exited(status)
-            report(.exited(status))
-        }
-        // A job that exits with 0 at the stop signal has not finished its work.
-        isDone = settings.isJob && status.isSuccess && state != .stopping
-        if isDone { report(.succeeded) }
-        if state != .stopping, process != nil, let before = started?.inputs,
-            settings.isJob || before.values.contains(where: { !$0.exists })
-        {
-            let settled = inputs.settling(before, isJob: settings.isJob)
-            started?.inputs = settled
-        }
-        history.exited(at: Timestamp.now())
-        handle { $0.exited(id, status: status, at: loop.now, using: &random) }
-    }
-
-    /// Tells the lifecycle whether all processes have exited after the first.
-    func checkGroup(of id: SpawnID) {
-        guard spawner.releaseGroup() else {
-            handle { $0.groupNotEmpty(id, at: loop.now) }
-            return
-        }
-        report(.vacated)
-        use(planned)
-        handle { $0.groupEmptied(id, at: loop.now) }
     }
 
     /// Passes on a heartbeat of the process. This is the most frequent event and causes no actions.
@@ -486,7 +504,7 @@ final class Node {
                 report(.wantsProcess(id))
             case .signal(let signal, let id): spawner.send(signal, to: id)
             case .killGroup(let id): spawner.send(.kill, to: id)
-            case .verifyGroupEmpty(let id): checkGroup(of: id)
+            case .verifyGroupEmpty(let id): checkRemainingProcesses(of: id)
             case .arm(let deadline): arm(deadline)
             case .disarm: timer.cancel()
             // The process has already exited; the lifecycle adopts it only to handle that.

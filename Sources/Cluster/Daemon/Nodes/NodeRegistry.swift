@@ -34,15 +34,15 @@ final class NodeRegistry {
         all.prefix(number).last { $0.number == number }
     }
 
-    var planned: [NodeSettings] { all.map(\.planned) }
+    var wanted: [NodeSettings] { all.map(\.wanted) }
     var admission: Admission<Node> { Admission(nodes: all, isSetUp: isSetUp, agenda: agenda) }
 
-    func members(ofRole name: String) -> [Node] { all.filter { $0.planned.role?.name == name } }
+    func members(ofRole name: String) -> [Node] { all.filter { $0.wanted.role?.name == name } }
 
     /// Returns the nodes that this node's placeholders can refer to. Omits other nodes that still wait for the hook
     /// `adding`.
     func visible(to node: Node) -> [NodeSettings] {
-        all.filter { $0 === node || !admission.holdsBack($0) }.map(\.planned)
+        all.filter { $0 === node || !admission.holdsBack($0) }.map(\.wanted)
     }
 
     /// The further names of the nodes that have a role.
@@ -51,7 +51,8 @@ final class NodeRegistry {
     }
 
     @discardableResult
-    func add(_ stored: StoredNode, from configuration: Configuration, past: LifecycleRecord = LifecycleRecord()) -> Node
+    func add(_ stored: StoredNode, from configuration: LoadedConfiguration, past: LifecycleRecord = LifecycleRecord())
+        -> Node
     {
         guard let services else { preconditionFailure("the cluster sets the services first") }
         let node = Node(

@@ -20,14 +20,14 @@ protocol Platform: AnyObject {
     /// Checks that the selected nodes have programs, ports and enough open files.
     ///
     /// - Parameter isInUse: whether this daemon has run nodes, so that it stays if the check fails.
-    func check(_ changes: Changes, in configuration: Configuration, isInUse: Bool) throws(APIError)
+    func check(_ changes: UpPlan, in configuration: LoadedConfiguration, isInUse: Bool) throws(APIError)
     /// Checks that a program exists which is to run in place of the configured one.
     func check(_ program: NodeProgram, in node: NodeSettings) throws(APIError)
     /// Returns what a process with these settings would be made of now.
     func inputs(of node: NodeSettings, environment: [String: String]) -> ProgramInputs
     /// Records in each node's ledger which files its processes have mapped or opened for writing, and compares the
     /// mapped files with the disk. This reads /proc for every process, which is too slow to do for each status request.
-    func observe(_ nodes: [Node])
+    func observeFiles(of nodes: [Node])
     /// Takes the settings of the cluster as a whole from a new plan.
     func follow(_ plan: ClusterPlan)
     /// Kills the hooks of an earlier daemon, and the processes of nodes that have lost their folders.
@@ -53,7 +53,7 @@ protocol Platform: AnyObject {
 
 /// Starts, signals and watches the processes of one node.
 ///
-/// It reports an exit with ``Node/processEnded(_:_:)``, and that of the last other process with ``Node/checkGroup(of:)``.
+/// It reports an exit with ``Node/mainProcessExited(_:_:)``, and that of the last other process with ``Node/checkRemainingProcesses(of:)``.
 protocol Spawner: AnyObject {
     /// The running process, or the exited one whose group is being cleared.
     var process: LatestProcess? { get }
@@ -64,14 +64,14 @@ protocol Spawner: AnyObject {
     func spawn(_ id: SpawnID) throws(SpawnFailure)
     /// Begins to watch what an earlier daemon has left of the node; nil if there is nothing.
     func adopt(_ recorded: NodeRecord, in record: ClusterRecord) throws(SystemCallError) -> Survivor?
-    /// Reports the exit of the first process, as soon as the others have had their time.
-    func firstProcessEnded(_ id: SpawnID, _ status: ExitStatus)
+    /// Reports the exit of the main process, as soon as the others have had their time.
+    func mainProcessExited(_ id: SpawnID, _ status: ExitStatus)
     /// Signals all processes.
     func send(_ signal: Signal, to id: SpawnID)
     /// Keeps the node from replacing peers that stop before it. Returns false if the node is left to run.
     func holdUntilSignalled() -> Bool
     /// Forgets the processes and returns true if all have exited.
-    func releaseGroup() -> Bool
+    func releaseIfAllExited() -> Bool
     func becameReady()
     /// No process follows.
     func cameToRest()
@@ -91,7 +91,7 @@ protocol Spawner: AnyObject {
     func describe(in status: inout NodeStatus)
 }
 
-/// The first process of a node, which leads its group.
+/// The main process of a node, which leads its group.
 struct LatestProcess {
     let spawn: SpawnID
     let pid: Int32
@@ -105,7 +105,7 @@ struct Survivor {
         case recorded
         /// The earlier daemon was killed after starting the process, and before recording it.
         case unrecorded
-        /// The first process has exited while no daemon was running.
+        /// The main process has exited while no daemon was running.
         case lost(hasLeftOthers: Bool)
     }
 

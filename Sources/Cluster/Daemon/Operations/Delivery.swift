@@ -130,8 +130,8 @@ final class Delivery {
             return node
         }
         guard let node = ready.first ?? candidates.first else { throw .noReadyNode }
-        if node.planned.isJob {
-            throw APIError(.conflict, "\(node.planned.nameWithRole) is a job; submit to another node")
+        if node.wanted.isJob {
+            throw APIError(.conflict, "\(node.wanted.nameWithRole) is a job; submit to another node")
         }
         guard node.driver.intake != .never else {
             throw APIError(.conflict, "\(node.name) is private, so nobody can connect to it; submit to another node")

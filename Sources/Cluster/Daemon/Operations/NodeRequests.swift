@@ -15,7 +15,7 @@ struct NodeRequests {
     let waiters: Waiters
     let hooks: Hooks
     let saver: StateSaver
-    let update: Update
+    let updater: NodeUpdater
     let executor: Executor
     let disposal: Disposal
 
@@ -26,7 +26,7 @@ struct NodeRequests {
     func change(
         _ chosen: [Node],
         _ operation: Route.Operation,
-        updates: Bool = false,
+        startMode: StartMode = .plain,
         shell: [String: String]? = nil,
         downtime: Duration? = nil,
         timeToReady: Duration? = nil,
@@ -34,10 +34,10 @@ struct NodeRequests {
     ) throws(APIError) {
         if operation == .start || operation == .restart {
             hooks.retry()
-            for node in chosen { node.ledger.renewal = .init() }
+            for node in chosen { node.recordAppliedChanges(AppliedChanges()) }
             // `start` does nothing to a running program.
             let spawning = chosen.filter { operation == .restart || !$0.hasProcess }
-            try update.prepareStart(of: spawning, isRequested: updates, shell: shell)
+            try updater.prepareStart(of: spawning, startMode, in: shell)
         }
         var accepted: [Node] = []
         for node in chosen {
@@ -46,8 +46,8 @@ struct NodeRequests {
             } else {
                 accepted.append(node)
                 if node.isJob, operation == .restart || operation == .start && !node.hasProcess {
-                    node.setRequested(true)
-                    update.events.record(
+                    node.setRequestedByName(true)
+                    updater.events.record(
                         .nodeState,
                         node: node.name,
                         message: "\(node.name): \(JobReason.requested.announcement(of: node))"

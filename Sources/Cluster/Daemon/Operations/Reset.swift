@@ -92,7 +92,7 @@ struct Reset: Operation {
             guard parts.mode.current == .resetting else { throw .goingDown }
             switch step {
             case .initialising:
-                if let failure = nodes.filter({ $0.planned.awaitsID || parts.nodes.admission.awaitsSetup($0) })
+                if let failure = nodes.filter({ $0.wanted.awaitsID || parts.nodes.admission.awaitsSetup($0) })
                     .compactMap(\.failure).first
                 {
                     throw APIError(.conflict, failure)
@@ -147,7 +147,7 @@ struct Reset: Operation {
         if let size = request.size {
             // Restore the original members: delete the added nodes, and reuse the folders of removed ones, which hold
             // their ids.
-            let hasOtherRole = { (node: Node) in parts.copy != nil && node.planned.role != plan.role(of: node.number) }
+            let hasOtherRole = { (node: Node) in parts.copy != nil && node.wanted.role != plan.role(of: node.number) }
             for node in nodes where node.number > size || hasOtherRole(node) { node.remove() }
             for (number, folder) in try onDisk(store.reclaimFolders(upTo: size, besides: Set(nodes.map(\.number)))) {
                 parts.nodes.add(StoredNode(settings: plan.node(number), folder: folder), from: parts.applied.current)
@@ -157,7 +157,7 @@ struct Reset: Operation {
         parts.followFiles(request.allowsPowerCuts)
         parts.network.prepareDisks(forTraps: request.allowsFileTraps, forErrors: request.allowsDiskErrors)
         try onDisk(parts.copy?.restore())
-        let all = parts.nodes.planned
+        let all = parts.nodes.wanted
         for node in nodes {
             platform.forgetLog(of: node)
             try store.renew(node.stored, among: all)

@@ -8,7 +8,7 @@ import Supervision
 /// Restores the nodes of an earlier daemon: their folders, and the processes that are still running.
 struct Restoration {
     let record: ClusterRecord
-    let configuration: Configuration
+    let configuration: LoadedConfiguration
     /// Whether the cluster's directory has been moved or copied since.
     let hasMoved: Bool
     let mayStart: Bool
@@ -62,7 +62,12 @@ struct Restoration {
         executor.begin(.restart, for: adopted.map(\.node).filter { $0.hasProcess && !$0.isJob })
     }
 
-    private func add(_ stored: StoredNode, _ recorded: NodeRecord, from configuration: Configuration, at now: Instant)
+    private func add(
+        _ stored: StoredNode,
+        _ recorded: NodeRecord,
+        from configuration: LoadedConfiguration,
+        at now: Instant
+    )
         -> Node
     {
         let past = LifecycleRecord(
@@ -75,7 +80,7 @@ struct Restoration {
     }
 
     /// Returns the hooks that have run. Earlier releases have not recorded them, and neither does `up --recover`.
-    private func readyHooks(in earlier: [String: Configuration]) -> ReadyHooks {
+    private func readyHooks(in earlier: [String: LoadedConfiguration]) -> ReadyHooks {
         if let commands = record.readyHooks { return ReadyHooks(commands: commands) }
         return ReadyHooks(
             assumingSuccessIn: Set(record.nodes.map(\.configuration)).map { $0.flatMap { earlier[$0]?.plan } ?? plan }
@@ -83,7 +88,7 @@ struct Restoration {
     }
 
     /// Returns the configurations with which the recorded processes were started, by their text.
-    private func earlierConfigurations() -> [String: Configuration] {
+    private func earlierConfigurations() -> [String: LoadedConfiguration] {
         var found = mayStart ? [configuration.text: configuration] : [:]
         for text in Set(record.nodes.compactMap(\.configuration)) where found[text] == nil {
             // A later release may have written keys that this one lacks. Today's file is the best guess then.
@@ -91,7 +96,7 @@ struct Restoration {
                 var earlier = try ClusterPlan.parse(text, file: "state.json", variables: [:])
                 earlier.hostBlock = plan.hostBlock
                 if !mayStart { earlier.prepareForStopping() }
-                found[text] = Configuration(earlier, environment: configuration.environment)
+                found[text] = LoadedConfiguration(earlier, environment: configuration.environment)
                 found[text]?.text = text
             }
         }
@@ -105,7 +110,7 @@ struct Restoration {
         if try node.adopt(recorded, in: record, restartsLost: restarts) {
             // A `port` in `overrides` affects only this node, so its next process uses that port without an update.
             if mayStart, node.hasProcess, plan.overrides[node.number]?.port != nil {
-                node.plan(node.wanted(by: configuration), from: configuration)
+                node.setWanted(configuration.settings(for: node), from: configuration)
             }
         } else if recorded.intent == .removed {
             node.remove()

@@ -22,7 +22,7 @@ final class Executor {
         let subjects = (chosen.count == 1 ? chosen : nodes.all).map {
             NodeStep.Subject(
                 present: $0.settings,
-                next: $0.planned,
+                next: $0.wanted,
                 activity: nodes.activity(of: $0),
                 isReturning: $0.returnDeadline != nil
             )

@@ -51,6 +51,12 @@ extension NodeStep {
         var isReturning = false
 
         var number: Int { next.number }
+
+        /// Returns whether later roles have to wait for this node: it gets a new process, or it is a job at work.
+        fileprivate func isNotReadyYet(after action: Action?) -> Bool {
+            if action == .restart { return true }
+            return activity == .running ? present.isJob : action == .start
+        }
     }
 
     /// Returns the steps of a request, with the earlier roles first. Nodes stop before the roles that they come after, and
@@ -73,10 +79,7 @@ extension NodeStep {
             }
             guard let role = node.next.role?.name else { continue }
             members[role, default: []].insert(node.number)
-            let action = actions[node.number]
-            if action == .restart || action == .start && node.activity != .running
-                || node.present.isJob && node.activity == .running
-            {
+            if node.isNotReadyYet(after: actions[node.number]) {
                 startingMembers[role, default: []].insert(node.number)
             }
         }
@@ -85,8 +88,9 @@ extension NodeStep {
             var step = NodeStep(node: node.number, action: action)
             if node.activity == .running, action == .start { return step }
             // A store in the middle of a restart has to come back for its users, so its stop waits too.
+            let isStoppedOnItsWayBack = node.isReturning && !action.startsProcess
             if let role = (node.present.role ?? node.next.role)?.name,
-                node.activity == .running || node.isReturning && !action.startsProcess
+                node.activity == .running || isStoppedOnItsWayBack
             {
                 step.awaitedExits = users[role] ?? []
             }

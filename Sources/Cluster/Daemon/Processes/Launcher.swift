@@ -83,7 +83,7 @@ final class Launcher {
         )
         copy?.enclosure.enclose(&request)
         return start(for: node, timeout: timeout, splitsOutput: false, done: done) { () throws(TemplateError) in
-            (try node.settings.values(among: nodes.planned).fill(command, in: .cluster), request)
+            (try node.settings.values(among: nodes.wanted).fill(command, in: .cluster), request)
         }
     }
 

@@ -8,9 +8,9 @@ import Transport
 
 // This folder runs nodes on Linux.
 //
-//     LinuxPlatform    holds what the nodes share, and gives each a NodeProcesses and a driver
+//     LinuxPlatform    holds what the nodes share, and gives each a LinuxSpawner and a driver
 //     Launcher        spawns programs and hooks, with their NodeEnvironment
-//     NodeProcesses   watches and signals one node's processes: a NodeProcess, and the Orphans that it leaves
+//     LinuxSpawner   watches and signals one node's processes: a MainProcess, and the Orphans that it leaves
 //     ProcessCensus   finds processes by their markers, and adds up their memory
 //     HangWatch       examines a program that is silent
 
@@ -50,7 +50,7 @@ final class LinuxPlatform: Platform {
     }
 
     func makeSpawner(for node: Node) -> any Spawner {
-        NodeProcesses(node, launcher, census, ProgramLog(node, logRotator))
+        LinuxSpawner(node, launcher, census, ProgramLog(node, logRotator))
     }
     func makeDriver(for node: Node) -> any NodeDriver { drivers.make(for: node) }
 
@@ -64,7 +64,7 @@ final class LinuxPlatform: Platform {
 
     func forgetLog(of node: Node) { logRotator.forget(node.logPath, isToBeDeleted: true) }
 
-    func check(_ changes: Changes, in configuration: Configuration, isInUse: Bool) throws(APIError) {
+    func check(_ changes: UpPlan, in configuration: LoadedConfiguration, isInUse: Bool) throws(APIError) {
         try Preflight(plan: configuration.plan, layout: layout, loopback: launcher.network.book.loopback)
             .check(changes, launcher.templates, environment: configuration.environment, isInUse: isInUse)
         let network = launcher.network
@@ -87,10 +87,11 @@ final class LinuxPlatform: Platform {
         scan?.inputs(of: node, environment: environment) ?? ProgramInputs()
     }
 
-    func observe(_ nodes: [Node]) {
+    func observeFiles(of nodes: [Node]) {
         for node in nodes where !node.settings.traits.comesWithSupervisor {
-            guard let start = node.started?.time else { continue }
-            scan?.observe(node, pids: node.lifecycle.process == nil ? [] : census.processes(of: node), since: start)
+            guard let scan, let start = node.knownStart?.time else { continue }
+            let pids = node.lifecycle.process == nil ? [] : census.processes(of: node)
+            node.recordMappedFiles(scan.mappedFiles(of: node, pids: pids, since: start))
         }
     }
 

@@ -3,7 +3,7 @@ import ClusterFiles
 import EventLoop
 import Posix
 
-/// Ends the processes of a node besides its first one, and waits through pidfds until they have exited.
+/// Ends the processes of a node besides its main one, and waits through pidfds until they have exited.
 final class Orphans {
     private let find: () throws(SystemCallError) -> [ProcessStat]
     private let loop: EventLoop
@@ -13,7 +13,7 @@ final class Orphans {
     private var stopSignal: Signal?
     /// The groups that have got that signal.
     private var askedGroups: Set<Int32> = []
-    /// The node's first process, which is a parent but no member.
+    /// The node's main process, which is a parent but no member.
     private var leader: Int32?
 
     /// - Parameters:
@@ -32,7 +32,7 @@ final class Orphans {
     /// A group gets the signal once a member has lost its parent. Until then the parent decides: PostgreSQL, for example,
     /// gives each child a session of its own, to stop them in the right order.
     ///
-    /// - Parameter group: the group of the node's first process, if that has got the signal.
+    /// - Parameter group: the group of the node's main process, if that has got the signal.
     func ask(with signal: Signal, besides group: Int32?) {
         stopSignal = signal
         leader = group
@@ -50,6 +50,9 @@ final class Orphans {
             return false
         }
     }
+
+    /// Signals and watches the processes that are there now.
+    func search() { _ = isEmpty() }
 
     /// Kills all watched processes, and those that are found later.
     func kill() {

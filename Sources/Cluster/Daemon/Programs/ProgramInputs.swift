@@ -26,6 +26,9 @@ struct ProgramInputs {
     /// The words of the command that may name files, and that the scan could not follow.
     var unresolved: Set<String> = []
 
+    /// The inputs that would count as data if a node were seen to write them.
+    var possibleOutputs: [InputName: Input] { all.filter { $0.key != .dotEnv && $0.value.mayBeData } }
+
     /// Returns the record of a process that starts now.
     ///
     /// - Parameters:
@@ -73,9 +76,14 @@ struct ProgramInputs {
 
     /// Returns the inputs that differ from a record. An edit that imports a further file is named by the edited file.
     func changes(since recorded: RecordedInputs) -> [InputName] {
-        let changed = recorded.filter { $1 != .output && $1 != all[$0]?.state ?? .absent }.map(\.key)
-        let edited = changed.filter { all[$0] != nil }
-        return edited.isEmpty ? changed + all.filter { recorded[$0] == nil && $1.state != .absent }.keys : edited
+        let differing = recorded.keys.filter { name in
+            let stateNow = all[name]?.state ?? .absent
+            return recorded[name] != .output && recorded[name] != stateNow
+        }
+        let edited = differing.filter { all[$0] != nil }
+        if !edited.isEmpty { return edited }
+        let added = all.keys.filter { recorded[$0] == nil && all[$0]?.state != .absent }
+        return differing + added
     }
 }
 

@@ -7,6 +7,7 @@ import Posix
 // Linux cannot list the files that a program depends on. Unless cluster.yaml has `sources`, the daemon guesses them
 // from the node's command, the scripts that the command runs, and their imports.
 //
+//     ProgramFiles   has the one function that says which files belong to the program, and which of them have changed
 //     ProgramScan    collects a node's ProgramInputs, each with its evidence; a CommandWalk follows the command
 //     NamedSources   has the files of `sources`
 //     MappedFiles    finds the libraries that a running node has loaded
@@ -67,10 +68,12 @@ final class ProgramScan {
         return inputs
     }
 
-    /// See ``MappedFiles/observe(_:since:_:)``.
-    func observe(_ node: Node, pids: Set<Int32>, since start: Timestamp) {
+    /// Returns a node's mapped files after a new look at its processes and at the disk.
+    func mappedFiles(of node: Node, pids: Set<Int32>, since start: Timestamp) -> MappedFiles {
         facts.beginScan(of: node.name, in: layout.directory)
-        node.ledger.mapped.observe(pids.map(ProcessFiles.init), since: start.milliseconds, facts)
+        var mapped = node.ledger.mapped
+        mapped.observe(pids.map(ProcessFiles.init), since: start.milliseconds, facts)
+        return mapped
     }
 
     private static func words(of node: NodeSettings) -> Set<String> {

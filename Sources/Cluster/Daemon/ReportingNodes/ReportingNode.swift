@@ -47,7 +47,7 @@ final class ReportingNode: NodeDriver {
 
     /// Includes the members that the node's files were made among, since its known peers may have been removed by now.
     private var clusterMark: ClusterMark {
-        var ports = Set(drivers.nodes.all.map(\.planned.port))
+        var ports = Set(drivers.nodes.all.map(\.wanted.port))
         for number in InstalledFiles(in: node.folderPath).roster?.numbers ?? []
         where drivers.nodes[number: number] == nil {
             ports.insert(node.configuration.plan.node(number).port)

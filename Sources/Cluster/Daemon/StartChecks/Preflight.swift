@@ -20,15 +20,15 @@ struct Preflight {
     var loopback = Loopback()
 
     /// Checks the nodes that a request covers.
-    func check(_ changes: Changes, _ templates: Templates, environment: [String: String], isInUse: Bool)
+    func check(_ request: UpPlan, _ templates: Templates, environment: [String: String], isInUse: Bool)
         throws(APIError)
     {
-        let new = changes.create.map(\.settings)
-        if !new.isEmpty { try DescriptorNeed(changes.all.count, of: plan).check(isInUse: isInUse) }
-        let selected = (changes.existing + new).sorted(on: \.number)
+        let new = request.create.map(\.settings)
+        if !new.isEmpty { try DescriptorNeed(request.all.count, of: plan).check(isInUse: isInUse) }
+        let selected = (request.existing + new).sorted(on: \.number)
         try requireDirectories(of: selected)
         try WorkerProgram.require(
-            filled(selected, among: changes.all, environment),
+            filled(selected, among: request.all, environment),
             in: templates,
             environment: environment
         )
@@ -36,20 +36,20 @@ struct Preflight {
         for role in plan.allRoles {
             guard var node = selected.first(where: { $0.role?.name == role.name }) else { continue }
             let ready =
-                role.name != nil && node.number == changes.all.first(where: { !$0.isJob })?.number
+                role.name != nil && node.number == request.all.first(where: { !$0.isJob })?.number
                 ? plan.hooks.commands[.ready] : nil
             for (key, command) in role.commands + (ready.map { [("hooks.ready", $0)] } ?? []) {
                 node.program = NodeProgram(command: command, key: key + (role.name.map { " of the role \($0)" } ?? ""))
                 try WorkerProgram.require(
-                    filled([node], among: changes.all, environment),
+                    filled([node], among: request.all, environment),
                     in: templates,
                     environment: environment
                 )
             }
         }
-        try PortCheck(layout: layout, loopback: loopback, vacated: changes.vacated).check(
-            changes.idle,
-            new: new + changes.moving
+        try PortCheck(layout: layout, loopback: loopback, vacated: request.vacated).check(
+            request.idle,
+            new: new + request.moving
         )
     }
 

@@ -23,9 +23,9 @@ struct ComparedFolders {
         return nodes
     }
 
-    func changes(of number: Int, revision: Int, plan: ClusterPlan, inDetail: Bool) -> FileChanges? {
+    func changes(of number: Int, revision: Int, plan: ClusterPlan, detail: FileChanges.Detail) -> FileChanges? {
         guard let entry = entries[number], entry.revision == revision, entry.plan == plan else { return nil }
-        return entry.isDetailed || !inDetail ? entry.changes : nil
+        return entry.isDetailed || detail == .reasonsForRestart ? entry.changes : nil
     }
 
     mutating func note(_ changes: FileChanges, of number: Int, revision: Int, plan: ClusterPlan) {

@@ -86,7 +86,7 @@ extension DiskStore: IDStore {
             let files = try templates.files(of: all[index], among: all)
             if stage == .reset {
                 let kept = [NodeTemplate.initRecord, NodeTemplate.pendingJobsFile]
-                try onDisk(node, folders.renew(node.name, files, keeping: kept.contains))
+                try onDisk(node, maker.refill(node.name, with: files, keeping: kept.contains))
                 try onDisk(node, initRecord(of: node.name).restoreFiles())
             }
             if stage != .complete {

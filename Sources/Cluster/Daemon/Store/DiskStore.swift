@@ -13,6 +13,7 @@ final class DiskStore: NodeStore {
     let copy: TemporaryCopy?
     let templates: Templates
     let folders: NodeFolders
+    let maker: NodeFolderMaker
     private let applied: AppliedConfiguration
     private let sync: FolderSync
     /// The user's clones that the latest survey has found.
@@ -26,6 +27,7 @@ final class DiskStore: NodeStore {
         hasHadFile = (try? FileInfo(at: layout.configFile)) != nil
         copy = parts.copy
         folders = NodeFolders(layout: layout)
+        maker = NodeFolderMaker(layout: layout, templates: templates)
         self.templates = templates
         self.sync = sync
     }
@@ -89,98 +91,19 @@ final class DiskStore: NodeStore {
         return .clone
     }
 
-    func create(
-        _ changes: Changes,
-        by plan: ClusterPlan,
-        record: ([(StoredNode, added: [String])]) throws(SystemCallError) -> Void
-    )
+    func createFolders(for plan: UpPlan, by cluster: ClusterPlan, record: ([NewFolder]) throws(SystemCallError) -> Void)
         throws(APIError)
     {
         compared.forgetDetails()
-        var files: [Int: [NodeFile]] = [:]
-        for (node, source) in changes.create {
-            switch source {
-            case .user: try checkLog(of: node.name)
-            case .kept: try checkPort(ofKept: node)
-            case .template:
-                files[node.number] =
-                    try templates.files(of: node, among: changes.all) + (node.awaitsID ? [InitRecord.empty] : [])
+        let new = try maker.makeFolders(for: plan, by: cluster, clones: clones, record: record)
+        for folder in new {
+            let number = folder.node.settings.number
+            compared.forget(number)
+            if folder.isFromTemplate {
+                compared.note(FileChanges(), of: number, revision: templates.revision, plan: cluster)
             }
         }
-        var new: [(node: StoredNode, added: [String])] = []
-        var usedSetups: [String] = []
-        var made: [StoredNode] { new.map(\.node).filter { files[$0.settings.number] != nil } }
-        do throws(SystemCallError) {
-            for (node, source) in changes.create {
-                let folder: FolderIdentity =
-                    switch source {
-                    case .user: .original
-                    case .kept(let kept): kept
-                    case .template:
-                        try folders.prepare(
-                            node.name,
-                            files[node.number] ?? [],
-                            role: node.role,
-                            hostName: plan.hosts == .separate ? node.name : nil
-                        )
-                    }
-                new.append((StoredNode(settings: node, folder: folder), try clones[node.number]?.complete() ?? []))
-            }
-            usedSetups = try addRecords(to: made.map(\.settings), changes, plan)
-            try record(new)
-            for node in made { try folders.moveIntoPlace(node.name) }
-        } catch {
-            for node in made { DaemonLog.noting { _ = try delete(node) } }
-            for problem in clearLeftovers() { DaemonLog.write("not deleted: \(problem)") }
-            let advice = error.isDiskFull ? "; make room on the disk, then try again" : ""
-            throw APIError(.internalError, "cannot create the nodes' folders: \(error)\(advice)")
-        }
-        for path in usedSetups { DaemonLog.noting { try Tree.deleteAny(path) } }
-        for node in new.map(\.node.settings) { compared.forget(node.number) }
-        for node in made {
-            compared.note(FileChanges(), of: node.settings.number, revision: templates.revision, plan: plan)
-        }
-        bringToDisk(made.map(\.name) + new.filter { !$0.added.isEmpty }.map(\.node.name))
-    }
-
-    /// Gives the prepared folders their lists of pending jobs, and the files of the hook `setup` that `down` has saved.
-    /// Returns the saved folders that are no longer needed then.
-    private func addRecords(to made: [NodeSettings], _ changes: Changes, _ plan: ClusterPlan) throws(SystemCallError)
-        -> [String]
-    {
-        if plan.roles.isEmpty { return [] }
-        let setups = SavedSetups(layout: layout)
-        // In a new cluster the hook `setup` runs again, and what was saved belongs to an earlier one.
-        if made.count == changes.all.count { try setups.deleteAll() }
-        for node in made {
-            guard let jobs = changes.pendingJobs[node.number] else { continue }
-            try PendingJobs(in: layout.unfinishedNodePath(node.name)).write(jobs)
-        }
-        return try setups.restore(made, of: plan)
-    }
-
-    private func checkPort(ofKept node: NodeSettings) throws(APIError) {
-        let path = layout.nodePath(node.name)
-        guard let port = (try? DotEnv.load(from: path))?["PORT"], port != String(node.port),
-            (try? InstalledFiles(in: path).mayReplace(NodeTemplate.settingsFile, in: path)) != true
-        else { return }
-        throw APIError(
-            .conflict,
-            "\(path) was kept with PORT=\(port) in its .env, but \(node.name) has port \(node.port) now; "
-                + "change that line, or move the folder away"
-        )
-    }
-
-    /// Checks that the user's node has no log of its own, since ours is deleted in the end.
-    private func checkLog(of name: String) throws(APIError) {
-        if LogGrowthNotes.exist(ofLog: layout.logPath(of: name)) { return }
-        let folder = layout.nodePath(name)
-        let names = ((try? Directory.list(folder)) ?? []).filter { name in
-            NodeTemplate.isLog(name) && Int(name.dropFirst("node.log.".count)) ?? 0 <= applied.current.plan.logs.keep
-        }
-        let logs = names.map { "\(folder)/\($0)" }
-        guard let log = logs.first(where: { (try? FileInfo(at: $0))?.sizeInBytes ?? 0 > 0 }) else { return }
-        throw APIError(.conflict, "\(log) exists, and the supervisor writes the node's output there; rename the file")
+        bringToDisk(new.filter { $0.isFromTemplate || !$0.addedFiles.isEmpty }.map(\.node.name))
     }
 
     // MARK: Existing folders
@@ -200,13 +123,13 @@ final class DiskStore: NodeStore {
         of node: StoredNode,
         among all: @autoclosure () -> [NodeSettings],
         in plan: ClusterPlan,
-        inDetail: Bool
+        detail: FileChanges.Detail
     )
         throws(APIError) -> FileChanges
     {
         let number = node.settings.number
         if number == original { return FileChanges() }
-        if let known = compared.changes(of: number, revision: templates.revision, plan: plan, inDetail: inDetail) {
+        if let known = compared.changes(of: number, revision: templates.revision, plan: plan, detail: detail) {
             return known
         }
         let files = try templates.files(of: node.settings, among: all())
@@ -260,12 +183,16 @@ final class DiskStore: NodeStore {
         try withAPIError(.internalError, "cannot reset the cluster") {
             let record = initRecord(of: node.name)
             if node.settings.id == .unused {
-                try folders.renew(node.name, files) { $0 == NodeTemplate.initRecord }
+                try maker.refill(node.name, with: files) { $0 == NodeTemplate.initRecord }
                 return try record.restoreFiles()
             }
-            // A node with an id is only marked here, and `complete` renews its folder. So a killed daemon leaves no
-            // id without keys.
-            try record.read() == nil ? folders.renew(node.name, files + [InitRecord.empty]) : record.move(to: .reset)
+            // Only mark a node that has an id; `complete` refills its folder later. Otherwise a crash here could leave
+            // an id whose key files are gone.
+            if try record.read() == nil {
+                try maker.refill(node.name, with: files + [InitRecord.empty])
+            } else {
+                try record.move(to: .reset)
+            }
         }
         bringToDisk([node.name])
     }
@@ -274,7 +201,7 @@ final class DiskStore: NodeStore {
         try reloadTemplate(node.settings.template, for: .edits)
         let files = try templates.files(of: node.settings, among: all)
         try withAPIError(.internalError, "cannot wipe \(node.name)") {
-            try folders.renew(node.name, files) { NodeTemplate.isLog($0) || $0 == NodeTemplate.initRecord }
+            try maker.refill(node.name, with: files) { NodeTemplate.isLog($0) || $0 == NodeTemplate.initRecord }
             try initRecord(of: node.name).restoreFiles()
             guard case .known = node.settings.id else { return }
             try folders.install(templates.withIDs(files, of: node.settings, among: all), in: node.name)
@@ -296,7 +223,7 @@ final class DiskStore: NodeStore {
         if try !folders.isOurs(node.name, node.folder) {
             guard try folders.isUnfinished(node.name, node.folder) else { return false }
             // The daemon was killed after recording the folder and before moving it into place.
-            try folders.moveIntoPlace(node.name)
+            try maker.moveIntoPlace(node.name)
         }
         return true
     }

@@ -24,13 +24,35 @@ struct FileChanges {
     var paths: [String] { edited.map(\.path) + deleted }
     var written: [NodeFile] { incidental + edited }
 
-    /// Only the files with placeholders, which a node needs when ports have moved.
-    var rendered: FileChanges {
-        FileChanges(edited: edited.filter { $0.roster != nil }, incidental: incidental.filter { $0.roster != nil })
+    /// Returns a part of the changes.
+    func only(_ selection: Selection) -> FileChanges {
+        switch selection {
+        case .all:
+            self
+        case .withPlaceholders:
+            FileChanges(edited: edited.filter { $0.roster != nil }, incidental: incidental.filter { $0.roster != nil })
+        case .nothing:
+            FileChanges()
+        }
     }
 }
 
 extension FileChanges {
+    /// Which of the changes a node gets.
+    enum Selection {
+        case all
+        /// Only the files with placeholders, which a node needs when ports have moved.
+        case withPlaceholders
+        case nothing
+    }
+
+    /// How much a comparison has to find.
+    enum Detail {
+        /// The ``incidental`` changes may be left out, so that a cached result can be used more often.
+        case reasonsForRestart
+        case everything
+    }
+
     /// What kind of folder is compared.
     struct Rules {
         /// True for `template: node-1`. That node runs in the template's folder, so a changed file may be its data.

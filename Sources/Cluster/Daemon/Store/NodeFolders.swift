@@ -3,10 +3,10 @@ import ClusterFiles
 import Glibc
 import Posix
 
-/// Creates and deletes nodes' folders, so that no incomplete folder has a node's name and no foreign folder is deleted.
+/// Recognises, changes and deletes the folders that ``NodeFolderMaker`` has made. It never deletes a foreign folder.
 ///
-/// A folder is created under `.supervisor/` and moved into place when it is complete and recorded; it is deleted the
-/// other way round. Whatever a crash leaves is under `.supervisor/`, where ``clearLeftovers()`` finds it.
+/// A folder is moved under `.supervisor/` before it is deleted, so a half-deleted folder never has a node's name.
+/// Whatever a crash leaves is under `.supervisor/`, where ``clearLeftovers()`` finds it.
 struct NodeFolders {
     /// The result of ``delete(_:_:)``.
     enum Deletion: Equatable {
@@ -16,56 +16,6 @@ struct NodeFolders {
     }
 
     let layout: Layout
-
-    /// Creates a complete folder under `.supervisor/`.
-    ///
-    /// - Returns: the folder's identity, to be recorded before ``moveIntoPlace(_:)``.
-    func prepare(
-        _ name: String,
-        _ files: [NodeFile],
-        role: NodeRole? = nil,
-        hostName: String? = nil
-    ) throws(SystemCallError) -> FolderIdentity {
-        let path = layout.unfinishedNodePath(name)
-        try deleteLeftover(path)
-        do {
-            try Directory.create(path)
-            let identity = try FolderIdentity.mark(path, role: role, hostName: hostName)
-            try fill(path, with: files)
-            return identity
-        } catch {
-            // Report the first error; the next start deletes the leftovers.
-            _ = try? deleteLeftover(path)
-            throw error
-        }
-    }
-
-    /// Replaces everything in a node's folder with `files`. The id stays, so the folder is known as ours at every moment.
-    func renew(_ name: String, _ files: [NodeFile], keeping isKept: (String) -> Bool = { _ in false })
-        throws(SystemCallError)
-    {
-        let path = layout.nodePath(name)
-        try Tree.empty(path) { $0 == FolderIdentity.fileName || isKept($0) }
-        try fill(path, with: files)
-    }
-
-    private func fill(_ path: String, with files: [NodeFile]) throws(SystemCallError) {
-        var installed = InstalledFiles()
-        for file in files {
-            try file.create(in: path)
-            installed.insert(file)
-        }
-        try installed.write(in: path)
-    }
-
-    /// Moves a prepared folder into place.
-    ///
-    /// - Throws: EEXIST if anything has that name.
-    func moveIntoPlace(_ name: String) throws(SystemCallError) {
-        let path = layout.nodePath(name)
-        if try FileInfo.ifExists(at: path) != nil { throw SystemCallError("rename", path, code: EEXIST) }
-        try File.rename(layout.unfinishedNodePath(name), to: path)
-    }
 
     /// Whether the node's folder is the recorded one.
     func isOurs(_ name: String, _ identity: FolderIdentity) throws(SystemCallError) -> Bool {
@@ -123,7 +73,7 @@ struct NodeFolders {
 
     /// Deletes a folder under `.supervisor/`. Its id goes last, so that the rest of an interrupted deletion is still
     /// known as ours.
-    private func deleteLeftover(_ path: String) throws(SystemCallError) {
+    func deleteLeftover(_ path: String) throws(SystemCallError) {
         guard try FileInfo.ifExists(at: path) != nil else { return }
         guard try isOurLeftover(path) else {
             throw SystemCallError("unlink", "\(path), which the supervisor did not make; move it away", code: EEXIST)

@@ -7,7 +7,8 @@ import Posix
 //
 //     DiskStore       is the store; tests put one in memory in its place
 //     Templates       loads the template, and renders it for a node
-//     NodeFolders     makes and deletes folders safely; FolderSync brings new ones to the disk
+//     NodeFolderMaker makes a node's folder from the template; FolderSync brings new folders to the disk
+//     NodeFolders     recognises our folders, copies changed files into them, and deletes them safely
 //     FileChanges     compares a folder with the template; ComparedFolders caches the results
 //     Journals        finds the unchanged files that a node's database depends on
 //     SavedSetups     keeps the files of the hook `setup` through a `down` that deletes only some nodes
@@ -28,13 +29,9 @@ protocol NodeStore: AnyObject {
     func survey(besides known: Set<Int>, by plan: ClusterPlan) throws(APIError) -> FolderSurvey
     /// Makes the folders of the new nodes: all of them, or none.
     ///
-    /// - Parameter record: has to save the nodes, before their folders get their names. So a crash never leaves a folder
-    ///   of unknown origin. It also gets the files that were added to the user's clones.
-    func create(
-        _ changes: Changes,
-        by plan: ClusterPlan,
-        record: ([(StoredNode, added: [String])]) throws(SystemCallError) -> Void
-    )
+    /// - Parameter record: has to write the nodes into the state file. It is called before the folders get their names,
+    ///   so that a crash never leaves a folder of unknown origin.
+    func createFolders(for plan: UpPlan, by cluster: ClusterPlan, record: ([NewFolder]) throws(SystemCallError) -> Void)
         throws(APIError)
 
     /// - Parameter interest: nil to read it even if no file seems to have changed.
@@ -42,13 +39,11 @@ protocol NodeStore: AnyObject {
     /// Returns the project's files and folders that a template has listed when it was last read.
     func pathsInProject(of template: TemplatePlan) -> [String]
     /// Fills in the template for a node, and compares the result with the node's folder.
-    ///
-    /// - Parameter inDetail: false if the incidental changes may be left out.
     func changedFiles(
         of node: StoredNode,
         among all: @autoclosure () -> [NodeSettings],
         in plan: ClusterPlan,
-        inDetail: Bool
+        detail: FileChanges.Detail
     )
         throws(APIError) -> FileChanges
     /// Makes the next comparison read the folder again, because the node may have written to it.

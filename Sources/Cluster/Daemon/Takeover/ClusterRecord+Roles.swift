@@ -66,12 +66,12 @@ extension ClusterPlan {
     ///
     /// - Parameter given: the roles that other nodes have got.
     fileprivate func role(fitting command: [String], of number: Int, beside given: [NodeRole]) -> NodeRole? {
-        let fitting: [(role: NodeRole, likeness: Int)] = zip(roleNames, roles).compactMap { name, planned in
+        let fitting: [(role: NodeRole, likeness: Int)] = zip(roleNames, roles).compactMap { name, wanted in
             let role = NodeRole(name, index: 1 + given.count { $0.name == name })
             let new = node(number, as: role).worker.command
             if new == command || command.isEmpty && roles.count == 1 { return (role, .max) }
             // A role with room for fewer nodes was probably not meant for this one.
-            guard new.program == command.program, role.index <= planned.nodes || roles.count == 1 else { return nil }
+            guard new.program == command.program, role.index <= wanted.nodes || roles.count == 1 else { return nil }
             return (role, zip(new, command).prefix { $0 == $1 }.count)
         }
         let best = fitting.filter { $0.likeness == fitting.map(\.likeness).max() }

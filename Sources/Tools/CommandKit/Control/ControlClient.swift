@@ -52,11 +52,9 @@ package final class ControlClient {
     }
 
     /// Starts nodes that are not running and creates missing ones; returns all of these.
-    ///
-    /// - Parameter updates: whether existing nodes are brought up to date, running or not.
-    package func addNodes(_ request: AddNodes, updates: Bool = false) throws(Failure) -> NodeNames {
+    package func addNodes(_ request: AddNodes, _ mode: StartMode = .plain) throws(Failure) -> NodeNames {
         do {
-            let call = APICall(.addNodes, ["update": updates], body: request.json.bytes())
+            let call = APICall(.addNodes, ["update": mode == .update], body: request.json.bytes())
             let bytes = try self.request(call, lacking: "the nodes are not created")
             return try Self.read(NodeNames(parsing: bytes))
         } catch let error where error.exitCode == .usage {
@@ -65,23 +63,23 @@ package final class ControlClient {
         }
     }
 
-    /// Compares the cluster with its files, as this shell sees them. Returns nil if the daemon is too old for that.
+    /// Compares the cluster with its files. Returns nil if the daemon is too old for that.
     ///
     /// - Parameters:
-    ///   - isExact: whether a variable that this shell lacks is unset, instead of keeping its value.
-    ///   - inOwnShell: false for the variables that the cluster has.
-    ///   - withLists: whether to find the files that list earlier members. That reads every node's folder.
+    ///   - mode: the kind of start whose effect the comparison predicts.
+    ///   - shell: the variables for cluster.yaml and the nodes; nil for those that the cluster has.
     package func compare(
-        isExact: Bool,
-        withNodes: Bool = true,
-        withLists: Bool = false,
-        inOwnShell: Bool = true
+        _ scope: ComparisonScope,
+        for mode: StartMode = .plain,
+        in shell: [String: String]? = CurrentProcess.environment()
     ) throws(Failure) -> Comparison? {
         do {
-            let shell = ShellVariables(environment: inOwnShell ? CurrentProcess.environment() : nil)
-            let bytes = try request(
-                APICall(.compare, ["exact": isExact, "nodes": withNodes, "lists": withLists], body: shell.json.bytes())
+            let call = APICall(
+                .compare,
+                ["exact": mode == .update, "nodes": scope != .settings, "lists": scope == .nodesAndPeerLists],
+                body: ShellVariables(environment: shell).json.bytes()
             )
+            let bytes = try request(call)
             return try Self.read(Comparison(parsing: bytes))
         } catch let error where error == .oldDaemon {
             return nil

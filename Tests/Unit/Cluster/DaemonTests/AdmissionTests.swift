@@ -8,7 +8,7 @@ import Testing
 @Suite struct AdmissionTests {
     private struct Fake: AdmissionCandidate {
         var isDone = false
-        var planned: NodeSettings
+        var wanted: NodeSettings
         var state: NodeState
         var membership: Membership
         var isWanted = true
@@ -22,7 +22,7 @@ import Testing
 
     private func nodes(_ yaml: String, _ nodes: (NodeState, Membership)...) throws -> [Fake] {
         let plan = try ClusterPlan.parse(yaml, file: "cluster.yaml", variables: [:])
-        return nodes.enumerated().map { Fake(planned: plan.node($0 + 1), state: $1.0, membership: $1.1) }
+        return nodes.enumerated().map { Fake(wanted: plan.node($0 + 1), state: $1.0, membership: $1.1) }
     }
 
     private func lastStarts(_ nodes: [Fake]) -> Bool {
@@ -31,7 +31,7 @@ import Testing
 
     private func hook(_ nodes: [Fake], failed: [String] = []) -> String? {
         Admission(nodes: nodes).nextHook(failed: failed).map { hook, node, admitted in
-            "\(hook.rawValue) in \(node.planned.number) for \(admitted.map(\.planned.number))"
+            "\(hook.rawValue) in \(node.wanted.number) for \(admitted.map(\.wanted.number))"
         }
     }
 

@@ -15,9 +15,9 @@ import Testing
     @Test func aFolderAppearsOnlyWhenItIsComplete() throws {
         try withTemporaryLayout { layout in
             let folders = NodeFolders(layout: layout)
-            let identity = try folders.prepare("node-1", Self.files)
+            let identity = try folders.maker.prepare("node-1", Self.files)
             #expect(try FileInfo.ifExists(at: layout.nodePath("node-1")) == nil)
-            try folders.moveIntoPlace("node-1")
+            try folders.maker.moveIntoPlace("node-1")
             #expect(try folders.isOurs("node-1", identity))
             #expect(try FileInfo(at: layout.nodePath("node-1") + "/bin/run").mode == 0o755)
             #expect(try Directory.list(layout.stateFolder).isEmpty)
@@ -27,9 +27,9 @@ import Testing
     @Test func nothingIsOverwritten() throws {
         try withTemporaryLayout { layout in
             let folders = NodeFolders(layout: layout)
-            _ = try folders.prepare("node-1", Self.files)
+            _ = try folders.maker.prepare("node-1", Self.files)
             try Directory.create(layout.nodePath("node-1"))
-            #expect(throws: SystemCallError.self) { try folders.moveIntoPlace("node-1") }
+            #expect(throws: SystemCallError.self) { try folders.maker.moveIntoPlace("node-1") }
             #expect(try Directory.list(layout.nodePath("node-1")).isEmpty)
         }
     }
@@ -74,8 +74,8 @@ import Testing
         await #expect(processExitsWith: .success) {
             try withTemporaryLayout { layout in
                 let folders = NodeFolders(layout: layout)
-                let identity = try folders.prepare("node-1", [])
-                try folders.moveIntoPlace("node-1")
+                let identity = try folders.maker.prepare("node-1", [])
+                try folders.maker.moveIntoPlace("node-1")
                 let resource = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
                 var (usual, none) = (rlimit(), rlimit())
                 try #require(getrlimit(resource, &usual) == 0)
@@ -91,8 +91,8 @@ import Testing
     private func withNode(_ body: (NodeFolders, FolderIdentity) throws -> Void) throws {
         try withTemporaryLayout { layout in
             let folders = NodeFolders(layout: layout)
-            let identity = try folders.prepare("node-1", Self.files)
-            try folders.moveIntoPlace("node-1")
+            let identity = try folders.maker.prepare("node-1", Self.files)
+            try folders.maker.moveIntoPlace("node-1")
             try body(folders, identity)
         }
     }
@@ -131,8 +131,8 @@ import Testing
     @Test func deletingTwiceIsNoError() throws {
         try withTemporaryLayout { layout in
             let folders = NodeFolders(layout: layout)
-            let identity = try folders.prepare("node-1", Self.files)
-            try folders.moveIntoPlace("node-1")
+            let identity = try folders.maker.prepare("node-1", Self.files)
+            try folders.maker.moveIntoPlace("node-1")
             #expect(try folders.delete("node-1", identity) == .deleted)
             #expect(try folders.delete("node-1", identity) == .deleted)
             #expect(try Directory.list(layout.directory) == [".supervisor"])
@@ -142,7 +142,7 @@ import Testing
     @Test func leftoversOfACrashAreCleared() throws {
         try withTemporaryLayout { layout in
             let folders = NodeFolders(layout: layout)
-            _ = try folders.prepare("node-12", Self.files)
+            _ = try folders.maker.prepare("node-12", Self.files)
             try Directory.create(layout.discardedNodePath("node-3"))
             try Directory.create(layout.stateFolder + "/own.new")
             #expect(try folders.clearLeftovers().isEmpty)
@@ -171,4 +171,8 @@ extension NodeFolders {
         try install(changes, in: name)
         return changes.map(\.path)
     }
+}
+
+extension NodeFolders {
+    fileprivate var maker: NodeFolderMaker { NodeFolderMaker(layout: layout, templates: Templates([], layout)) }
 }

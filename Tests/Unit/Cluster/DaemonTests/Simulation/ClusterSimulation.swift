@@ -193,7 +193,7 @@ final class ClusterSimulation {
         }
         let role = machine.plan.roleNames.randomElement(using: &random)
         let before = undisturbed
-        cluster?.adding.begin(AddNodes(amount, role: amount.isMore ? role : nil), updates: updates) {
+        cluster?.up.begin(AddNodes(amount, role: amount.isMore ? role : nil), updates ? .update : .plain) {
             [unowned self] result in
             answer(result.isSuccess)
             expectOrder(among: before, named: (try? result.get().restarted) ?? [], restarting: true)
@@ -203,13 +203,13 @@ final class ClusterSimulation {
     /// Returns whether the watch has asked for an update.
     @discardableResult
     private func letWatchLook() -> Bool {
-        guard let comparer = cluster?.comparer,
-            watch.looked(at: exchange(&saves, with: [:]), comparer.compareAll(), gone: [], hasMissedSaves: false)
+        guard let reporter = cluster?.changeReporter,
+            watch.looked(at: exchange(&saves, with: [:]), reporter.compareAll(), gone: [], hasMissedSaves: false)
                 == .update
         else { return false }
         note("the watch updates")
         add(.present, updates: true)
-        watch.compared(comparer.compareAll())
+        watch.compared(reporter.compareAll())
         watch.updated(during: loop.now...loop.now, hasStartedNodes: true)
         return true
     }
@@ -243,7 +243,8 @@ final class ClusterSimulation {
         for node in chosen where operation == .start || operation == .restart { stopped[node.number] = nil }
         let before = operation == .stop || operation == .restart ? undisturbed : []
         do {
-            try cluster?.requests.change(chosen, operation, updates: updates) { [unowned self] node, result in
+            try cluster?.requests.change(chosen, operation, startMode: updates ? .update : .plain) {
+                [unowned self] node, result in
                 answers[node.number]?(result.isSuccess)
                 guard result.isSuccess, operation == .stop else { return }
                 machine.require(!machine.runs(node.number), "the stop of \(node.name) is answered while it runs")
@@ -386,7 +387,7 @@ final class ClusterSimulation {
         settle()
         machine.require(groups.map(\.pid) == pids, "a second update restarts a node")
         for node in nodes {
-            let (group, wanted) = (machine.groups[node.number], machine.plan.node(node.number, as: node.planned.role))
+            let (group, wanted) = (machine.groups[node.number], machine.plan.node(node.number, as: node.wanted.role))
             machine.require(
                 group?.settings.worker == wanted.worker && group?.settings.port == wanted.port,
                 "\(node.name) keeps its old settings"

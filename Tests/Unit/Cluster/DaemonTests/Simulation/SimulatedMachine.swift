@@ -136,7 +136,7 @@ extension SimulatedMachine: NodeStore {
         of node: StoredNode,
         among all: @autoclosure () -> [NodeSettings],
         in plan: ClusterPlan,
-        inDetail: Bool
+        detail: FileChanges.Detail
     )
         -> FileChanges
     {
@@ -163,20 +163,16 @@ extension SimulatedMachine: NodeStore {
         return survey
     }
 
-    func create(
-        _ changes: Changes,
-        by plan: ClusterPlan,
-        record: ([(StoredNode, added: [String])]) throws(SystemCallError) -> Void
-    )
+    func createFolders(for plan: UpPlan, by cluster: ClusterPlan, record: ([NewFolder]) throws(SystemCallError) -> Void)
         throws(APIError)
     {
-        let new = changes.create.map { node, source in
+        let new = plan.create.map { node, folder in
             let isFree = folders[node.number] == nil && !foreign.contains(node.number)
-            require(isFree || source != .template, "the folder of \(node.name) is overwritten")
+            require(isFree || folder != .fromTemplate, "the folder of \(node.name) is overwritten")
             return StoredNode(settings: node, folder: folders[node.number]?.identity ?? .id("\(nextSerial())"))
         }
         do {
-            try record(new.map { ($0, []) })
+            try record(new.map { NewFolder(node: $0) })
         } catch {
             throw APIError(.internalError, "\(error)")
         }

@@ -35,8 +35,8 @@ final class SimulatedPlatform: Platform {
     func release(_ node: Node) {}
     func forget(_ node: Node) {}
     func forgetLog(of node: Node) {}
-    func check(_ changes: Changes, in configuration: Configuration, isInUse: Bool) {}
-    func observe(_ nodes: [Node]) {}
+    func check(_ changes: UpPlan, in configuration: LoadedConfiguration, isInUse: Bool) {}
+    func observeFiles(of nodes: [Node]) {}
     func follow(_ plan: ClusterPlan) {}
     func check(_ program: NodeProgram, in node: NodeSettings) {}
     func killRemains(of record: ClusterRecord, withoutFolder: [String]) {}
@@ -108,18 +108,18 @@ final class SimulatedSpawner: Spawner {
     func groupChanged() {
         guard let group, let status = group.status else { return }
         if !hasReportedExit {
-            firstProcessEnded(group.spawn, isLost ? .unknown : status)
+            mainProcessExited(group.spawn, isLost ? .unknown : status)
         } else if group.isEmpty {
-            node.checkGroup(of: group.spawn)
+            node.checkRemainingProcesses(of: group.spawn)
         }
     }
 
-    func firstProcessEnded(_ id: SpawnID, _ status: ExitStatus) {
+    func mainProcessExited(_ id: SpawnID, _ status: ExitStatus) {
         guard let group else { return }
         // After the stop signal, the children have as much time as the first process.
         if group.hasChildren, group.wasAskedToStop, !group.signals.contains(.kill) { return }
         hasReportedExit = true
-        node.processEnded(id, status)
+        node.mainProcessExited(id, status)
     }
 
     func send(_ signal: Signal, to id: SpawnID) {
@@ -134,7 +134,7 @@ final class SimulatedSpawner: Spawner {
 
     func holdUntilSignalled() -> Bool { false }
 
-    func releaseGroup() -> Bool {
+    func releaseIfAllExited() -> Bool {
         if group?.isEmpty == false { return false }
         group = nil
         return true

@@ -4,8 +4,8 @@ import EventLoop
 import Posix
 import Supervision
 
-/// A node's process and its group, watched through a pidfd.
-final class NodeProcess: EventSource {
+/// The process that the daemon has started for a node. It leads a process group, and a pidfd reports its exit.
+final class MainProcess: EventSource {
     let spawn: SpawnID
     /// For display only.
     let startedAt: Timestamp

@@ -6,7 +6,7 @@ import Testing
 @testable import ClusterFiles
 @testable import Daemon
 
-@Suite struct ReconcilerTests {
+@Suite struct UpPlannerTests {
     private func changes(
         _ amount: AddNodes.Amount,
         known: [Int: NodeState] = [:],
@@ -14,25 +14,25 @@ import Testing
         deleted: Set<Int> = [],
         outOfDate: Set<Int> = [],
         yaml: String = "nodes: 3"
-    ) throws -> Changes {
+    ) throws -> UpPlan {
         let plan = try ClusterPlan.parse(yaml, file: "cluster.yaml", variables: [:])
         var nodes = known.sorted { $0.key < $1.key }.map { present(plan.node($0.key), $0.value, .new) }
         for index in nodes.indices where outOfDate.contains(nodes[index].settings.number) {
-            nodes[index].outOfDate = ["command"]
+            nodes[index].changes = [.setting(.command)]
         }
         let (layout, survey) = (Layout(directory: "/cluster"), FolderSurvey(entries: folders))
-        let reconciler = Reconciler(
-            plan: plan,
+        let planner = UpPlanner(
+            cluster: plan,
             layout: layout,
             nodes: nodes,
             folders: survey,
             deleted: deleted.map { ($0, nil) }
         )
         let request = AddNodes(amount)
-        return reconciler.changes(for: request, with: try reconciler.additions(for: request))
+        return planner.plan(for: request, with: try planner.additions(for: request))
     }
 
-    private func present(_ node: NodeSettings, _ state: NodeState, _ membership: Membership) -> Reconciler.Present {
+    private func present(_ node: NodeSettings, _ state: NodeState, _ membership: Membership) -> UpPlanner.Present {
         let activity: NodeStep.Subject.Activity = state == .ready ? .running : state == .stopping ? .stopping : .idle
         return .init(settings: node, earlier: node, state: state, activity: activity, membership: membership)
     }
@@ -65,7 +65,7 @@ import Testing
         let plan = try ClusterPlan.parse("roles: {hub: {}, peer: {nodes: 2}}", file: "cluster.yaml", variables: [:])
         let survey = FolderSurvey(entries: kept.mapValues { _ in .kept(.id("a")) }, keptRoles: kept)
         let nodes = known.map { present(plan.node($0), .ready, .member) }
-        return try Reconciler(plan: plan, layout: Layout(directory: "/cluster"), nodes: nodes, folders: survey)
+        return try UpPlanner(cluster: plan, layout: Layout(directory: "/cluster"), nodes: nodes, folders: survey)
             .additions(for: request).create.map(\.settings)
             .map { "\($0.number) \($0.role?.name ?? "") \($0.role?.index ?? 0)" }
     }
@@ -114,7 +114,7 @@ import Testing
     @Test func upTakesKeptFoldersAndClones() throws {
         let changes = try changes(.configured, folders: [2: .kept(.id("a")), 7: .clone])
         #expect(changes.new == [1, 2, 7])
-        #expect(changes.create.map(\.source) == [.template, .kept(.id("a")), .user])
+        #expect(changes.create.map(\.folder) == [.fromTemplate, .kept(.id("a")), .madeByUser])
     }
 
     @Test func aBareUpMakesDeletedFoldersAgain() throws {
@@ -144,6 +144,6 @@ import Testing
     }
 }
 
-extension Changes {
+extension UpPlan {
     fileprivate var new: [Int] { create.map(\.settings.number) }
 }

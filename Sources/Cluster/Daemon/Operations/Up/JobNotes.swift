@@ -6,11 +6,11 @@ import ControlAPI
 struct JobNotes {
     let nodes: NodeRegistry
     let events: EventLog
-    let changes: Changes
+    let plan: UpPlan
 
     /// Records an event for each job that runs or is skipped, and returns the notes for the command.
     func announce() -> [String] {
-        let awaited = Set(changes.steps.flatMap(\.awaitedJobs))
+        let awaited = Set(plan.steps.flatMap(\.awaitedJobs))
         var notes: [String] = []
         for job in nodes.all where job.isJob {
             let role = job.role ?? ""
@@ -18,7 +18,7 @@ struct JobNotes {
                 notes.append(Advice.stop([job]).offered("waiting for the job \(role) to finish first. If it hangs"))
             }
             if let note = announceDecision(on: job) { notes.append(note) }
-            if changes.jobs[job.number] == .first, job.jobKind == .whenChanged, nodes.all.contains(where: \.isMarked) {
+            if plan.jobs[job.number] == .first, job.jobKind == .whenChanged, nodes.all.contains(where: \.isMarked) {
                 notes.append(
                     "with `job: true`, edits will run \(role) again over the kept data; "
                         + "write `job: once` for a seed, or `job: always` for a migration"
@@ -29,18 +29,18 @@ struct JobNotes {
     }
 
     private func announceDecision(on job: Node) -> String? {
-        if let text = changes.jobs[job.number]?.announcement(of: job) {
+        if let text = plan.jobs[job.number]?.announcement(of: job) {
             events.record(.nodeState, node: job.name, message: "\(job.name): \(text)")
             return text
         }
-        if let obstacle = changes.skippedJobs[job.number] {
+        if let obstacle = plan.skippedJobs[job.number] {
             // Commands that wait for the cluster learn from this event that they need not wait for the job.
             events.record(.nodeState, node: job.name, message: "\(job.name): skipped", state: .stopped, isDone: true)
             return obstacle.announcement(of: job)
         }
-        let takenBack = changes.create.filter { $0.source != .template }.map(\.settings)
-        let hasDataBack = takenBack.contains { $0.number == job.number || job.planned.comesAfter($0) }
-        guard job.isDone, hasDataBack, !job.planned.runsOnRequest else { return nil }
+        let takenBack = plan.create.filter { $0.folder != .fromTemplate }.map(\.settings)
+        let hasDataBack = takenBack.contains { $0.number == job.number || job.wanted.comesAfter($0) }
+        guard job.isDone, hasDataBack, !job.wanted.runsOnRequest else { return nil }
         return Advice.start([job]).offered(
             "the job \(job.role ?? "") stays done. If the kept data lacks its latest work"
         )

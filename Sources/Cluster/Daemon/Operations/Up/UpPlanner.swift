@@ -4,11 +4,13 @@ import ClusterFiles
 import ControlAPI
 import Supervision
 
-/// Compares the nodes that are wanted with those that are there, and plans what `up`, `add` and an update do.
-struct Reconciler {
+/// Decides which nodes `up`, `add` and an update create, start and restart. It works on values, and reads no file.
+struct UpPlanner {
+    /// A node that exists before the request.
     struct Present {
-        /// What the node is to run with, and what it has run with so far.
+        /// The settings that the node is to run with.
         let settings: NodeSettings
+        /// The settings that it has run with so far.
         let earlier: NodeSettings
         let state: NodeState
         let activity: NodeStep.Subject.Activity
@@ -20,13 +22,14 @@ struct Reconciler {
         var isMarked = false
         /// The roles that its latest process came after.
         var lastPrerequisites: Set<String> = []
-        /// The keys and files that have changed since the node started. For a server, this is empty without --update.
-        var outOfDate: [String] = []
+        /// The changes that the request acts on. For a server, this is empty without --update.
+        var changes: [Change] = []
     }
 
     typealias Seat = (number: Int, role: NodeRole?)
 
-    let plan: ClusterPlan
+    /// What cluster.yaml says.
+    let cluster: ClusterPlan
     /// For the paths in messages.
     let layout: Layout
     /// Ordered by number.
@@ -44,8 +47,8 @@ struct Reconciler {
     /// Returns the nodes that a request creates. Whether the others are out of date may depend on them.
     ///
     /// - Throws: if the request has to be refused.
-    func additions(for request: AddNodes) throws(APIError) -> Changes {
-        var changes = Changes()
+    func additions(for request: AddNodes) throws(APIError) -> UpPlan {
+        var plan = UpPlan()
         var seats: [Seat] = []
         if case .more(let count) = request.amount {
             let role = try role(named: request.role)
@@ -53,66 +56,78 @@ struct Reconciler {
             // `add` always creates empty nodes, so it takes no kept folder back.
             let taken = Set(folders.entries.keys).subtracting(clones)
             seat(free(count, besides: seats, skipping: taken), in: role, among: &seats)
-            changes.skipped = taken.filter { number in seats.contains { $0.number > number } }.sorted()
+            plan.skipped = taken.filter { number in seats.contains { $0.number > number } }.sorted()
         } else {
             seats = try missing(for: request.amount).sorted(on: \.number)
             try checkWay(for: seats.map(\.number))
         }
         let new = seats.map(\.number)
         try checkRange(of: new)
-        changes.create = seats.map { (plan.node($0, as: $1, isPrivate: !request.isPublic), source(of: $0)) }
-        changes.all = (nodes.map(\.settings) + changes.create.map(\.settings)).sorted(on: \.number)
-        if let clash = changes.all.lazy.compactMap({ [all = changes.all] in plan.portClash(of: $0, among: all) }).first
-            ?? plan.publishingClash(among: changes.all)?.message
+        plan.create = seats.map { (cluster.node($0, as: $1, isPrivate: !request.isPublic), folder(of: $0)) }
+        plan.all = (nodes.map(\.settings) + plan.create.map(\.settings)).sorted(on: \.number)
+        if let clash = plan.all.lazy.compactMap({ [all = plan.all] in cluster.portClash(of: $0, among: all) }).first
+            ?? cluster.publishingClash(among: plan.all)?.message
         {
             throw APIError(.configuration, "\(layout.configFile): \(clash)")
         }
-        if !new.isEmpty { try checkReach(of: changes.all) }
-        return changes
+        if !new.isEmpty { try checkReach(of: plan.all) }
+        return plan
+    }
+
+    /// - Parameter changes: the changes that the request acts on, by node number.
+    mutating func noteChanges(_ changes: [Int: [Change]]) {
+        for index in nodes.indices { nodes[index].changes = changes[nodes[index].settings.number] ?? [] }
     }
 
     /// Returns the whole plan of a request.
-    func changes(for request: AddNodes, with additions: Changes) -> Changes {
-        var changes = additions
-        let isAdding = if case .more = request.amount { true } else { false }
-        let startsStopped = !isAdding && request.amount != .present
-        if !isAdding { choose(&changes, startsStopped: startsStopped) }
-        chooseJobs(&changes, for: isAdding ? .add : startsStopped ? .up : .save)
-        let new = changes.startingNewNodes
+    func plan(for request: AddNodes, with additions: UpPlan) -> UpPlan {
+        var plan = additions
+        switch request.amount {
+        case .more:
+            chooseJobs(&plan, for: .add)
+        case .present:
+            chooseServers(&plan, startsStopped: false)
+            chooseJobs(&plan, for: .save)
+        case .configured, .upTo:
+            chooseServers(&plan, startsStopped: true)
+            chooseJobs(&plan, for: .up)
+        }
+        plan.dueJobs = once.dueJobs
+        let new = plan.startingNewNodes
         var actions: [Int: NodeStep.Action] = [:]
-        for number in changes.start + new.map(\.number) { actions[number] = .start }
-        for number in changes.restart { actions[number] = .restart }
+        for number in plan.start + new.map(\.number) { actions[number] = .start }
+        for number in plan.restart { actions[number] = .restart }
         let existing = nodes.map { NodeStep.Subject(present: $0.earlier, next: $0.settings, activity: $0.activity) }
-        changes.steps = NodeStep.plan(
+        plan.steps = NodeStep.plan(
             actions,
             among: existing + new.map { .init(present: $0, next: $0, activity: .idle) },
             sparingJobs: true
         )
-        return changes
+        return plan
     }
 
     // MARK: New nodes
 
     private var clones: Set<Int> { numbers { if case .clone = $0 { true } else { false } } }
 
-    private var growingRole: RolePlan? { plan.growingRole(among: nodes.map(\.settings.role?.name)) }
+    private var growingRole: RolePlan? { cluster.growingRole(among: nodes.map(\.settings.role?.name)) }
 
     private func role(named name: String?) throws(APIError) -> RolePlan {
-        if let role = plan.role(named: name) ?? (name == nil ? growingRole : nil) {
+        if let role = cluster.role(named: name) ?? (name == nil ? growingRole : nil) {
             return role
         }
         guard let name else { throw needOfRole("say which role to add") }
-        if plan.roles.isEmpty {
+        if cluster.roles.isEmpty {
             throw APIError(.badRequest, "there is no role \(name): \(layout.configFile) has no `roles`")
         }
-        throw APIError(.badRequest, "there is no role \(name)" + NearestName.advice(name, in: plan.roleNames))
+        throw APIError(.badRequest, "there is no role \(name)" + NearestName.advice(name, in: cluster.roleNames))
     }
 
     private func needOfRole(_ problem: String, orElse other: String = "") -> APIError {
-        let roles = "the cluster has the roles \(ReadableText.list(plan.roleNames))"
+        let roles = "the cluster has the roles \(ReadableText.list(cluster.roleNames))"
         // The example must be a role that can grow. Its next published port may belong to another role, for instance.
         var refusals: [String] = []
-        for role in [plan.largestRole] + plan.memberRoles.reversed() {
+        for role in [cluster.largestRole] + cluster.memberRoles.reversed() {
             do {
                 _ = try additions(for: AddNodes(.more(1), role: role.name))
                 let advice = Advice.add(role).offered("Add a node with, for example")
@@ -127,29 +142,29 @@ struct Reconciler {
 
     /// Returns the nodes that the roles lack.
     private func missing(for amount: AddNodes.Amount) throws(APIError) -> [Seat] {
-        var totals = plan.allRoles.map { role in
+        var totals = cluster.allRoles.map { role in
             amount == .configured || role.nodes > applied?.role(named: role.name)?.nodes ?? 0 ? role.nodes : nil
         }
         var seats: [Seat] = []
         if case .upTo(let wanted) = amount {
             guard let growing = growingRole else {
                 let sizes = [
-                    nodes.count, nodes.count { !$0.settings.isJob }, plan.nodes,
-                    plan.memberRoles.reduce(0) { $0 + $1.nodes },
+                    nodes.count, nodes.count { !$0.settings.isJob }, cluster.nodes,
+                    cluster.memberRoles.reduce(0) { $0 + $1.nodes },
                 ]
                 if sizes.contains(wanted) { return try missing(for: .configured) }
                 let other = "\nOr set `nodes` of each role in cluster.yaml, and type: supervisor up"
                 throw needOfRole("one count does not say how many nodes each gets", orElse: other)
             }
-            totals = plan.allRoles.map { $0.name == growing.name ? plan.share(of: $0, in: wanted) : $0.nodes }
+            totals = cluster.allRoles.map { $0.name == growing.name ? cluster.share(of: $0, in: wanted) : $0.nodes }
         } else {
-            let own = clones.union(nodes.isEmpty ? [plan.original].compactMap(\.self) : [])
-            for (role, total) in zip(plan.allRoles, totals) where total != nil && !(role.isJob && total == 0) {
+            let own = clones.union(nodes.isEmpty ? [cluster.original].compactMap(\.self) : [])
+            for (role, total) in zip(cluster.allRoles, totals) where total != nil && !(role.isJob && total == 0) {
                 let again = own.union(deleted.filter { $0.role?.name == role.name }.map(\.number))
                 seat(again.subtracting(nodes.map(\.settings.number)).sorted(), in: role, among: &seats)
             }
         }
-        for case let (role, total?) in zip(plan.allRoles, totals) {
+        for case let (role, total?) in zip(cluster.allRoles, totals) {
             let count = max(0, total - (present + seats).count { $0.role?.name == role.name })
             // A kept folder has the data of one role. Nodes of that role prefer it, and the others pass it over.
             let kept = numbers { if case .kept = $0 { true } else { false } }
@@ -184,83 +199,83 @@ struct Reconciler {
     // MARK: Existing nodes
 
     /// Chooses the existing servers to start and to restart.
-    private func choose(_ changes: inout Changes, startsStopped: Bool) {
-        changes.existing = nodes.map(\.settings).filter(plan.describes)
-        for present in nodes where plan.describes(present.settings) && !present.settings.isJob {
+    private func chooseServers(_ plan: inout UpPlan, startsStopped: Bool) {
+        plan.existing = nodes.map(\.settings).filter(cluster.describes)
+        for present in nodes where cluster.describes(present.settings) && !present.settings.isJob {
             let (node, state) = (present.settings, present.state)
-            let earlier = present.outOfDate.isEmpty ? nil : present.earlier
+            let earlier = present.changes.isEmpty ? nil : present.earlier
             switch state {
             case .starting, .ready, .unready:
                 // A node that has not spawned yet will start with the new settings anyway.
-                if let earlier, present.activity != .idle { changes.replace([(earlier, node)]) }
+                if let earlier, present.activity != .idle { plan.replace([(earlier, node)]) }
             case .stopping:
-                if startsStopped { changes.start.insert(node.number) }
-                if let earlier { changes.vacated.formUnion(earlier.listeningPorts) }
+                if startsStopped { plan.start.insert(node.number) }
+                if let earlier { plan.vacated.formUnion(earlier.listeningPorts) }
             case .created, .stopped, .failed, .backoff:
                 let wasStopped = state == .stopped && !present.hasFinished
                 guard startsStopped || !wasStopped && earlier != nil else { continue }
-                changes.idle.append(node)
-                changes.start.insert(node.number)
+                plan.idle.append(node)
+                plan.start.insert(node.number)
             case .paused: continue
             }
         }
     }
 
-    private func chooseJobs(_ changes: inout Changes, for request: JobRules.Request) {
-        guard plan.roles.contains(where: \.isJob) else { return }
-        let rules = jobRules(for: request, changes)
-        for (job, _) in changes.create where job.isJob {
+    private func chooseJobs(_ plan: inout UpPlan, for request: JobRules.Request) {
+        guard cluster.roles.contains(where: \.isJob) else { return }
+        let rules = jobRules(for: request, plan)
+        for (job, _) in plan.create where job.isJob {
             let isDone = folders.doneJobs.contains(job.number)
-            changes.jobs[job.number] = rules.reason(toRunNew: job, isDone: isDone)
-            if changes.jobs[job.number] == nil { noteSkipped(job, isDone: isDone, in: &changes) }
+            plan.jobs[job.number] = rules.reason(toRunNew: job, isDone: isDone)
+            if plan.jobs[job.number] == nil { noteSkipped(job, isDone: isDone, in: &plan) }
         }
         // The later jobs come first, because a job with `job: always` runs if one of them does.
-        let jobs = nodes.filter { $0.settings.isJob && plan.describes($0.settings) }
+        let jobs = nodes.filter { $0.settings.isJob && cluster.describes($0.settings) }
         for job in jobs.sorted(on: { -$0.settings.prerequisites.count }) {
             let number = job.settings.number
             let siblings = jobs.filter { $0.settings.role?.name == job.settings.role?.name }
-            if let reason = rules.reason(toRun: job, among: siblings, starting: changes.startingNodes) {
-                changes.jobs[number] = reason
-                if job.activity == .running { changes.restart.insert(number) } else { changes.start.insert(number) }
+            if let reason = rules.reason(toRun: job, among: siblings, starting: plan.startingNodes) {
+                plan.jobs[number] = reason
+                if job.activity == .running { plan.restart.insert(number) } else { plan.start.insert(number) }
             } else if [.created, .stopped, .failed].contains(job.state), request == .up || job.isDone {
-                noteSkipped(job.settings, isDone: job.isDone, in: &changes)
-            } else if job.settings.job == .once, job.activity == .running, job.outOfDate.contains("job") {
+                noteSkipped(job.settings, isDone: job.isDone, in: &plan)
+            } else if job.settings.job == .once, job.activity == .running, job.changes.contains(.setting(.job)) {
                 // The role was a server until now, so its process has to stop. The job then starts only if it is due.
-                changes.restart.insert(number)
+                plan.restart.insert(number)
             }
         }
-        changes.pendingJobs = once.pendingJobsOfNewNodes
+        plan.pendingJobs = once.pendingJobsOfNewNodes
     }
 
-    private func jobRules(for request: JobRules.Request, _ changes: Changes) -> JobRules {
+    private func jobRules(for request: JobRules.Request, _ plan: UpPlan) -> JobRules {
         let roles = { (nodes: [NodeSettings]) in Set(nodes.filter { !$0.isJob }.compactMap(\.role?.name)) }
         let filled =
             nodes.map(\.settings)
-            + changes.create.filter { $0.source != .template || withData.contains($0.settings.number) }.map(\.settings)
-        let marked = nodes.filter(\.isMarked).map(\.settings) + changes.all.filter { $0.keepsData == true }
+            + plan.create.filter { $0.folder != .fromTemplate || withData.contains($0.settings.number) }.map(\.settings)
+        let marked = nodes.filter(\.isMarked).map(\.settings) + plan.all.filter { $0.keepsData == true }
         return JobRules(
             request: request,
-            roles: StoreRoles(of: changes.all, marked: marked),
-            fresh: roles(changes.all).subtracting(roles(filled)),
+            roles: StoreRoles(of: plan.all, marked: marked),
+            fresh: roles(plan.all).subtracting(roles(filled)),
             once: once
         )
     }
 
     /// Notes why a job with `job: once` does not run. A job that is done needs no mention, unless it has a new store.
-    private func noteSkipped(_ job: NodeSettings, isDone: Bool, in changes: inout Changes) {
+    private func noteSkipped(_ job: NodeSettings, isDone: Bool, in plan: inout UpPlan) {
         guard job.job == .once, !job.runsOnRequest, !isDone || once.newStore(of: job) != nil else { return }
-        changes.skippedJobs[job.number] = once.obstacle(to: job)
+        plan.skippedJobs[job.number] = once.obstacle(to: job)
     }
 
     private func numbers(where matches: (FolderSurvey.Entry) -> Bool) -> Set<Int> {
         Set(folders.entries.filter { matches($0.value) }.keys)
     }
 
-    private func source(of number: Int) -> Changes.Source {
+    private func folder(of number: Int) -> UpPlan.Folder {
         switch folders.entries[number] {
         case .kept(let folder): .kept(folder)
-        case .clone: .user
-        case .foreign, nil: number == plan.original ? .user : .template
+        case .clone: .madeByUser
+        case .foreign, nil: number == cluster.original ? .madeByUser : .fromTemplate
         }
     }
 
@@ -311,22 +326,23 @@ struct Reconciler {
     }
 
     private func checkRange(of new: [Int]) throws(APIError) {
-        guard let last = new.last, last > plan.nodeNumbers.upperBound else { return }
+        guard let last = new.last, last > cluster.nodeNumbers.upperBound else { return }
         throw APIError(
             .badRequest,
-            "node-\(last) is out of range: node numbers go up to \(plan.nodeNumbers.upperBound) "
-                + "with base_port \(plan.basePort); ask for fewer nodes, or change base_port"
+            "node-\(last) is out of range: node numbers go up to \(cluster.nodeNumbers.upperBound) "
+                + "with base_port \(cluster.basePort); ask for fewer nodes, or change base_port"
         )
     }
 
     /// Refuses nodes that should link, if none of them can be dialled.
     private func checkReach(of all: [NodeSettings]) throws(APIError) {
-        guard all.count > 1, plan.mesh.links != .none, plan.carrier.hasConnections,
+        guard all.count > 1, cluster.mesh.links != .none, cluster.carrier.hasConnections,
             !all.contains(where: \.place.canBeDialled)
         else { return }
-        let remedy = all.lazy.map { plan.node($0.number, as: $0.role) }.first { !$0.place.canBeDialled }.map { node in
+        let remedy = all.lazy.map { cluster.node($0.number, as: $0.role) }.first { !$0.place.canBeDialled }.map {
+            node in
             let keys = [node.isPublic ? nil : "`public: false`", node.place.nat.map { "`nat: \($0.rawValue)`" }]
-            let role = plan.overrides[node.number]?.canBeDialled == false ? nil : node.role
+            let role = cluster.overrides[node.number]?.canBeDialled == false ? nil : node.role
             let section = role.map { "roles.\($0.name)" } ?? "overrides.\(node.name)"
             return "delete \(ReadableText.list(keys.compactMap(\.self))) from \(section) in \(layout.configFile)"
         }
@@ -334,7 +350,7 @@ struct Reconciler {
             .configuration,
             "no node could dial another, because each is private or behind a NAT; "
                 + (remedy ?? "first add a node without --private")
-                + (plan.runsOwnPrograms
+                + (cluster.runsOwnPrograms
                     ? ". If the nodes meet at a server outside the cluster, write: mesh: {links: none}" : "")
         )
     }

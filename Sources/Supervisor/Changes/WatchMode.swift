@@ -6,7 +6,7 @@ import ControlAPI
 import Posix
 
 /// `up --watch`: builds and applies each save, as `up --update` would, but leaves stopped and removed nodes alone.
-final class Watch {
+final class WatchMode {
     private let layout: Layout
     private let console: Console
     private let interruption: SignalWatch
@@ -30,6 +30,8 @@ final class Watch {
 
     var descriptor: Int32 { sources.descriptor }
     var summary: String { sources.summary }
+    /// The variables that updates give the nodes; nil for those that the cluster has.
+    private var shell: [String: String]? { usesOwnShell ? CurrentProcess.environment() : nil }
 
     /// When to call ``applyChanges(with:)`` although ``descriptor`` is not readable.
     var nextLook: Instant { duringBuild == nil ? sources.nextLook : .origin }
@@ -54,19 +56,26 @@ final class Watch {
     }
 
     private func succeeds(_ build: Build) throws(Failure) -> Bool {
-        var isRight = true
-        // With `sources`, a node that started now would count as having the saves that a build has missed.
-        repeat {
-            do {
-                try build.runCommand(in: layout, console, until: nil, interruption)
-            } catch {
-                try tell(error)
-                isRight = false
-            }
-            state.built(with: build.command, succeeded: isRight)
-            duringBuild = try sources.changesDuringBuild()
-        } while isRight && duringBuild?.values.contains { $0.evidence.contains(.declared) } == true && takeMissedSaves()
-        return isRight
+        while true {
+            let hasSucceeded = try run(build)
+            state.built(with: build.command, succeeded: hasSucceeded)
+            let changes = try sources.changesDuringBuild()
+            duringBuild = changes
+            // A node that started now would count as having the saved `sources`, although the build has missed them.
+            let haveSourcesChanged = changes.values.contains { $0.evidence.contains(.declared) }
+            guard hasSucceeded, haveSourcesChanged, takeMissedSaves() else { return hasSucceeded }
+        }
+    }
+
+    /// Runs the build once, and returns whether it has succeeded.
+    private func run(_ build: Build) throws(Failure) -> Bool {
+        do {
+            try build.runCommand(in: layout, console, until: nil, interruption)
+            return true
+        } catch {
+            try tell(error)
+            return false
+        }
     }
 
     /// Returns whether a file that has changed during the latest build calls for another.
@@ -101,13 +110,13 @@ final class Watch {
     }
 
     private func compare(_ client: ControlClient) throws(Failure) -> Comparison? {
-        try client.compare(isExact: true, inOwnShell: usesOwnShell)
+        try client.compare(.nodes, for: .update, in: shell)
     }
 
     /// Gives up this shell's variables if nodes have become out of date by them alone, although cluster.yaml is the same.
     private func yieldToOtherShell(_ comparison: inout Comparison, _ client: ControlClient) throws(Failure) {
         guard usesOwnShell, !comparison.outOfDate.isEmpty, comparison.outOfDate != state.comparison?.outOfDate,
-            let other = try client.compare(isExact: true, inOwnShell: false), other.problem == nil,
+            let other = try client.compare(.nodes, for: .update, in: nil), other.problem == nil,
             zip(comparison.nodes, other.nodes).contains(where: { !$0.outOfDate.allSatisfy($1.outOfDate.contains) })
         else { return }
         usesOwnShell = false
@@ -127,8 +136,7 @@ final class Watch {
         }
         let added: NodeNames
         do {
-            let shell = usesOwnShell ? CurrentProcess.environment() : nil
-            added = try client.addNodes(AddNodes(.present, environment: shell), updates: true)
+            added = try client.addNodes(AddNodes(.present, environment: shell), .update)
         } catch {
             try tell(error)
             return nil

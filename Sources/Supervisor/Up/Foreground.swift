@@ -10,7 +10,7 @@ struct Foreground {
     private let client: ControlClient
     private let invocation: Invocation
     private var news: CrashNews
-    private let watch: Watch?
+    private let watch: WatchMode?
     /// When the nodes were started, until their mesh has formed.
     private var startedAt: Instant?
     private var printer: LogPrinter
@@ -29,7 +29,7 @@ struct Foreground {
     /// Subscribes to events and logs, before the nodes are started.
     ///
     /// - Parameter watch: nil without `--watch`.
-    init(_ client: ControlClient, _ invocation: Invocation, _ watch: Watch?) throws(Failure) {
+    init(_ client: ControlClient, _ invocation: Invocation, _ watch: WatchMode?) throws(Failure) {
         self.client = client
         self.invocation = invocation
         self.watch = watch

@@ -5,21 +5,21 @@ import EventLoop
 import Posix
 import Supervision
 
-/// The ``Spawner`` of one node on Linux.
-final class NodeProcesses: Spawner {
+/// Starts, signals and watches the processes of one node on Linux.
+final class LinuxSpawner: Spawner {
     unowned let node: Node
     let launcher: Launcher
     let census: ProcessCensus
     let log: ProgramLog
     private(set) lazy var hangWatch: HangWatch? = HangWatch(node, census, log)
     /// The running process, or the exited one whose group is being cleared.
-    var first: NodeProcess?
+    var main: MainProcess?
     /// The node's other processes, from the stop signal or the kill until all have exited.
     var orphans: Orphans?
-    /// How the first process has exited, while the others still have time to stop.
+    /// How the main process has exited, while the others still have time to stop.
     var pendingExit: ExitStatus?
     /// The descendants that were outside the process group when the node got ready. They are noted then, because a
-    /// crash of the first process cuts the chain of parents that leads to them.
+    /// crash of the main process cuts the chain of parents that leads to them.
     var detached: [ProcessStat] = []
     /// A process that exited while no daemon was running, and whose group has to be cleared.
     var lost: NodeRecord.Process?
@@ -32,11 +32,11 @@ final class NodeProcesses: Spawner {
         self.log = log
     }
 
-    var process: LatestProcess? { first.map { LatestProcess(spawn: $0.spawn, pid: $0.pid, isReaped: $0.isReaped) } }
+    var process: LatestProcess? { main.map { LatestProcess(spawn: $0.spawn, pid: $0.pid, isReaped: $0.isReaped) } }
 
     var record: NodeRecord.Process? {
-        guard let first, let identity = first.identity else { return lost }
-        return NodeRecord.Process(pid: identity.pid, startTicks: identity.startTicks, startedAt: first.startedAt)
+        guard let main, let identity = main.identity else { return lost }
+        return NodeRecord.Process(pid: identity.pid, startTicks: identity.startTicks, startedAt: main.startedAt)
     }
 
     func spawn(_ id: SpawnID) throws(SpawnFailure) {
@@ -55,9 +55,9 @@ final class NodeProcesses: Spawner {
         startedAt: Timestamp,
         identity: ProcessIdentity? = nil
     ) throws(SystemCallError) {
-        first = try NodeProcess(handle, id, startedAt: startedAt, identity: identity, loop: node.loop) {
+        main = try MainProcess(handle, id, startedAt: startedAt, identity: identity, loop: node.loop) {
             [unowned self] in
-            firstProcessEnded(id, $0)
+            mainProcessExited(id, $0)
         }
     }
 
@@ -65,7 +65,7 @@ final class NodeProcesses: Spawner {
         launcher.network.pageCache?.hasStarted(node.name)
         log.output.flush()
         log.check()
-        detached = descendants().filter { $0.group != first?.pid }
+        detached = descendants().filter { $0.group != main?.pid }
     }
 
     func cameToRest() { log.output.release() }

@@ -1,24 +1,29 @@
 import ClusterConfig
 import ClusterFiles
 
-/// What has to happen so that the cluster has the nodes that a request wants.
-struct Changes {
-    enum Source: Equatable {
-        case template
+/// What an `up`, an `add` or an update is going to do. ``UpPlanner`` makes it.
+struct UpPlan {
+    /// Where the folder of a new node comes from.
+    enum Folder: Equatable {
+        case fromTemplate
+        /// A folder that `remove --keep` has left.
         case kept(FolderIdentity)
         /// The user's node-1, or a clone of it that they have made.
-        case user
+        case madeByUser
     }
 
-    var create: [(settings: NodeSettings, source: Source)] = []
-    /// The existing nodes that the request covers, those of them that have no process, and those to start.
+    var create: [(settings: NodeSettings, folder: Folder)] = []
+    /// The existing nodes that the request covers.
     var existing: [NodeSettings] = []
+    /// The existing nodes that have no process, and that are started.
     var idle: [NodeSettings] = []
+    /// The numbers of all existing nodes that are started.
     var start: Set<Int> = []
     /// The nodes whose processes are replaced, because they are out of date.
     var restart: Set<Int> = []
-    /// Those of them that need other ports than before, and the ports that the old processes give up.
+    /// The restarted nodes that need other ports than before.
     var moving: [NodeSettings] = []
+    /// The ports that the old processes give up.
     var vacated: Set<Int> = []
     /// Numbers that are skipped because a foreign file or folder has the node's name.
     var skipped: [Int] = []
@@ -31,11 +36,18 @@ struct Changes {
     var skippedJobs: [Int: OnceRule.Obstacle] = [:]
     /// The jobs with `job: once` that each new store needs, by node number.
     var pendingJobs: [Int: Set<String>] = [:]
+    /// The roles with `job: once` that any store still needs.
+    var dueJobs: Set<String> = []
     /// The starts and restarts, also of the new nodes, and what each waits for.
     var steps: [NodeStep] = []
 
     /// Whether an existing node is started or restarted.
     func starts(_ number: Int) -> Bool { start.contains(number) || restart.contains(number) }
+
+    /// The new nodes that get a kept folder back.
+    var takenBack: [NodeSettings] {
+        create.filter { if case .kept = $0.folder { true } else { false } }.map(\.settings)
+    }
 
     /// The new nodes that get a process, which are all but the jobs that count as done.
     var startingNewNodes: [NodeSettings] { create.map(\.settings).filter { !$0.isJob || jobs[$0.number] != nil } }

@@ -1,15 +1,7 @@
 import ClusterConfig
 
-// The daemon knows what each node was started with, and what it would be started with now.
-//
-//     Configuration   cluster.yaml as one command has read it; each node has its own
-//     Comparer        reads the files again, and finds each node's Drift: keys of cluster.yaml, ProgramInputs (in Programs/)
-//                     and FileChanges (in Store/)
-//     Update          gives nodes the new settings and files; the Reconciler decides which of them restart
-//     ChangeLedger    keeps the results of both in each node, for the status
-
 /// cluster.yaml as one command has read it, and the variables of that command, which the nodes inherit.
-final class Configuration {
+final class LoadedConfiguration {
     let plan: ClusterPlan
     let environment: [String: String]
     /// The renamed roles of existing nodes, as of the latest reading.
@@ -20,6 +12,16 @@ final class Configuration {
     init(_ plan: ClusterPlan, environment: [String: String]) {
         self.plan = plan
         self.environment = environment
+    }
+
+    /// Returns the settings that this configuration gives a node. A node whose role is gone keeps the settings that it has.
+    func settings(for node: Node) -> NodeSettings {
+        let present = node.wanted
+        let role = present.role.map { NodeRole(renames.names[$0.name] ?? $0.name, index: $0.index) }
+        var settings = plan.node(present.number, as: role, isPrivate: present.isPrivateByRequest)
+        guard plan.describes(settings) else { return present }
+        settings.id = present.id
+        return settings
     }
 
     /// Returns the variables of another shell, completed by these. So a command in a second terminal does not lose a
@@ -33,25 +35,31 @@ final class Configuration {
     }
 
     /// Returns the keys that have other values in another configuration, except those that only say which nodes there are.
-    func keys(differingFrom other: Configuration) -> [String] {
+    func keys(differingFrom other: LoadedConfiguration) -> [String] {
         if plan == other.plan { return [] }
         // Nobody has edited a `ui.port` that only follows `base_port`.
         let isPageAtBase = [plan, other.plan].allSatisfy { $0.pagePort == $0.basePort }
         return plan.keys(differingFrom: other.plan).filter { key in
-            let parts = key.split(separator: ".")
-            let isCount = key == "nodes" || parts[0] == "roles" && (parts.count == 2 || parts.dropFirst(2) == ["nodes"])
-            return !isCount && !(key == "ui.port" && isPageAtBase)
+            if key == "ui.port" { return !isPageAtBase }
+            return !Self.saysWhichNodesExist(key)
         }
+    }
+
+    /// Returns true for `nodes`, `roles.NAME` and `roles.NAME.nodes`.
+    private static func saysWhichNodesExist(_ key: String) -> Bool {
+        let parts = key.split(separator: ".")
+        guard parts[0] == "roles" else { return key == "nodes" }
+        return parts.count == 2 || parts.dropFirst(2) == ["nodes"]
     }
 }
 
 /// Holds the configuration that is in force for the cluster as a whole.
 final class AppliedConfiguration {
-    var current: Configuration { didSet { if current.plan != oldValue.plan { changed(oldValue.plan) } } }
+    var current: LoadedConfiguration { didSet { if current.plan != oldValue.plan { changed(oldValue.plan) } } }
     /// Called with the earlier plan.
     var changed: (ClusterPlan) -> Void = { _ in }
 
-    init(_ current: Configuration) {
+    init(_ current: LoadedConfiguration) {
         self.current = current
     }
 }

@@ -1,0 +1,72 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import ControlAPI
+
+/// Reads cluster.yaml for a request, and checks that the running daemon can apply it.
+struct ConfigurationReader {
+    private let applied: AppliedConfiguration
+    private let layout: Layout
+    private let nodes: NodeRegistry
+    private let store: any NodeStore
+    private let isCopy: Bool
+    private let hasLives: Bool
+
+    init(_ parts: SharedParts, _ store: any NodeStore) {
+        applied = parts.applied
+        layout = parts.layout
+        nodes = parts.nodes
+        isCopy = parts.copy != nil
+        hasLives = parts.hasLives
+        self.store = store
+    }
+
+    /// Loads cluster.yaml. Returns the configuration in force if neither the file nor the variables have changed.
+    ///
+    /// - Parameter shell: the variables of the user's command; nil for those that the cluster has.
+    func read(in shell: [String: String]? = nil, for mode: StartMode = .plain) throws(APIError) -> LoadedConfiguration {
+        let current = applied.current
+        // Every run of a hunt has to begin with the same cluster.
+        if hasLives { return current }
+        let environment = environment(in: shell, for: mode)
+        var plan = try store.loadPlan(variables: environment)
+        plan.hostBlock = current.plan.hostBlock
+        let isUnchanged = plan == current.plan && environment == current.environment
+        let latest = isUnchanged ? current : LoadedConfiguration(plan, environment: environment)
+        let data = FolderData(layout: layout)
+        latest.renames = RoleRenames(of: nodes.all, in: plan, layout) { node in
+            !data.entries(of: node.lastStart.settings).isEmpty
+        }
+        return latest
+    }
+
+    private func environment(in shell: [String: String]?, for mode: StartMode) -> [String: String] {
+        // The variables of a test are not meant for the nodes of its temporary cluster.
+        guard let shell, !isCopy else { return applied.current.environment }
+        switch mode {
+        case .plain: return applied.current.completing(shell)
+        case .update: return shell
+        }
+    }
+
+    /// Throws if the daemon cannot give a configuration to the chosen nodes while the others stay as they are.
+    func checkCanApply(_ latest: LoadedConfiguration, to chosen: [Node]) throws(APIError) {
+        if let setting = latest.plan.fixedSetting(differingFrom: applied.current.plan) {
+            let option = layout.file.map { " --file \(ReadableText.forShell($0))" } ?? ""
+            throw APIError(
+                .conflict,
+                "\(layout.configName) has changed in what a running cluster cannot follow: \(setting)\n"
+                    + "Apply the change with: supervisor down --keep && supervisor up\(option)"
+            )
+        }
+        // Nodes that kept their ports would dial the old ports of the others, and might hold their new ones.
+        let chosenNumbers = Set(chosen.map(\.number))
+        let leftBehind = nodes.all.filter { node in
+            !chosenNumbers.contains(node.number) && latest.settings(for: node).leavesPorts(of: node.wanted)
+        }
+        if leftBehind.isEmpty { return }
+        let problem = "\(layout.configName) has other ports for \(NodeName.text(of: leftBehind.map(\.name)))"
+        let advice = Advice.update(outOfDate: [], resuming: leftBehind.contains { $0.state == .paused })
+        throw APIError(.conflict, advice.offered("\(problem), and all nodes have to move together\nMove them with"))
+    }
+}

@@ -1,0 +1,43 @@
+import ClusterConfig
+import ClusterFiles
+
+/// The remarks of `up` and `add` about the nodes and roles of one request.
+struct UpNotes {
+    let configuration: LoadedConfiguration
+    /// The nodes that the request has created.
+    let new: [Node]
+    let nodes: NodeRegistry
+    let layout: Layout
+
+    var onRenames: [String] {
+        configuration.renames.names.map { "the nodes of \($0) now have the role \($1), and keep their data" }.sorted()
+    }
+
+    var onLinkedData: [String] { GrowthNotes.onLinkedData(of: new.map(\.wanted), among: nodes.wanted, in: layout) }
+
+    var onTwins: [String] {
+        GrowthNotes.onTwins(
+            new.map(\.wanted),
+            among: nodes.wanted,
+            in: configuration.plan,
+            haveSameFiles: haveSameFiles
+        )
+    }
+
+    /// - Parameter earlier: the cluster.yaml with which the existing nodes were started; nil if there are none.
+    func onOrderOfRoles(after earlier: ClusterPlan?) -> [String] {
+        guard let earlier, earlier.roleNames != configuration.plan.roleNames, configuration.renames.names.isEmpty else {
+            return []
+        }
+        let kept = nodes.all.filter(\.keepsData).map(\.wanted)
+        return GrowthNotes.onOrder(in: configuration.plan, after: earlier, kept: kept)
+    }
+
+    private func haveSameFiles(_ one: NodeSettings, _ other: NodeSettings) -> Bool {
+        let ownFiles = InstalledFiles(in: layout.nodePath(one.name)).files
+        let otherFiles = InstalledFiles(in: layout.nodePath(other.name)).files
+        // These two differ between any two nodes.
+        let ignored = [NodeTemplate.settingsFile, "known-peers.json"]
+        return ownFiles.allSatisfy { path, file in ignored.contains(path) || otherFiles[path]?.content == file.content }
+    }
+}

@@ -1,0 +1,209 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import ControlAPI
+import DaemonNetwork
+import Posix
+import Supervision
+
+// This folder has the daemon's side of `supervisor up` and `supervisor add`.
+//
+// `UpOperation` carries out the request. It has `UpPlanner` decide which nodes to create and to start, which gives an
+// `UpPlan`. A cluster that already has nodes takes the longer way in UpOperation+ExistingNodes.swift. `UpNotes` collects
+// the remarks for the user, from `JobNotes` and `GrowthNotes`.
+
+/// Carries out `up` and `add`: creates the missing nodes, and starts those that do not run.
+final class UpOperation {
+    let updater: NodeUpdater
+    let nodes: NodeRegistry
+    private let layout: Layout
+    private let network: Network
+    private let mode: Mode
+    private let events: EventLog
+    private let waiters: Waiters
+    private let hooks: Hooks
+    private let executor: Executor
+    private let onceJobs: OnceJobs
+    private let deleted: DeletedNodes
+    /// Whether this daemon has got an `up` or an `add` yet.
+    private(set) var hasHadRequest = false
+
+    private var store: any NodeStore { updater.store }
+    private var saver: StateSaver { updater.saver }
+
+    init(_ parts: SharedParts, _ updater: NodeUpdater, _ hooks: Hooks, _ executor: Executor, _ deleted: DeletedNodes) {
+        layout = parts.layout
+        nodes = parts.nodes
+        network = parts.network
+        mode = parts.mode
+        events = parts.events
+        waiters = parts.waiters
+        onceJobs = parts.onceJobs
+        self.updater = updater
+        self.hooks = hooks
+        self.executor = executor
+        self.deleted = deleted
+    }
+
+    /// - Parameter done: gets the nodes that are being started. They are not ready yet.
+    func begin(_ request: AddNodes, _ startMode: StartMode, done: @escaping (Result<NodeNames, APIError>) -> Void) {
+        hasHadRequest = true
+        // A node whose folder was deleted is created anew, as soon as its old process has exited.
+        deleted.removeIfFolderIsLost(nodes.all)
+        guard deleted.haveAllExited else {
+            return waiters.once({ [deleted] in deleted.haveAllExited }) { self.begin(request, startMode, done: done) }
+        }
+        done(Result { () throws(APIError) in try perform(request, startMode) })
+    }
+
+    private func perform(_ request: AddNodes, _ startMode: StartMode) throws(APIError) -> NodeNames {
+        try mode.check(.addNodes)
+        try network.requireForNodes()
+        if nodes.all.isEmpty, startMode == .plain { return try startNewCluster(request) }
+        return try startBesideExistingNodes(request, startMode)
+    }
+
+    /// The first `up`: reads cluster.yaml, decides on the nodes, makes their folders, and starts them.
+    private func startNewCluster(_ request: AddNodes) throws(APIError) -> NodeNames {
+        let configuration = try updater.reader.read(in: request.environment)
+        try updater.reader.checkCanApply(configuration, to: [])
+
+        let planner = try makePlanner(for: configuration, existing: [])
+        let plan = try makePlan(for: request, by: planner, adding: planner.additions(for: request), configuration)
+
+        let new = try createNodes(of: plan, from: configuration)
+        try updater.prepare(withEarlierFolders(among: new, plan), from: configuration, .plain)
+        updater.putInForce(configuration)
+
+        return start(plan, of: request, new: new, configuration)
+    }
+
+    // MARK: Deciding
+
+    /// Reads the templates, and looks which folders in the cluster's directory already have the name of a node.
+    func makePlanner(for configuration: LoadedConfiguration, existing: [UpPlanner.Present]) throws(APIError)
+        -> UpPlanner
+    {
+        UpPlanner(
+            cluster: configuration.plan,
+            layout: layout,
+            nodes: existing,
+            folders: try store.survey(besides: Set(nodes.all.map(\.number)), by: configuration.plan),
+            deleted: deleted.seats,
+            applied: updater.applied.current.plan
+        )
+    }
+
+    /// Decides what starts, and checks that the programs exist and that the ports are free. Nothing is changed yet.
+    ///
+    /// - Parameters:
+    ///   - additions: the nodes to create.
+    ///   - comparedCount: how many existing nodes the request may give new settings.
+    func makePlan(
+        for request: AddNodes,
+        by planner: UpPlanner,
+        adding additions: UpPlan,
+        _ configuration: LoadedConfiguration,
+        comparedCount: Int = 0
+    ) throws(APIError) -> UpPlan {
+        var planner = planner
+        planner.withData = Set(additions.create.map(\.settings).filter(updater.data.isInDirectory).map(\.number))
+        if configuration.plan.roles.contains(where: { $0.job == .once }) {
+            let existing = planner.nodes.map(\.settings)
+            planner.once = onceJobs.rule(for: existing, and: additions, renames: configuration.renames)
+        }
+        var plan = planner.plan(for: request, with: additions)
+        // The page moves only when all nodes get the new configuration. A node may then take its old port.
+        let pagePort = updater.applied.current.plan.pagePort
+        if let pagePort, pagePort != configuration.plan.pagePort, comparedCount == nodes.all.count {
+            plan.vacated.insert(pagePort)
+        }
+        try updater.platform.check(plan, in: configuration, isInUse: nodes.hasRunNodes)
+        return plan
+    }
+
+    // MARK: Acting
+
+    /// Makes the folders of the new nodes, and adds the nodes to the cluster: all of them, or none.
+    func createNodes(of plan: UpPlan, from configuration: LoadedConfiguration) throws(APIError) -> [Node] {
+        try onceJobs.keepOnly(plan.dueJobs, renames: configuration.renames)
+        if plan.create.isEmpty { return [] }
+        var new: [Node] = []
+        do throws(APIError) {
+            try store.createFolders(for: plan, by: configuration.plan) { folders throws(SystemCallError) in
+                new = folders.map { add($0, of: plan, from: configuration) }
+                try saver.saveNow()
+            }
+        } catch {
+            nodes.forget(new)
+            throw error
+        }
+        deleted.forget(new)
+        for node in new {
+            events.record(.nodeAdded, node: node.name, message: "\(node.name): created", state: .created)
+        }
+        return new
+    }
+
+    private func add(_ folder: NewFolder, of plan: UpPlan, from configuration: LoadedConfiguration) -> Node {
+        let node = nodes.add(folder.node, from: configuration)
+        let added = folder.addedFiles
+        node.recordAppliedChanges(
+            AppliedChanges(changes: added.map { .templateFile($0, hasPlaceholders: false) }, copiedFiles: added)
+        )
+        if node.isJob, plan.jobs[node.number] == nil { node.assumeDone() }
+        return node
+    }
+
+    /// Returns the new nodes whose folders were kept or made by the user. Those may be older than the template.
+    func withEarlierFolders(among new: [Node], _ plan: UpPlan) -> [ComparedNode] {
+        zip(new, plan.create).filter { $1.folder != .fromTemplate }.map { node, _ in ComparedNode(unchanged: node) }
+    }
+
+    /// Begins the starts and restarts of a plan, and returns the answer for the command.
+    ///
+    /// - Parameter earlier: the cluster.yaml with which the existing nodes were started.
+    func start(
+        _ plan: UpPlan,
+        of request: AddNodes,
+        new: [Node],
+        existing: [Node] = [],
+        _ configuration: LoadedConfiguration,
+        after earlier: ClusterPlan? = nil
+    ) -> NodeNames {
+        for job in nodes.all where job.jobKind == .once {
+            if let reason = plan.jobs[job.number] { job.setRequestedByName(reason == .requested) }
+        }
+        let remarks = UpNotes(configuration: configuration, new: new, nodes: nodes, layout: layout)
+        var notes = remarks.onRenames
+        notes += JobNotes(nodes: nodes, events: events, plan: plan).announce()
+        notes += hooks.skipHooksOverKeptData(for: new, plan, in: configuration.plan)
+        // `add` promises an empty node, so it warns of old files. The other requests warn of missing files.
+        notes += request.isAdd ? remarks.onLinkedData : hooks.notesOnMissingSetup(in: new)
+
+        executor.begin(plan.steps)
+        // Marking a skipped job as done releases the roles that wait for it. That comes after the steps have begun, so
+        // that those roles still wait for the jobs that do run.
+        let skippedJobs = nodes.all.filter { plan.skippedJobs[$0.number] != nil }
+        for job in skippedJobs where !job.isDone { job.assumeDone() }
+        hooks.retry()
+        saver.saveChanges()
+
+        var answer = NodeNames(
+            (existing + new.filter { !$0.isDone }).map(\.name),
+            skipped: plan.skipped.map { layout.nodePath(NodeName.name(of: $0)) },
+            takenBack: plan.takenBack.map(\.name),
+            restarted: plan.restart.sorted().map(NodeName.name)
+        )
+        answer.skippedJobs = skippedJobs.compactMap(\.role).distinct
+        answer.notes = notes + remarks.onOrderOfRoles(after: earlier) + remarks.onTwins
+        return answer
+    }
+}
+
+extension AddNodes {
+    /// Whether the request comes from `add`, which only creates nodes.
+    var isAdd: Bool {
+        if case .more = amount { true } else { false }
+    }
+}

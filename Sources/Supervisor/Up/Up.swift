@@ -1,0 +1,239 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import CommandKit
+import ControlAPI
+import Inspect
+import Posix
+
+// This folder has the command's side of `supervisor up`. The daemon's side is in Sources/Cluster/Daemon/Operations/Up.
+//
+// This file has the first `up`, from reading cluster.yaml to the formed mesh. `RepeatedUp` has what is different when
+// the cluster existed before, which includes `--update`. Up+Foreground.swift has `--foreground` and `--watch`.
+
+extension Verb {
+    static let up = Verb(
+        name: "up",
+        summary: "start the cluster, or add nodes to it until there are N",
+        operands: "[N]",
+        operandCount: 0...1,
+        options: [Up.nodes, Up.foreground, Up.watch, Up.noWait, ChangeNews.option, TakeBack.option],
+        details: """
+            Starts the daemon if none is running, creates the folders up to node-N, starts the nodes, and returns when all are
+            linked. Without N, cluster.yaml says how many nodes there are. --timeout limits the start; it does not end
+            --foreground. A daemon of another version is replaced, while the nodes keep running.
+            With roles, N is for the only role that has several nodes, together with a seed such as node1.
+            """,
+        examples: [
+            ("up 3", "three nodes, linked with each other"),
+            ("up 5 --timeout 1m", "two more"),
+            ("up --update", "restart the nodes whose settings, files or program have changed"),
+            ("up --foreground", "follow the logs; Ctrl-C stops the cluster and keeps its data"),
+            ("up 3 --watch", "the same, and apply each change when you save it"),
+        ],
+        run: Up.run
+    )
+}
+
+/// One run of `supervisor up`.
+struct Up {
+    static let nodes = CommandOption("nodes", letter: "n", value: "N", "the same as `up N`")
+    static let foreground = CommandOption("foreground", "follow the logs until Ctrl-C, which acts like `down --keep`")
+    static let watch = CommandOption("watch", "like --foreground, with --update at each save")
+    static let noWait = CommandOption("no-wait", "return before the nodes are linked")
+
+    /// The daemon that `up` talks to, and what `up` has found before it asked for any nodes.
+    struct Daemon {
+        let client: ControlClient
+        /// Whether this command has started the daemon.
+        let isNew: Bool
+        /// Whether the cluster had nodes before this command, running or not.
+        let hadNodes: Bool
+        /// How a running cluster differed from its files; nil if the daemon is new, or too old to tell.
+        var comparison: Comparison?
+    }
+
+    /// The nodes that the daemon has begun to start.
+    struct StartingNodes {
+        let amount: AddNodes.Amount
+        let answer: NodeNames
+        /// Follows the daemon's events since before the request, so that it misses none.
+        let formation: Formation
+    }
+
+    let invocation: Invocation
+    /// How many nodes there should be; nil for as many as cluster.yaml says.
+    let count: Int?
+    var layout: Layout
+    let interruption: SignalWatch
+    /// Nil without `--watch`.
+    var watchMode: WatchMode?
+    /// When the command began, and so before any build.
+    let beginning = Timestamp.now()
+
+    var console: Console { invocation.console }
+    var mode: StartMode {
+        invocation.arguments.has(ChangeNews.option) || invocation.arguments.has(Self.watch) ? .update : .plain
+    }
+
+    @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+        var up = try Up(invocation)
+        if invocation.arguments.has(foreground) || invocation.arguments.has(watch) { return try up.runInForeground() }
+
+        let plan = try up.readConfiguration()
+        let daemon = try up.findOrStartDaemon(for: plan)
+        do {
+            try up.startMesh(with: daemon)
+        } catch {
+            // A Ctrl-C that is still pending would kill this process before it has printed the message.
+            try reporting(up.interruption.clear())
+            guard error.exitCode == .interrupted else { throw error }
+            throw Failure(
+                .interrupted,
+                "interrupted; the cluster keeps running",
+                advice: "Check it with: supervisor status\nStop it with: supervisor down --keep"
+            )
+        }
+    }
+
+    private init(_ invocation: Invocation) throws(Failure) {
+        self.invocation = invocation
+        count = try Self.count(invocation.arguments, of: invocation.verb)
+        layout = try invocation.announcedLayout()
+        try Self.refuseNodeFolder(layout)
+        interruption = try reporting(SignalWatch([.interrupt, .terminate, .hangUp]))
+    }
+
+    // MARK: Step 1: cluster.yaml
+
+    /// Returns what cluster.yaml says, or nil if it has an error.
+    ///
+    /// It is the daemon that reports such an error, because a running daemon may have variables that this shell lacks.
+    func readConfiguration() throws(Failure) -> ClusterPlan? {
+        if invocation.arguments.has(TakeBack.option) {
+            try TakeBack(layout: layout, plan: layout.loadPlan(), console: console).run()
+        }
+        return try? layout.loadPlan()
+    }
+
+    // MARK: Step 2: the daemon
+
+    /// Connects to the cluster's daemon. If none is running, this runs the hook `build` and starts one.
+    func findOrStartDaemon(for plan: ClusterPlan?) throws(Failure) -> Daemon {
+        // Look now, because a new daemon writes a state file of its own.
+        let hadNodes = layout.hasRecord || OriginalNode(layout) != nil
+        let start = DaemonStart(layout, console, DaemonWaiter(invocation, layout, interruption))
+        let (client, running) = try start.findOrStart { () throws(Failure) in
+            // Under --watch, the user may correct cluster.yaml after a failed build.
+            try build { (watchMode == nil ? plan : try? layout.loadPlan()).flatMap(Build.init) }
+        }
+        var daemon = Daemon(client: client, isNew: running == nil, hadNodes: hadNodes)
+        if let running {
+            daemon.comparison = try RepeatedUp(up: self, daemon: daemon).checkAndBuild(running, plan)
+        } else if let plan {
+            try noteNewDaemon(for: plan)
+        }
+        if let plan { WithheldVariables.notes(for: plan, in: layout).forEach(console.note) }
+        return daemon
+    }
+
+    /// Runs the hook `build`, if there is one.
+    ///
+    /// - Parameter current: returns the hook. Under `--watch`, it is called again for each attempt.
+    func build(_ current: () throws(Failure) -> Build?) throws(Failure) {
+        if let watchMode { return try watchMode.buildUntilRight(current) }
+        try current()?.run(in: layout, console, until: invocation.deadline, interruption)
+    }
+
+    private func noteNewDaemon(for plan: ClusterPlan) throws(Failure) {
+        // The build has run before there was a state folder for its result.
+        if plan.hooks.build != nil { try reporting(BuildResult.record(nil, in: layout)) }
+        invocation.noteUnused(by: plan, in: layout)
+        if (try? FileInfo(at: layout.configFile)) == nil {
+            Init.suggestDraft(in: layout, console) { Advice.down().then($1).offered($0) }
+        }
+        if plan.original != nil {
+            console.note("running `\(plan.worker.command.joined(separator: " "))` in node-1 and its clones")
+        }
+    }
+
+    // MARK: Steps 3 and 4: the nodes and their mesh
+
+    /// Has the daemon make the folders and start the nodes, waits until they are linked, and prints the result.
+    func startMesh(with daemon: Daemon) throws(Failure) {
+        let amount: AddNodes.Amount = count.map(AddNodes.Amount.upTo) ?? .configured
+        let starting = try requestNodes(amount, from: daemon)
+        if daemon.hadNodes || !daemon.isNew || !starting.answer.takenBack.isEmpty || watchMode != nil {
+            try RepeatedUp(up: self, daemon: daemon).finish(starting)
+        } else {
+            noteDotEnvProblems(of: starting)
+            if invocation.arguments.has(Self.noWait) {
+                try NodeReport(starting.answer.names, "started").show(invocation)
+            } else {
+                try waitForMesh(of: starting, daemon).show(invocation)
+            }
+        }
+        UI.mention(daemon.client, invocation)
+    }
+
+    /// Asks the daemon for nodes. It answers as soon as their folders exist.
+    func requestNodes(_ amount: AddNodes.Amount, from daemon: Daemon) throws(Failure) -> StartingNodes {
+        let formation = try Formation(daemon.client, console)
+        // A new daemon has inherited this command's variables already.
+        let shell = daemon.comparison == nil ? nil : CurrentProcess.environment()
+        let answer = try daemon.client.addNodes(AddNodes(amount, environment: shell), mode)
+        for name in answer.takenBack {
+            console.note("took \(name) back with the data that was kept" + TakeBack.warning(in: daemon.client.layout))
+        }
+        answer.notes.forEach(console.note)
+        return StartingNodes(amount: amount, answer: answer, formation: formation)
+    }
+
+    func noteDotEnvProblems(of starting: StartingNodes) {
+        DotEnv.notes(about: starting.answer.names, in: layout).forEach(console.note)
+    }
+
+    /// Returns when all nodes are ready and linked. Throws if a node fails, or when the time is up.
+    func waitForMesh(of starting: StartingNodes, _ daemon: Daemon) throws(Failure) -> FormedCluster {
+        let progress = try initialProgress(of: starting, daemon)
+        return try starting.formation.wait(from: progress, until: invocation.deadlineForNodes())
+    }
+
+    /// Returns what to wait for. Paused nodes never get ready, and neither do stopped nodes whose role is gone.
+    private func initialProgress(of starting: StartingNodes, _ daemon: Daemon) throws(Failure) -> FormationProgress {
+        let names = Set(starting.answer.names)
+        // `up 3` in a new cluster knows its nodes without asking.
+        if !daemon.hadNodes, starting.amount == .upTo(names.count) { return FormationProgress(wanted: names.count) }
+        let status = try daemon.client.status()
+        let awaited = status.nodes.filter { node in
+            node.state != .paused && (node.state != .stopped || names.contains(node.name))
+        }
+        var progress = FormationProgress(wanted: awaited.count)
+        progress.excused = Set(status.nodes.filter(\.isJob).map(\.name)).subtracting(names)
+        // No further event may come: perhaps no node had to be started, or the started ones fail again.
+        progress.take(status)
+        return progress
+    }
+
+    // MARK: The command line
+
+    /// Returns how many nodes there should be; nil for as many as cluster.yaml says.
+    static func count(_ arguments: ParsedArguments, of verb: Verb) throws(Failure) -> Int? {
+        let operand = try arguments.count(in: 1...AddNodes.maxCount, of: verb)
+        let option = try arguments.number(nodes, in: 1...AddNodes.maxCount, of: verb)
+        if let operand, let option, operand != option {
+            throw .usage("up \(operand) contradicts --nodes \(option); write only one of them", of: verb)
+        }
+        return operand ?? option
+    }
+
+    /// Throws if the directory is the folder of a node that the user has written, and not that of a cluster.
+    static func refuseNodeFolder(_ layout: Layout) throws(Failure) {
+        guard OriginalNode.isNodeFolder(layout), let slash = layout.directory.lastIndex(of: "/") else { return }
+        throw Failure(
+            .failed,
+            "\(layout.directory) looks like the folder of a single node",
+            advice: "Rename it to \(layout.directory[..<slash])/node-1; the other nodes become its clones"
+        )
+    }
+}

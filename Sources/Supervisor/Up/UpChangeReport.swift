@@ -1,0 +1,58 @@
+import ClusterFiles
+import CommandKit
+import ControlAPI
+import Posix
+
+/// What an `up` tells the user about changes: which ones it has applied, and which ones are left.
+struct UpChangeReport {
+    /// The notes about what this command has done or noticed.
+    var notes: [String] = []
+    /// The notes that stay true until the user does something. `--watch` does not repeat them at each save.
+    var standingNotes: [String] = []
+    /// The notes about nodes that cluster.yaml no longer asks for.
+    var surplus: [String] = []
+    /// The changes that are still not applied.
+    var outOfDate: Set<String> = []
+    /// Whether the command has started any node, apart from the jobs that run at every `up`.
+    var hasStartedNodes: Bool
+}
+
+extension UpChangeReport {
+    /// - Parameters:
+    ///   - answer: the nodes that the daemon is starting.
+    ///   - after: how the cluster differs from its files now that the daemon has answered.
+    init(of answer: NodeNames, _ after: Comparison, _ up: Up, _ daemon: Up.Daemon) throws(Failure) {
+        let layout = daemon.client.layout
+        let isUpdate = up.mode == .update
+        let news = ChangeNews(comparison: after)
+        let started = answer.names
+        hasStartedNodes = after.nodes.contains { $0.jobKind != .always && started.contains($0.name) }
+        outOfDate = after.outOfDate
+
+        // The advice differs for paused nodes. Even a new daemon may have taken some over.
+        let isAllApplied = after.outOfDate.isEmpty && after.settings.isEmpty
+        let unapplied = news.unapplied(paused: isAllApplied ? [] : try daemon.client.status().pausedNodes)
+        standingNotes = news.keptFiles(of: isUpdate ? nil : started) + unapplied
+
+        let otherSources = OtherSources(comparison: after, layout: layout, isOnlyAboutJobs: !isUpdate)
+        let search = otherSources.search(buildStart: up.beginning)
+        let warnings = news.oldLists + search.notes + (isUpdate ? news.otherVariables : [])
+
+        notes = news.restarts(of: answer.restarted)
+        notes += news.renewals(of: Array(Set(started).subtracting(answer.restarted)))
+        notes += news.newVariables(of: started)
+        // An update that has restarted nothing says why, so that the user does not wonder whether it has worked.
+        if isUpdate, up.watchMode == nil, !hasStartedNodes, unapplied.isEmpty, let before = daemon.comparison {
+            if let applied = ChangeNews(comparison: before).appliedSettings {
+                notes.append(applied)
+            } else if started.isEmpty, warnings.isEmpty, standingNotes.isEmpty {
+                notes.append(news.noChange(doubt: search.doubt))
+            }
+        }
+        notes += warnings
+
+        // Without a cluster.yaml, the number of nodes is only a default, which the user may exceed.
+        let hasFile = (try? FileInfo(at: layout.path(of: after.file))) != nil
+        if up.count != nil || hasFile { surplus = news.surplus(over: up.count) }
+    }
+}

@@ -263,9 +263,10 @@ extension OpenAPI {
                 "cursor": count, "time": time, "event": words(ClusterEvent.Kind.allCases.map(\.rawValue)),
                 "message": text, "node": text, "state": reference("NodeState"), "mesh": reference("MeshProgress"),
                 "partition": list(list(text)), "crash": text, "mistake": object(["problem": text, "advice": text]),
-                "wave": reference("Wave"), "done": flag,
+                "wave": reference("Wave"), "done": flag, "code": words(ClusterEvent.Code.allCases.map(\.rawValue)),
+                "exit": object(["code": optional("integer"), "explained": flag]),
             ],
-            optional: ["node", "state", "mesh", "partition", "crash", "mistake", "wave", "done"]
+            optional: ["node", "state", "mesh", "partition", "crash", "mistake", "wave", "done", "code", "exit"]
         )
     }
 
@@ -286,7 +287,11 @@ extension OpenAPI {
 
     private static var error: JSONValue {
         let code = words(APIError.Code.allCases.map(\.rawValue))
-        let error = object(["code": code, "message": text, "may_be_stored": flag], optional: ["may_be_stored"])
+        let reason = words(APIError.Reason.allCases.map(\.rawValue))
+        let error = object(
+            ["code": code, "message": text, "reason": reason, "may_be_stored": flag],
+            optional: ["reason", "may_be_stored"]
+        )
         return object(["error": error])
     }
 

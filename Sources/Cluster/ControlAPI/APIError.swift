@@ -39,14 +39,25 @@ package struct APIError: Error, Equatable, Sendable, CustomStringConvertible {
         }
     }
 
+    /// Tells errors with the same code apart, where a command gives them different advice.
+    package enum Reason: String, CaseIterable, Sendable {
+        /// The daemon could not deliver a submission to a user's program.
+        case programUnreachable = "program_unreachable"
+        /// A node did not get ready in time after a reset.
+        case startupTimedOut = "startup_timed_out"
+    }
+
     package var code: Code
+    /// Nil if the code says enough, and in the errors of a daemon before 0.27.0.
+    package var reason: Reason?
     /// For users: what went wrong, where, and what to do.
     package var message: String
     /// With ``Code/notStored``: the node has received the transaction and has not answered, so it may have stored it.
     package var mayBeStored: Bool
 
-    package init(_ code: Code, _ message: String, mayBeStored: Bool = false) {
+    package init(_ code: Code, _ message: String, reason: Reason? = nil, mayBeStored: Bool = false) {
         self.code = code
+        self.reason = reason
         self.message = message
         self.mayBeStored = mayBeStored
     }
@@ -67,12 +78,14 @@ package struct APIError: Error, Equatable, Sendable, CustomStringConvertible {
     init(_ document: FieldReader) throws(DocumentError) {
         let error = try document.object("error")
         code = Code(rawValue: try error.string("code")) ?? .internalError
+        reason = try error.optional("reason", error.string).flatMap(Reason.init)
         message = try error.string("message")
         mayBeStored = try error.optional("may_be_stored", error.bool) ?? false
     }
 
     package var json: JSONValue {
         var error: JSONObject = ["code": .string(code.rawValue), "message": .string(message)]
+        if let reason { error["reason"] = .string(reason.rawValue) }
         if mayBeStored { error["may_be_stored"] = true }
         return ["error": .object(error)]
     }

@@ -23,7 +23,17 @@ package struct ClusterEvent: Equatable, Sendable {
         case value
     }
 
-    /// The message of the event that begins a shutdown. Daemons of earlier releases send the same words.
+    /// Tells events of the same kind apart, where a command reacts to one of them.
+    package enum Code: String, CaseIterable, Sendable {
+        /// The cluster has begun to shut down.
+        case goingDown = "going_down"
+        /// The daemon will not restart the node.
+        case gaveUp = "gave_up"
+        /// The node is being removed, because somebody has deleted its folder.
+        case folderDeleted = "folder_deleted"
+    }
+
+    /// The message of the event that begins a shutdown. Commands before 0.27.0 recognise the event by these words.
     package static let shutdownMessage = "the cluster is going down"
 
     /// The number of the event, for `Last-Event-ID` and `--since`.
@@ -31,6 +41,8 @@ package struct ClusterEvent: Equatable, Sendable {
     /// RFC 3339.
     package var time: String
     package var kind: Kind
+    /// Nil for most events, and for all events of a daemon before 0.27.0.
+    package var code: Code?
     /// The node concerned.
     package var node: String?
     package var message: String
@@ -44,10 +56,24 @@ package struct ClusterEvent: Equatable, Sendable {
     /// Why the node's process has exited although nobody asked it to: the program's own reason, or else its exit status.
     /// Exactly one event has it for each such exit.
     package var crash: String?
+    /// How the node's process has exited, if nobody had asked it to stop. Nil in the events of a daemon before 0.27.0.
+    package var exit: Exit?
     /// How the node has broken the protocol that cluster.yaml names, and what to do. Only with ``Kind/warning``.
     package var mistake: Mistake?
     /// Only with ``Kind/value``.
     package var wave: Wave?
+
+    package struct Exit: Equatable, Sendable {
+        /// The exit code; nil if a signal has killed the process, or if its exit status is unknown.
+        package let code: Int?
+        /// Whether ``ClusterEvent/crash`` is the program's own reason, and not just its exit status.
+        package let isExplained: Bool
+
+        package init(code: Int?, isExplained: Bool) {
+            self.code = code
+            self.isExplained = isExplained
+        }
+    }
 
     package struct Mistake: Equatable, Sendable {
         /// A sentence without its subject, which is the node.
@@ -63,6 +89,7 @@ package struct ClusterEvent: Equatable, Sendable {
         cursor: Int,
         time: String,
         kind: Kind,
+        code: Code? = nil,
         node: String? = nil,
         message: String,
         state: NodeState? = nil,
@@ -70,12 +97,14 @@ package struct ClusterEvent: Equatable, Sendable {
         mesh: MeshProgress? = nil,
         partition: [[String]]? = nil,
         crash: String? = nil,
+        exit: Exit? = nil,
         mistake: Mistake? = nil,
         wave: Wave? = nil
     ) {
         self.cursor = cursor
         self.time = time
         self.kind = kind
+        self.code = code
         self.node = node
         self.message = message
         self.state = state
@@ -83,6 +112,7 @@ package struct ClusterEvent: Equatable, Sendable {
         self.mesh = mesh
         self.partition = partition
         self.crash = crash
+        self.exit = exit
         self.mistake = mistake
         self.wave = wave
     }
@@ -93,6 +123,7 @@ package struct ClusterEvent: Equatable, Sendable {
         time = try fields.string("time")
         guard let kind = Kind(rawValue: try fields.string("event")) else { throw fields.bad("event", "a known event") }
         self.kind = kind
+        code = try fields.optional("code", fields.string).flatMap(Code.init)
         node = try fields.optional("node", fields.string)
         message = try fields.string("message")
         state = try fields.optional("state", fields.string).flatMap(NodeState.init)
@@ -100,6 +131,9 @@ package struct ClusterEvent: Equatable, Sendable {
         partition = try fields.optional("partition", fields.lists)
         isDone = try fields.optional("done", fields.bool) ?? false
         crash = try fields.optional("crash", fields.string)
+        if let found = try fields.optional("exit", fields.object) {
+            exit = Exit(code: try found.optionalInteger("code"), isExplained: try found.bool("explained"))
+        }
         wave = try fields.optional("wave", fields.object).map(Wave.init)
         if let found = try fields.optional("mistake", fields.object) {
             mistake = Mistake(try found.string("problem"), advice: try found.string("advice"))
@@ -111,12 +145,16 @@ package struct ClusterEvent: Equatable, Sendable {
             "cursor": .integer(cursor), "time": .string(time), "event": .string(kind.rawValue),
             "message": .string(message),
         ]
+        if let code { members["code"] = .string(code.rawValue) }
         if let node { members["node"] = .string(node) }
         if let state { members["state"] = .string(state.rawValue) }
         if let mesh { members["mesh"] = mesh.json }
         if let partition { members["partition"] = .array(partition.map { .array($0.map(JSONValue.string)) }) }
         if isDone { members["done"] = true }
         if let crash { members["crash"] = .string(crash) }
+        if let exit {
+            members["exit"] = ["code": .optional(exit.code, JSONValue.integer), "explained": .bool(exit.isExplained)]
+        }
         if let wave { members["wave"] = wave.json }
         if let mistake {
             members["mistake"] = ["problem": .string(mistake.problem), "advice": .string(mistake.advice)]

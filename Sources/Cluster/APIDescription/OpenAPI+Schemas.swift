@@ -115,9 +115,11 @@ extension OpenAPI {
                 "lateness": object(["messages": count, "late": count, "late_seconds": ["type": "number"]]),
                 "has_pools": flag, "takes_submissions": flag, "wire_pid": count, "client_faults": flag,
                 "roles": list(object(["name": text, "after": list(text), "job": flag])),
-                "other_pools": list(reference("OtherPool")),
+                "other_pools": list(reference("OtherPool")), "shared_socket": flag,
             ],
-            optional: ["sample", "maelstrom", "lateness", "wire_pid", "client_faults", "roles", "other_pools"]
+            optional: [
+                "sample", "maelstrom", "lateness", "wire_pid", "client_faults", "roles", "other_pools", "shared_socket",
+            ]
         )
     }
 

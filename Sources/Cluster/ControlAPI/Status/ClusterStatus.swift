@@ -48,6 +48,8 @@ package struct ClusterStatus: Equatable, Sendable {
     package var caveats: [String] = []
     /// The entries of ``caveats`` which warn that the supervisor may have let a signal interrupt a node's system call.
     package var interruptions: [String] = []
+    /// Whether the nodes of a temporary copy use a Unix socket outside of it, which other copies would use too.
+    package var hasSharedSocket = false
     /// Where else transactions are, besides the ready nodes. ``notes`` has a sentence for each place.
     package var otherPools: [OtherPool] = []
     /// The name of the configuration file, if some of its settings are not in force.
@@ -102,6 +104,7 @@ package struct ClusterStatus: Equatable, Sendable {
         lateness = try fields.optional("lateness", fields.object).map(Lateness.init)
         wirePID = try fields.optionalInteger("wire_pid")
         hasClient = try fields.optional("client_faults", fields.bool) ?? false
+        hasSharedSocket = try fields.optional("shared_socket", fields.bool) ?? false
         hasPools = try fields.optional("has_pools", fields.bool) ?? takesTransactions
         takesSubmissions = try fields.optional("takes_submissions", fields.bool) ?? true
     }
@@ -120,6 +123,7 @@ package struct ClusterStatus: Equatable, Sendable {
         if !roles.isEmpty { members["roles"] = .array(roles.map(\.json)) }
         if !otherPools.isEmpty { members["other_pools"] = .array(otherPools.map(\.json)) }
         if hasClient { members["client_faults"] = true }
+        if hasSharedSocket { members["shared_socket"] = true }
         members["wire_pid"] = wirePID.map(JSONValue.integer)
         return .object(members)
     }

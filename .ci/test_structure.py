@@ -116,6 +116,28 @@ def test_advice_that_may_run_a_job_or_delete_data_is_a_value():
     assert {file.name for file in files_with(rf"^(?!\s*//).*{command}")} == {"AddRemove.swift", "PolledBench.swift", "TakeBack.swift"}
 
 
+def test_only_the_fallback_searches_our_messages():
+    """Any release may reword a message, so other code decides by a code or a value."""
+    search = r"\.(?:message|reason|advice|crash)\??(?:\[\.\.\.\])?\.(?:contains|has|hasPrefix|hasSuffix|behind|cut)\((?:at: )?\""
+    assert {file.name for file in files_with(search)} == {"TextFallback.swift"}
+
+
+def test_only_the_fallback_searches_for_words_that_we_write():
+    """Finds phrases that one place searches for and another one writes."""
+    read_other_programs = {"CrashReason.swift", "CrashReason+Advice.swift", "Explanation+Wording.swift", "NodeStart.swift", "SanitizerReport.swift"}
+    search = re.compile(r'\.(?:contains|has|hasPrefix|hasSuffix|behind|cut)\((?:at: )?"((?:[^"\\]|\\.)*)"')
+    code = {file: re.sub(r"^\s*//.*", "", file.read_text(), flags=re.MULTILINE) for file in files_with("")}
+    written = "\n".join(line for text in code.values() for line in re.findall(r'".*"', search.sub("", text)))
+    found = {
+        (file.name, phrase)
+        for file, text in code.items()
+        for literal in search.findall(text)
+        for phrase in re.findall(r"[a-z]+(?: [a-z]+)+", literal)
+        if phrase in written and file.name not in read_other_programs | {"TextFallback.swift"}
+    }
+    assert found == set()
+
+
 def test_one_place_chooses_a_driver():
     code = files_with(r"^(?!\s*//).*\b(ObservedNode|PipedNode|ReportingNode)\b")
     assert {file.name for file in code if file.parent.name not in {"ObservedNodes", "ReportingNodes"}} == {"Drivers.swift"}

@@ -15,6 +15,8 @@ package final class NodeCommand {
         package var isTruncated = false
         /// Nil if the command has not started, or has timed out.
         package var status: ExitStatus?
+        /// Whether the system has refused to start the command, for example because its program does not exist.
+        package var isSpawnFailure = false
 
         /// The problem with the last line of the output, where most programs say what is wrong, or with the error
         /// above a stack trace.
@@ -39,6 +41,7 @@ package final class NodeCommand {
     private var report: (SystemCallError) -> Void = { _ in }
     private var process: ChildExitSource?
     private var timer: TimerID?
+    private var isSpawnFailure = false
 
     /// Starts the command.
     ///
@@ -85,6 +88,7 @@ package final class NodeCommand {
                 finish(problem: "timed out after \(timeout.brief)")
             }
         } catch {
+            isSpawnFailure = true
             fail("cannot start: \(error)")
         }
     }
@@ -142,7 +146,8 @@ package final class NodeCommand {
                 lines: log.lines,
                 output: output.lines,
                 isTruncated: log.isTruncated,
-                status: status
+                status: status,
+                isSpawnFailure: isSpawnFailure
             )
         )
     }

@@ -23,6 +23,7 @@ extension Network {
         status.unreached = intercepted.notes + notesOnOldWire + remarks.filter(\.limitsFaults).map(\.text)
         if let noteOnOutsideServers { status.unreached.append(noteOnOutsideServers) }
         status.hasClient = hasClient
+        status.hasSharedSocket = book.hasSharedSocket
         status.interruptions = intercepted.interrupted.sentences(among: endpoints.all) { node in
             LogFile(of: node, at: layout.logPath(of: node), timeout: .zero).tail(lines: Self.searchedLogLines).map(
                 \.text

@@ -104,11 +104,12 @@ enum Remove {
         if let (role, nodes) = try invocation.roles(in: invocation.arguments.operands).filter({ $1.count > 1 }).min(
             by: { $0.key < $1.key })
         {
+            let labels = invocation.console.nodeLabels
             throw Failure(
                 .usage,
-                "remove deletes data, so it takes nodes and no role; \(role) has \(invocation.console.labelled(NodeName.text(of: nodes)))",
+                "remove deletes data, so it takes nodes and no role; \(role) has \(labels.text(of: nodes))",
                 advice:
-                    "Name the nodes whose data is to be deleted, as in: supervisor remove \(invocation.console.labelled(nodes[nodes.count - 1]))"
+                    "Name the nodes whose data is to be deleted, as in: supervisor remove \(labels.label(of: nodes[nodes.count - 1]))"
             )
         }
         let selection = try NodeSelection(invocation)

@@ -40,21 +40,27 @@ struct CrashNews {
         if news.contains(where: \.announcesShutdown) { hasSeenShutdown = true }
         // If the daemon has exited meanwhile, there is nothing to advise.
         let failed = news.contains { $0.state == .failed } ? (try? client.status().nodes) ?? [] : []
-        return news.compactMap { event in
-            let labels = roles.read()
-            let message = labels.message(of: event)
-            if event.kind == .hookFailed { return ReadableText.harmless(message) }
-            guard event.kind == .nodeState, let node = event.node else { return nil }
-            if event.state == .failed, event.message.hasPrefix("\(node): failed") {
-                return message
-                    + (failed.first { $0.name == node }.map { Advice.start([$0]).offered("\nStart it again with") }
-                        ?? "")
-            }
-            if event.message.contains("its folder was deleted") { return message }
-            guard !explained.contains(node), let reason = event.crash else { return nil }
-            let exit = event.message.dropFirst("\(node): ".count)
-            let verb = exit.hasPrefix("exit code 0;") ? "exited" : "crashed"
-            return "\(labels.label(of: node)) \(verb): \(exit)" + (exit.hasPrefix(reason) ? "" : "\n    \(reason)")
+        return news.compactMap { note(on: $0, besides: explained, failed) }
+    }
+
+    /// - Parameter nodes: the status of the nodes, for the advice on one that was given up.
+    private func note(on event: ClusterEvent, besides explained: Set<String>, _ nodes: [NodeStatus]) -> String? {
+        let labels = roles.read()
+        let message = TextFallback.message(of: event, with: labels)
+        if event.kind == .hookFailed { return ReadableText.harmless(message) }
+        guard event.kind == .nodeState, let node = event.node else { return nil }
+        switch event.code ?? TextFallback.code(of: event) {
+        case .gaveUp:
+            guard let status = nodes.first(where: { $0.name == node }) else { return message }
+            return message + Advice.start([status]).offered("\nStart it again with")
+        case .folderDeleted: return message
+        case .goingDown, nil: break
         }
+        guard !explained.contains(node), let reason = event.crash else { return nil }
+        let exit = event.exit ?? TextFallback.exit(in: event)
+        let verb = exit?.code == 0 ? "exited" : "crashed"
+        let line = "\(labels.label(of: node)) \(verb): \(TextFallback.messageWithoutNode(of: event))"
+        // The line already has the exit status.
+        return exit?.isExplained == false ? line : "\(line)\n    \(reason)"
     }
 }

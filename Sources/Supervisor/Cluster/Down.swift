@@ -41,16 +41,16 @@ enum Down {
         for path in result.left { invocation.console.note("left: \(path)") }
         let hasData = { (node: String) in keep || result.kept.contains(node) }
         if result.killed.contains(where: hasData) {
-            invocation.console.note(
-                "warning: \(ReadableText.few(result.killed)) did not exit in time and had to be killed, so data may not be "
-                    + "saved. If the program needs longer, raise stop.timeout"
-            )
+            invocation.console.noteWithLabels { labels in
+                "warning: \(labels.few(result.killed)) did not exit in time and had to be killed, "
+                    + "so data may not be saved. If the program needs longer, raise stop.timeout"
+            }
         }
         if let first = result.crashed.first(where: hasData) {
-            invocation.console.note(
-                "warning: \(ReadableText.few(result.crashed)) crashed while stopping, so data may not be saved. "
-                    + "Find out why with: supervisor logs \(first)"
-            )
+            invocation.console.noteWithLabels { labels in
+                "warning: \(labels.few(result.crashed)) crashed while stopping, "
+                    + "so data may not be saved. Find out why with: supervisor logs \(labels.label(of: first))"
+            }
         }
         guard result.failed.isEmpty else {
             let paths = result.failed.joined(separator: "\n")
@@ -65,15 +65,15 @@ enum Down {
         if !invocation.wantsJSON {
             let count = result.stopped.count
             let stopped = count == 0 ? "no node was running" : "stopped \(ReadableText.count(count, "node"))"
-            invocation.console.note("\(stopped); \(fate(of: result, keep: keep))")
+            invocation.console.noteWithLabels { labels in "\(stopped); \(fate(of: result, keep: keep, labels))" }
         }
     }
 
     /// What became of the nodes' folders.
-    private static func fate(of result: DownResult, keep: Bool) -> String {
+    private static func fate(of result: DownResult, keep: Bool, _ labels: NodeLabels) -> String {
         if keep { return "kept the nodes' data for the next `supervisor up`" }
         if !result.kept.isEmpty {
-            return "kept only the folders of \(NodeName.text(of: result.kept)), because of `keep_data`"
+            return "kept only the folders of \(labels.text(of: result.kept)), because of `keep_data`"
         }
         return result.left.isEmpty ? "deleted the nodes' folders" : "deleted only what the supervisor had made"
     }

@@ -65,11 +65,12 @@ struct FaultChange {
     }
 
     /// Prints the new faults as JSON, or the lines for people. Then warns of the traffic that they do not reach.
+    ///
+    /// - Parameter lines: sentences that already have the nodes' labels.
     func show(_ faults: Faults, _ lines: [String], unreached: [String] = []) throws(Failure) {
         if invocation.wantsJSON { try invocation.console.print(faults.json) }
-        for line in (invocation.wantsJSON ? [] : lines) + unreached.map({ "warning: \($0)" }) {
-            invocation.console.note(line)
-        }
+        for line in invocation.wantsJSON ? [] : lines { invocation.console.noteVerbatim(line) }
+        for warning in unreached { invocation.console.note("warning: \(warning)") }
     }
 }
 

@@ -42,10 +42,11 @@ enum Partition {
         }
         let members = Set(faults.partition.joined())
         let bridges = before.members.map(\.name).filter { !members.contains($0) }
-        var lines = [NodeLabels(before).applied(toFault: faults.partitionLine ?? "")]
+        let labels = NodeLabels(before)
+        var lines = [faults.partitionLine(naming: labels.shortName) ?? ""]
         if !bridges.isEmpty {
             let verbs = bridges.count == 1 ? "is in no group and stays" : "are in no group and stay"
-            lines.append("\(ReadableText.list(bridges)) \(verbs) linked with all")
+            lines.append("\(labels.list(bridges)) \(verbs) linked with all")
         }
         try change.show(faults, lines, unreached: try change.limits(after: before))
     }

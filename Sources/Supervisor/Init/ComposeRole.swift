@@ -69,8 +69,8 @@ struct ComposeRole {
 
     mutating func addGap(_ entry: YAMLEntry, _ advice: String) { section.addGap("\(file.quote(entry)): \(advice)") }
 
-    mutating func addComment(_ entry: YAMLEntry, _ remark: String) {
-        section.addComment("\(file.quote(entry)): \(remark).")
+    mutating func addComment(_ entry: YAMLEntry, _ remark: String, comparingWith service: String? = nil) {
+        section.addComment("\(file.quote(entry)): \(remark).", comparingWith: service)
     }
 
     private mutating func translateCount() {

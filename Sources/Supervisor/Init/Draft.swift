@@ -59,10 +59,16 @@ struct Draft {
         }
     }
 
+    struct Comment {
+        let text: String
+        /// The earlier service that the comment compares this one with, as in "the service web has the same build".
+        let comparedService: String?
+    }
+
     /// The top level of the file, or one role.
     struct Section {
         var settings: [Setting] = []
-        private(set) var comments: [String] = []
+        private(set) var comments: [Comment] = []
         private var addedGaps: [String] = []
 
         var gaps: [String] { addedGaps.distinct }
@@ -84,8 +90,8 @@ struct Draft {
             if !entries.isEmpty { settings.append(Setting(key: key, value: .mapping(entries))) }
         }
 
-        mutating func addComment(_ text: String) {
-            comments.append(Draft.printable(text))
+        mutating func addComment(_ text: String, comparingWith service: String? = nil) {
+            comments.append(Comment(text: Draft.printable(text), comparedService: service))
         }
 
         mutating func addLeftOut(_ names: [String], of origin: String? = nil) {
@@ -103,7 +109,7 @@ struct Draft {
                 let escaped = gap.replacing("${", with: "$${")
                 return "  - \(YAMLText.quoted(escaped))" + (escaped == gap ? "" : "  # $${ stands for ${")
             }
-            return settings.flatMap(\.lines) + comments.distinct.map { "# \($0)" }
+            return settings.flatMap(\.lines) + comments.map(\.text).distinct.map { "# \($0)" }
                 + (items.isEmpty ? [] : ["todo:"] + items)
         }
     }

@@ -1,5 +1,6 @@
 import Basics
 import ClusterConfig
+import ClusterFiles
 import CommandKit
 import ControlAPI
 import JSON
@@ -77,7 +78,10 @@ struct NodeReport {
         if invocation.wantsJSON {
             try invocation.console.print(json)
         } else if !done.isEmpty {
-            invocation.console.note("\(participle) \(ReadableText.list(done))\(news?.suffix(for: done) ?? "")")
+            let changes = invocation.console.labelled(news?.suffix(for: done) ?? "")
+            invocation.console.noteWithLabels { labels in
+                "\(participle) \(labels.list(done))\(changes)"
+            }
         }
         for note in notes + keptPools.map(\.text) { invocation.console.note(note) }
         guard let first = failures.first?.failure else { return }

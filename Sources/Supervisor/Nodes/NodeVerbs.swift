@@ -1,4 +1,5 @@
 import Basics
+import ClusterFiles
 import CommandKit
 
 extension Verb {
@@ -131,7 +132,7 @@ enum Restart {
             if !all.failures.isEmpty { break }
             let (isFormed, status) = try ClusterWatch(client).look(until: deadline) { Shortfall($0).isAsFormedAsCanBe }
             if !isFormed { throw Shortfall(status).timeout(after: "the restart of \(name)") }
-            invocation.console.note("restarted \(name)")
+            invocation.console.noteWithLabels { labels in "restarted \(labels.label(of: name))" }
         }
         try all.compare(client)
         try all.show(invocation)

@@ -81,10 +81,9 @@ enum Events {
     private static func text(_ event: ClusterEvent, _ labels: NodeLabels, _ console: Console) -> String {
         let style = console.style
         let tone: Style.Tone? = [.warning, .hookFailed].contains(event.kind) || event.state == .failed ? .bad : nil
-        // Most messages begin with the node's name.
-        let label = event.node.flatMap { event.message.hasPrefix($0) ? nil : labels.label(of: $0, at: event.time) }
+        let label = TextFallback.beginsWithNode(event) ? nil : event.node.map { labels.label(of: $0, at: event.time) }
         let node = label.map { style(.strong, $0) + "  " } ?? ""
-        let sentence = labels.message(of: event)
+        let sentence = TextFallback.message(of: event, with: labels)
         let message = console.isScreen ? ReadableText.harmless(sentence) : sentence
         return style(.faint, event.time) + "  " + node + style(tone, message)
     }

@@ -55,7 +55,9 @@ enum Logs {
         if follows { try reporting(logs.follow()) }
         if follows, let names, (try? layout.loadPlan())?.roleNames.contains(where: arguments.operands.contains) == true
         {
-            invocation.console.note("following \(ReadableText.few(names)), but no node that the role gets later")
+            invocation.console.noteWithLabels { labels in
+                "following \(labels.few(names)), but no node that the role gets later"
+            }
         }
         var history = logs.history(last: count, since: earliest)
         while let lines = history.next() {
@@ -76,9 +78,10 @@ enum Logs {
     private static func noteMissingLogs(of nodes: [String], _ layout: Layout, _ console: Console) {
         let missing = nodes.filter { (try? FileInfo(at: layout.logPath(of: $0))) == nil }
         if missing.isEmpty { return }
-        console.note(
-            "there is no node.log of \(ReadableText.few(missing)): it was deleted or moved, or is not made yet"
-        )
+        console.noteWithLabels { labels in
+            "there is no node.log of \(labels.few(missing)): "
+                + "it was deleted or moved, or is not made yet"
+        }
     }
 
     /// Returns the running daemon; nil if there is none, since logs can be followed without one.

@@ -162,7 +162,7 @@ enum Status {
         guard let diagnosis = CrashDiagnosis(status, in: layout),
             diagnosis.nodes.contains(where: table.selection.contains)
         else { return table.text }
-        let lines = "\n\n\(NodeLabels(status).applied(to: diagnosis.text))"
+        let lines = "\n\n\(TextFallback.labelling(diagnosis.text, with: NodeLabels(status)))"
         if let lineLimit {
             let rest = lineLimit - lines.count { $0 == "\n" }
             // In a small window, show only the table.

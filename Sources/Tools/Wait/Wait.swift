@@ -1,4 +1,5 @@
 import Basics
+import ClusterFiles
 import CommandKit
 import ControlAPI
 import LiveValues
@@ -74,7 +75,9 @@ enum Wait {
         if condition.needsMesh, status.progress.isLinkless {
             invocation.console.note(Shortfall(status).noLinks.message)
         }
-        if condition.needsMesh, let note = status.noteOnIdleNodes { invocation.console.note(note) }
+        if condition.needsMesh, let note = status.noteOnIdleNodes(NodeLabels(status)) {
+            invocation.console.noteVerbatim(note)
+        }
         if condition.needsConverged {
             for pool in status.otherPools { invocation.console.note(pool.note) }
         }

@@ -57,8 +57,12 @@ package enum ReadableText {
     }
 
     /// `a, b, c, d, e and 7 more`: at most five items.
-    package static func few(_ items: [String]) -> String {
-        items.count <= 5 ? list(items) : list(Array(items.prefix(5)) + ["\(items.count - 5) more"])
+    ///
+    /// - Parameter unnamed: the number of further items, which only add to the count at the end.
+    package static func few(_ items: [String], unnamed: Int = 0) -> String {
+        let shown = Array(items.prefix(5))
+        let rest = items.count - shown.count + unnamed
+        return list(rest == 0 ? shown : shown + ["\(rest) more"])
     }
 
     /// Escapes control characters, which could move the cursor or ring the bell. For text from files and other

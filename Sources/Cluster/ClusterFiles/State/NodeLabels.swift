@@ -5,7 +5,8 @@ import ControlAPI
 /// The names under which people see the nodes of a cluster with roles: the host name that the user has chosen, or else
 /// `web` or `worker-2`.
 ///
-/// The daemon, the folders and all JSON use `node-N`. A command translates their texts just before it prints them.
+/// The daemon, the folders and all JSON use `node-N`. Code that writes a sentence only for people takes the names from
+/// here. ``TextFallback`` puts them into sentences that arrive finished.
 package struct NodeLabels {
     /// The label and the role of each node, by its name.
     private var entries: [String: (label: String, role: String)] = [:]
@@ -54,6 +55,9 @@ package struct NodeLabels {
     /// The nodes that have a role.
     package var nodes: [String] { Array(entries.keys) }
 
+    /// Whether no node has a role.
+    package var isEmpty: Bool { entries.isEmpty }
+
     /// Takes over newer labels. Removed nodes keep theirs, because their last lines may still be on the way.
     package mutating func update(from newer: NodeLabels) {
         entries.merge(newer.entries) { $1 }
@@ -71,64 +75,20 @@ package struct NodeLabels {
         return entries[node]?.label ?? node
     }
 
-    package func message(of event: ClusterEvent) -> String {
-        guard event.kind == .faults, event.node == nil, let (verb, fault) = event.message[...].cut(at: ": ") else {
-            return applied(to: event.message, at: event.time)
-        }
-        return "\(verb): \(applied(toFault: String(fault), at: event.time))"
+    /// Names all of these nodes in a sentence: `db, web-1 and web-2`.
+    package func list(_ nodes: [String]) -> String { ReadableText.list(nodes.map { label(of: $0) }) }
+
+    /// Names the first five of these nodes in a sentence, and counts the rest.
+    package func few(_ nodes: [String]) -> String { ReadableText.few(nodes.map { label(of: $0) }) }
+
+    /// Names a few nodes by ascending number. Without roles, it uses ranges such as `node-1 to node-3`.
+    package func text(of nodes: [String]) -> String {
+        guard nodes.contains(where: { entries[$0] != nil }) else { return NodeName.text(of: nodes) }
+        return few(nodes.sorted(by: NodePair.isBefore))
     }
 
-    /// Replaces the node numbers in a line such as `partitioned 1 | 2,3` or `1 – 2: delayed by 3 ms`.
-    package func applied(toFault line: String, at time: String? = nil) -> String {
-        let ends = line.prefix { $0 != ":" }
-        guard !entries.isEmpty, ends.contains(where: "|–→".contains) else { return line }
-        let words = ends.split(separator: " ").map { list in
-            list.split(separator: ",").map { Int($0) == nil ? String($0) : label(of: "node-\($0)", at: time) }
-                .joined(separator: ",")
-        }
-        return words.joined(separator: " ") + line[ends.endIndex...]
-    }
+    /// Returns the word for a node in the line about a fault: its label, or its number in a cluster without roles.
+    package func shortName(of node: String) -> String { isEmpty ? Faults.short(node) : label(of: node) }
 
-    /// Replaces each `node-N` that is a word of its own. Paths, addresses and keys of cluster.yaml stay as they are, and
-    /// so do the indented lines that quote a program's log.
-    package func applied(to text: String, at time: String? = nil) -> String {
-        if entries.isEmpty { return text }
-        return text.split(separator: "\n", omittingEmptySubsequences: false).map { line in
-            if line.hasPrefix("    ") { return String(line) }
-            var result = ""
-            var rest = line
-            while let character = rest.first {
-                let beginsWord = " (,".contains(result.last ?? " ")
-                if beginsWord, let label = takeNodes(from: &rest, at: time) {
-                    result += label
-                } else {
-                    result.append(character)
-                    rest.removeFirst()
-                }
-            }
-            return result
-        }.joined(separator: "\n")
-    }
-
-    /// Removes `node-2`, `node-2 (web)` or `node-2 to node-5` from the start of a text, and returns its replacement.
-    private func takeNodes(from text: inout Substring, at time: String?) -> String? {
-        guard let (first, rest) = Self.node(beginning: text), let role = entries[NodeName.name(of: first)]?.role else {
-            return nil
-        }
-        text = rest.trimmingPrefix(" (\(role))")
-        guard let (last, end) = rest.behind(" to ").flatMap(Self.node), last > first + 1,
-            !text.base[..<rest.startIndex].hasSuffix("from node-\(first)")
-        else { return label(of: NodeName.name(of: first), at: time) }
-        text = end
-        return ReadableText.few((first...last).map { label(of: NodeName.name(of: $0), at: time) })
-    }
-
-    private static func node(beginning text: Substring) -> (number: Int, rest: Substring)? {
-        guard let digits = text.behind("node-")?.prefix(while: \.isNumber),
-            let number = NodeName.number(in: String(digits))
-        else { return nil }
-        let rest = text[digits.endIndex...]
-        let next = rest.dropFirst(":.".contains(rest.first ?? " ") ? 1 : 0)
-        return " ,;)'".contains(next.first ?? " ") && !rest.hasPrefix(": {") ? (number, rest) : nil
-    }
+    func role(of node: String) -> String? { entries[node]?.role }
 }

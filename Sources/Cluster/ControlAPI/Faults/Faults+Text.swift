@@ -1,20 +1,25 @@
 import Basics
 
-/// Describes faults for users, with nodes by number.
+/// Describes faults for users. Nodes appear by number, unless the caller names them.
 extension Faults {
     /// `1,2 | 3`; empty if there is no partition.
-    package var partitionText: String {
-        partition.map { $0.map(Self.short).joined(separator: ",") }.joined(separator: " | ")
+    package var partitionText: String { partitionText(naming: Self.short) }
+
+    private func partitionText(naming name: (String) -> String) -> String {
+        partition.map { $0.map(name).joined(separator: ",") }.joined(separator: " | ")
     }
 
-    /// `partitioned 1,2 | 3`, or `silently partitioned 1,2 | 3`; nil if there is no partition.
-    package var partitionLine: String? {
-        partition.isEmpty ? nil : (isPartitionSilent ? "silently " : "") + "partitioned \(partitionText)"
+    /// Returns `partitioned 1,2 | 3`, or `silently partitioned 1,2 | 3`; nil if there is no partition.
+    ///
+    /// - Parameter name: returns the word to show for a node such as `node-1`.
+    package func partitionLine(naming name: (String) -> String) -> String? {
+        if partition.isEmpty { return nil }
+        return (isPartitionSilent ? "silently " : "") + "partitioned \(partitionText(naming: name))"
     }
 
     /// A line for each fault: `partitioned 1,2 | 3`, `1 – 2: down`, `1 → 3: delayed by 50 ms, 10 % lost`.
     package var lines: [String] {
-        let groups = partitionLine.map { [$0] } ?? []
+        let groups = partitionLine(naming: Self.short).map { [$0] } ?? []
         let cut = down.sorted().map { "\(Self.short($0.first)) – \(Self.short($0.second)): \(downText($0))" }
         return groups + cut + impairmentLines
     }

@@ -66,7 +66,7 @@ package struct ClusterEvent: Equatable, Sendable {
     package struct Exit: Equatable, Sendable {
         /// The exit code; nil if a signal has killed the process, or if its exit status is unknown.
         package let code: Int?
-        /// Whether ``ClusterEvent/crash`` is the program's own reason, and not just its exit status.
+        /// Whether ``ClusterEvent/crash`` says more than the exit status.
         package let isExplained: Bool
 
         package init(code: Int?, isExplained: Bool) {

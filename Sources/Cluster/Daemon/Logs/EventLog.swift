@@ -46,6 +46,7 @@ final class EventLog: FollowedLog {
     /// Adds an event, to be written and sent at the end of the turn.
     func record(
         _ kind: ClusterEvent.Kind,
+        code: ClusterEvent.Code? = nil,
         node: String? = nil,
         message: String,
         state: NodeState? = nil,
@@ -53,6 +54,7 @@ final class EventLog: FollowedLog {
         mesh: MeshProgress? = nil,
         partition: [[String]]? = nil,
         crash: String? = nil,
+        exit: ClusterEvent.Exit? = nil,
         mistake: ClusterEvent.Mistake? = nil,
         wave: Wave? = nil
     ) {
@@ -61,6 +63,7 @@ final class EventLog: FollowedLog {
                 cursor: count + 1,
                 time: "\(Timestamp.now())",
                 kind: kind,
+                code: code,
                 node: node,
                 message: message,
                 state: state,
@@ -68,6 +71,7 @@ final class EventLog: FollowedLog {
                 mesh: mesh,
                 partition: partition,
                 crash: crash,
+                exit: exit,
                 mistake: mistake,
                 wave: wave
             )

@@ -20,11 +20,14 @@ struct ExitHistory {
     private(set) var lastHung: String?
     /// The deadline that the latest process missed, for which the supervisor has killed it.
     private(set) var missedDeadline: String?
+    /// Whether the process that has last exited was killed for missing `health.startup`.
+    private(set) var lastMissedStartup = false
     /// What has gone wrong with the stop of the latest process.
     var stopMishaps: Set<StopMishap> = []
     /// Whether the latest process has exited unasked, and nobody has stopped the node since.
     var hasEndedByItself = false
     private var isKilledByRequest = false
+    private var hasMissedStartup = false
 
     mutating func note(_ report: LifecycleReport) {
         switch report {
@@ -40,11 +43,13 @@ struct ExitHistory {
     mutating func hung(_ reason: KillReason, complaint: String?, activity: @autoclosure () -> String?) {
         hung = complaint ?? activity()
         missedDeadline = [reason.missedDeadline, complaint].compactMap(\.self).joined(separator: "; ")
+        if case .startupTimedOut = reason { hasMissedStartup = true }
     }
 
     mutating func exited(at time: Timestamp) {
         exitedAt = time
         lastHung = hung
+        lastMissedStartup = hasMissedStartup
     }
 
     /// Notes an exit, and returns the reason if the program has crashed instead of stopping.
@@ -63,6 +68,13 @@ struct ExitHistory {
         return explanation?.summary ?? "\(status)"
     }
 
+    /// Returns how the process has exited; nil if the report is about anything else, such as a requested stop.
+    func exit(in report: LifecycleReport) -> ClusterEvent.Exit? {
+        guard case .exited(let status, _) = report else { return nil }
+        let code: Int? = if case .code(let code) = status { Int(code) } else { nil }
+        return ClusterEvent.Exit(code: code, isExplained: explanation != nil)
+    }
+
     private func reasonIfStopping(_ status: ExitStatus) -> String? {
         guard wasAskedToStop, case .signal(let signal) = status, signal.indicatesBug else { return nil }
         return "\(signal) while stopping"
@@ -75,5 +87,6 @@ extension ExitHistory {
         exitedAt = earlier.exitedAt
         explanation = earlier.explanation
         lastHung = earlier.lastHung
+        lastMissedStartup = earlier.lastMissedStartup
     }
 }

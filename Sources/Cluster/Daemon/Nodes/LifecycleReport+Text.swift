@@ -1,9 +1,14 @@
 import Basics
+import ControlAPI
 import Posix
 import Supervision
 
-/// The messages of node events, as `supervisor events` shows them.
+/// The codes and messages of node events, as `supervisor events` shows them.
 extension LifecycleReport {
+    var eventCode: ClusterEvent.Code? {
+        if case .gaveUp = self { .gaveUp } else { nil }
+    }
+
     /// - Parameter missedDeadline: the deadline for which the latest process was killed, if it was.
     func message(about node: String, at now: Instant, after missedDeadline: String? = nil) -> String {
         switch self {

@@ -179,7 +179,8 @@ final class PipedNode: NodeDriver {
             case .mistaken(let mistake):
                 answer(.failure(APIError(.notStored, "\(name) \(mistake.problem). \(mistake.advice)")))
             case .unreachable(let reason):
-                answer(.failure(APIError(.unavailable, "cannot submit to \(name): \(reason)")))
+                let message = "cannot submit to \(name): \(reason)"
+                answer(.failure(APIError(.unavailable, message, reason: .programUnreachable)))
             case .unanswered(let reason):
                 answer(
                     .failure(

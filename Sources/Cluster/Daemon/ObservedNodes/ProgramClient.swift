@@ -203,7 +203,7 @@ final class ProgramClient {
             speaksWebSocket
             ? "if its program takes POST /broadcast instead of WebSocket, set overrides.\(name).websocket to false"
             : "its program has to take POST /broadcast, or WebSocket without overrides.\(name).websocket"
-        return APIError(.unavailable, "cannot submit to \(name): \(reason); \(advice)")
+        return APIError(.unavailable, "cannot submit to \(name): \(reason); \(advice)", reason: .programUnreachable)
     }
 
     private func lost(_ end: ConnectionEnd) -> APIError {

@@ -113,7 +113,7 @@ struct Reset: Operation {
                 try requireReady(since: start.time)
                 return .forming(start)
             case .forming(let start):
-                if let problem = problem(since: start.time) { throw APIError(.conflict, problem) }
+                if let problem = problem(since: start.time) { throw problem }
                 finish(
                     .success(ResetResult(isFormed: isFormed, messageCursor: start.message, eventCursor: start.event))
                 )
@@ -201,28 +201,35 @@ struct Reset: Operation {
     }
 
     private func requireReady(since: Instant) throws(APIError) {
-        if let problem = problem(since: since) { throw APIError(.conflict, problem) }
+        if let problem = problem(since: since) { throw problem }
         let late = nodes.filter { !$0.isReadyOrDone }
         guard let node = late.first(where: \.hasRun) ?? late.first else { return }
-        throw APIError(.conflict, "\(node.name) is not ready after \(timeToStart.brief)\(reason(of: node))")
+        let message = "\(node.name) is not ready after \(timeToStart.brief)\(reason(of: node))"
+        throw APIError(.conflict, message, reason: .startupTimedOut)
     }
 
     /// Returns why the cluster will not get ready; nil while it may.
-    private func problem(since: Instant) -> String? {
+    private func problem(since: Instant) -> APIError? {
         for node in nodes where !node.isReadyOrDone {
-            if node.failure != nil { return "\(node.name) failed\(reason(of: node))" }
-            if node.driver.cannotGetReady, let complaint = node.driver.complaint { return "\(node.name) \(complaint)" }
-            if !node.state.isMeantToRun { return "\(node.name) is \(node.state.rawValue)\(reason(of: node))" }
-            if node.startCondition == .freePort {
-                return
-                    "\(node.name) cannot listen while old connections block its port; set SO_REUSEADDR before binding"
-            }
-            if node.lifecycle.restarts >= Self.crashLoop.restarts, node.loop.now - since >= Self.crashLoop.time {
-                let verb = node.lifecycle.lastExit?.status.isSuccess == true ? "ending" : "crashing"
-                return "\(node.name) keeps \(verb)\(reason(of: node))"
-            }
+            guard let message = problem(of: node, since: since) else { continue }
+            return APIError(.conflict, message, reason: node.history.lastMissedStartup ? .startupTimedOut : nil)
         }
-        return hooks.failure
+        return hooks.failure.map { APIError(.conflict, $0) }
+    }
+
+    /// Returns why a node will not get ready; nil while it may.
+    private func problem(of node: Node, since: Instant) -> String? {
+        if node.failure != nil { return "\(node.name) failed\(reason(of: node))" }
+        if node.driver.cannotGetReady, let complaint = node.driver.complaint { return "\(node.name) \(complaint)" }
+        if !node.state.isMeantToRun { return "\(node.name) is \(node.state.rawValue)\(reason(of: node))" }
+        if node.startCondition == .freePort {
+            return "\(node.name) cannot listen while old connections block its port; set SO_REUSEADDR before binding"
+        }
+        if node.lifecycle.restarts >= Self.crashLoop.restarts, node.loop.now - since >= Self.crashLoop.time {
+            let verb = node.lifecycle.lastExit?.status.isSuccess == true ? "ending" : "crashing"
+            return "\(node.name) keeps \(verb)\(reason(of: node))"
+        }
+        return nil
     }
 
     /// Returns what the supervisor knows and what the program has said, each after a colon.

@@ -66,7 +66,9 @@ extension ComposeRole {
         guard let entry = service["build"], let context = buildContext, !dockerfile.base.isEmpty else { return }
         let others = (entry.value.entries ?? []).filter { !["context", "dockerfile"].contains($0.key) }
         let build = [context, dockerfilePath(in: context)] + others.map { "\($0.key): \($0.value.quotation)" }.sorted()
-        if let other = claims.builds[build] { return addComment(entry, "the service \(other) has the same build") }
+        if let other = claims.builds[build] {
+            return addComment(entry, "the service \(other) has the same build", comparingWith: other)
+        }
         claims.builds[build] = service.name
         var advice = "do the build steps of \(dockerfileName) on this machine, and check `command`"
         let bases = dockerfile.allBases.filter { $0 != "scratch" }.map { $0.contains(":") ? $0 : "\($0):latest" }

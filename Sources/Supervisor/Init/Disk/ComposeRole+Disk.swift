@@ -194,7 +194,8 @@ extension ComposeRole {
         _ = disk.use(inContainer)
         if let other = claims.directories[path] {
             section.addComment(
-                "The service \(other) has the same `directory`, and sees the files that this one writes."
+                "The service \(other) has the same `directory`, and sees the files that this one writes.",
+                comparingWith: other
             )
         } else {
             claims.directories[path] = service.name

@@ -168,7 +168,8 @@ struct RoleFold {
             }
         }
         // A comment that compares a service with the first one says nothing about the role.
-        for comment in merged(\.comments) where !comment.contains("service \(members[0].service.name) has the same") {
+        let comparisons = sections.flatMap(\.comments).filter { $0.comparedService == members[0].service.name }
+        for comment in merged({ $0.comments.map(\.text) }) where !comparisons.contains(where: { $0.text == comment }) {
             role.addComment(comment)
         }
         let advice = { (gap: String) in gap[...].cut(at: "`: ")?.after ?? "" }

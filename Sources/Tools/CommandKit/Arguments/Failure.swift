@@ -39,6 +39,8 @@ package struct Failure: Error, Equatable, Sendable {
     package let message: String
     /// What to type next.
     package let advice: String?
+    /// The reason that the daemon gave for refusing a request, if it gave one.
+    package private(set) var reason: APIError.Reason?
 
     package init(_ exitCode: ExitCode, _ message: String, advice: String? = nil) {
         self.exitCode = exitCode
@@ -61,6 +63,7 @@ package struct Failure: Error, Equatable, Sendable {
             .unavailable, .internalError, .transactionNotFound, .unknownCursor:
             self.init(.failed, error.message)
         }
+        reason = error.reason ?? TextFallback.reason(of: error)
     }
 
     /// Returns the same failure with another exit code.

@@ -110,7 +110,7 @@ extension Invocation {
         guard let nodes = try roles(in: [text])[text] else { return try NodeSelection.name(text, of: verb) }
         guard nodes.count == 1 else {
             throw .usage(
-                "\(text) is the role of \(console.labelled(NodeName.text(of: nodes))); name one of them",
+                "\(text) is the role of \(console.nodeLabels.text(of: nodes)); name one of them",
                 of: verb
             )
         }

@@ -214,7 +214,7 @@ package struct FormedCluster {
     package func show(_ invocation: Invocation) throws(Failure) {
         let console = invocation.console
         if invocation.wantsJSON {
-            if let note = status.noteOnCatchingUp { console.note(note) }
+            if let note = status.noteOnCatchingUp(NodeLabels(status)) { console.noteVerbatim(note) }
             return try console.write(document + [UInt8(ascii: "\n")])
         }
         var table = StatusTable(status, console)
@@ -257,7 +257,7 @@ package struct FormedCluster {
                     + "Clear the faults with: supervisor heal"
             )
         }
-        if let note = status.noteOnCatchingUp { console.note(note) }
+        if let note = status.noteOnCatchingUp(NodeLabels(status)) { console.noteVerbatim(note) }
     }
 }
 
@@ -403,7 +403,7 @@ package struct FormationProgress: Equatable, Sendable {
 }
 
 extension ClusterEvent {
-    package var announcesShutdown: Bool { kind == .supervisor && message == Self.shutdownMessage }
+    package var announcesShutdown: Bool { (code ?? TextFallback.code(of: self)) == .goingDown }
 }
 
 extension ClusterStatus {

@@ -54,9 +54,20 @@ package struct Console {
         try write(document.bytes(.pretty) + [UInt8(ascii: "\n")])
     }
 
-    /// Writes a line for people to standard error, unless the command is quiet.
+    /// Writes a line for people to standard error, unless the command is quiet. Replaces any `node-N` with its label,
+    /// because the line may come from the daemon.
     package func note(_ text: String) {
-        if !isQuiet { say(ReadableText.harmless(labelled(text)) + "\n") }
+        if !isQuiet { noteVerbatim(labelled(text)) }
+    }
+
+    /// Writes a note whose sentence takes the names of its nodes from the current labels.
+    package func noteWithLabels(_ makeText: (NodeLabels) -> String) {
+        if !isQuiet { noteVerbatim(makeText(nodeLabels)) }
+    }
+
+    /// Writes a note that already has the labels of its nodes.
+    package func noteVerbatim(_ text: String) {
+        if !isQuiet { say(ReadableText.harmless(text) + "\n") }
     }
 
     /// Warns people against quoting the times of an unoptimised executable. Prints nothing in a release build.
@@ -74,10 +85,11 @@ package struct Console {
         say(noteStyle(.bad, "supervisor:") + " " + ReadableText.harmless(shown) + "\n")
     }
 
-    /// Returns a text with the user's names in place of node-N.
-    package func labelled(_ text: String) -> String {
-        text[...].has("node-") ? labels?.read().applied(to: text) ?? text : text
-    }
+    /// The current labels of the cluster's nodes; empty unless the command is about one cluster.
+    package var nodeLabels: NodeLabels { labels?.read() ?? NodeLabels() }
+
+    /// Returns a finished text with labels in place of any `node-N`.
+    package func labelled(_ text: String) -> String { TextFallback.labelling(text, with: nodeLabels) }
 
     /// Writes to standard error as it is.
     package func say(_ text: String) {

@@ -18,7 +18,7 @@ package final class RecordedLabels {
     /// - Parameter includingPast: whether the labels are for recorded events, whose nodes may have been replaced since.
     package init(_ layout: Layout, includingPast: Bool = false) {
         self.layout = layout
-        guard includingPast, !read().nodes.isEmpty, let past = try? RecentEvents.left(at: layout.eventsPath) else {
+        guard includingPast, !read().isEmpty, let past = try? RecentEvents.left(at: layout.eventsPath) else {
             return
         }
         for event in past.events(after: 0) where event.kind == .nodeRemoved {

@@ -25,7 +25,7 @@ package struct LinkReport {
         {
             lines = ["all – all: \(remark.text)"]
         } else {
-            lines = links.map { labels.applied(toFault: $0.line(among: count)) }
+            lines = links.map { $0.line(among: count, labels) }
         }
     }
 
@@ -35,14 +35,15 @@ package struct LinkReport {
         let remark: LinkRemark
         var others: [String] = []
 
-        func line(among count: Int) -> String {
+        func line(among count: Int, _ labels: NodeLabels) -> String {
             let peers = one == NodeName.client ? count : count - 1
             let isWithAll = others.count > 1 && others.count == peers && !others.contains(NodeName.client)
-            let others = isWithAll ? "all" : others.map(Faults.short).joined(separator: ",")
+            let one = labels.shortName(of: one)
+            let others = isWithAll ? "all" : others.map(labels.shortName).joined(separator: ",")
             switch remark.direction {
-            case .both: return "\(Faults.short(one)) – \(others): \(remark.text)"
-            case .forth: return "\(Faults.short(one)) → \(others): \(remark.text)"
-            case .back: return "\(others) → \(Faults.short(one)): \(remark.text)"
+            case .both: return "\(one) – \(others): \(remark.text)"
+            case .forth: return "\(one) → \(others): \(remark.text)"
+            case .back: return "\(others) → \(one): \(remark.text)"
             }
         }
     }
@@ -70,7 +71,7 @@ extension ClusterStatus {
     /// The names that can be the ends of a link.
     package var linkEnds: [String] { nodes.map(\.name) + (hasClient ? [NodeName.client] : []) }
 
-    var partitionLine: String? { mesh.faults.partitionLine.map { NodeLabels(self).applied(toFault: $0) } }
+    var partitionLine: String? { mesh.faults.partitionLine(naming: NodeLabels(self).shortName) }
 
     /// A line for the partition, and one for like faults of a node's links.
     package var faultLines: [String] {

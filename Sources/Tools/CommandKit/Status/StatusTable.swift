@@ -29,10 +29,9 @@ package struct StatusTable {
     package var text: String {
         guard !nodes.isEmpty else { return summary }
         let labels = NodeLabels(status)
-        let notes = (status.notes + [status.noteOnIdleNodes].compactMap(\.self)).flatMap {
-            wrapped(labels.applied(to: $0))
-        }
-        let hints = (showsGuards ? noteOnGuards : nil).map { wrapped(labels.applied(to: $0)) } ?? []
+        let notesOfDaemon = status.notes.map { TextFallback.labelling($0, with: labels) }
+        let notes = (notesOfDaemon + [status.noteOnIdleNodes(labels)].compactMap(\.self)).flatMap(wrapped)
+        let hints = (showsGuards ? noteOnGuards(labels) : nil).map(wrapped) ?? []
         var end = (showsSummary ? [summary] : []) + faults + notes.map { style(.caution, $0) }
         end += explanations + hints.map { style(.faint, $0) }
         // Two lines are for the headings and the blank line below the nodes.
@@ -44,12 +43,12 @@ package struct StatusTable {
         return (lines(of: shown) + rest + [""] + end).joined(separator: "\n")
     }
 
-    private var noteOnGuards: String? {
+    private func noteOnGuards(_ labels: NodeLabels) -> String? {
         let guarded = nodes.filter { $0.guardedPID != nil }
         guard let first = guarded.first, let pid = first.guardedPID else { return nil }
         return
-            "the signal guard traces \(NodeName.text(of: guarded.map(\.name))), so start a debugger through exec, as in:\n"
-            + "supervisor exec \(first.name) gdb -p \(pid)"
+            "the signal guard traces \(labels.text(of: guarded.map(\.name))), so start a debugger through exec, as in:\n"
+            + "supervisor exec \(labels.label(of: first.name)) gdb -p \(pid)"
     }
 
     /// Wraps a note to the width of the terminal. Shell commands stay on one line, so that the user can copy them.
@@ -134,7 +133,7 @@ package struct StatusTable {
             Table.Cell(String(node.restarts), node.restarts > 0 ? .caution : nil),
             Table.Cell(node.uptimeSeconds.map(ReadableText.duration) ?? "-"),
             Table.Cell(node.memoryBytes.map(ReadableText.byteCount) ?? "-"),
-            Table.Cell(ReadableText.harmless(labels.applied(to: Self.remarks(on: node).joined(separator: ", ")))),
+            Table.Cell(ReadableText.harmless(Self.remarks(on: node, labels).joined(separator: ", "))),
         ]
     }
 
@@ -151,7 +150,7 @@ package struct StatusTable {
         .map { Table.Cell($0 ?? "") }
     }
 
-    package static func remarks(on node: NodeStatus) -> [String] {
+    package static func remarks(on node: NodeStatus, _ labels: NodeLabels = NodeLabels()) -> [String] {
         var remarks: [String] = []
         if let count = node.transactions, let goal = node.catchingUpTo {
             remarks.append("catching up: \(count) of \(goal)")
@@ -162,7 +161,7 @@ package struct StatusTable {
         if node.isDone, node.jobKind == .once, node.lastExit?.cause != .code(0) { remarks.append("skipped") }
         if !node.edited.isEmpty { remarks.append("edited") }
         if let reason = node.reason {
-            remarks.append(reason)
+            remarks.append(TextFallback.labelling(reason, with: labels))
         } else if let exit = node.lastExit, !node.isDone {
             remarks.append("last exit: \(exit.cause.text)" + (exit.hung == nil ? "" : " after a hang"))
         }
@@ -174,12 +173,13 @@ package struct StatusTable {
 
     private var summary: String {
         guard let daemon = status.supervisor else { return "\(status.name): " + style(.bad, "no daemon is running") }
-        return "\(status.name): \(mesh), daemon \(daemon.pid)"
+        return "\(status.name): \(mesh.text), daemon \(daemon.pid)"
     }
 
     /// A line for each fault, except a partition that is in the summary.
     private var faults: [String] {
-        let isInSummary = status.partitionLine.map { showsSummary && summary.contains($0) } ?? false
+        let hasSummaryOfMesh = showsSummary && status.supervisor != nil
+        let isInSummary = hasSummaryOfMesh && mesh.includesState && !status.mesh.isFormed && status.partitionLine != nil
         let lines = status.faultLines.dropFirst(isInSummary ? 1 : 0)
         let shown = lines.prefix(lineLimit.map { min($0 / 4, Self.maxFaults) } ?? Self.maxFaults).map {
             "fault: " + style(.caution, $0)
@@ -204,21 +204,23 @@ package struct StatusTable {
         }
     }
 
-    private var mesh: String {
+    /// The summary of the mesh. It either includes the ``state``, or counts the ready nodes instead.
+    private var mesh: (text: String, includesState: Bool) {
         let progress = status.progress
-        if !status.mesh.crashLoops.isEmpty { return "\(state), \(progress.linksText)" }
+        if !status.mesh.crashLoops.isEmpty { return ("\(state), \(progress.linksText)", true) }
         // The mesh consists of the ready nodes, so it can be formed while others keep crashing.
         if status.mesh.isFormed, progress.ready < progress.nodes, !status.hasPools {
-            return style(.caution, "\(progress.ready) of \(progress.nodes) nodes ready") + ", \(progress.linksText)"
+            let ready = style(.caution, "\(progress.ready) of \(progress.nodes) nodes ready")
+            return ("\(ready), \(progress.linksText)", false)
         }
-        if progress.ready == 1 { return style(.good, progress.readyText) }
+        if progress.ready == 1 { return (style(.good, progress.readyText), false) }
         let isUnknown =
             status.mesh.isConverged == nil || progress.isLinkless && status.hasUnknownPools
         let pools = status.hasPools && isUnknown ? ", pools unknown" : ""
         if progress.isLinkless || status.mesh.isFormed && status.mesh.idle > 0 {
-            return style(.good, progress.readyText) + ", \(progress.linksText)" + pools
+            return (style(.good, progress.readyText) + ", \(progress.linksText)" + pools, false)
         }
-        return state + pools + ", \(progress.linksText)"
+        return (state + pools + ", \(progress.linksText)", true)
     }
 
     private var state: String {
@@ -247,18 +249,18 @@ extension ClusterStatus {
     }
 
     /// Names the nodes that are still fetching the transactions of their peers; nil if there are none.
-    var noteOnCatchingUp: String? {
+    func noteOnCatchingUp(_ labels: NodeLabels) -> String? {
         let behind = nodes.filter { $0.catchingUpTo != nil }
         guard let count = behind.compactMap(\.transactions).min(), let goal = behind.compactMap(\.catchingUpTo).max()
         else { return nil }
         let state = behind.count == 1 ? "is still catching up, and has" : "are still catching up, and the last has"
         return
-            "\(ReadableText.few(behind.map(\.name))) \(state) \(count) of \(ReadableText.count(goal, "transaction"))\n"
+            "\(labels.few(behind.map(\.name))) \(state) \(count) of \(ReadableText.count(goal, "transaction"))\n"
             + "Wait for the rest with: supervisor wait --converged"
     }
 
     /// Names the ready nodes that a formed mesh does without, and the links that they have lost; nil if there are none.
-    package var noteOnIdleNodes: String? {
+    package func noteOnIdleNodes(_ labels: NodeLabels) -> String? {
         guard mesh.isFormed, mesh.faults.isEmpty else { return nil }
         var sentences: [String] = []
         if mesh.idle > 0, mesh.links > 0 {
@@ -266,11 +268,12 @@ extension ClusterStatus {
             let idle = nodes.filter { $0.state == .ready && !largest.contains($0.name) }.map(\.name)
             let have = idle.count == 1 ? "has" : "have"
             if !idle.isEmpty {
-                sentences.append("\(ReadableText.few(idle)) \(have) no link with the other nodes at the moment")
+                sentences.append("\(labels.few(idle)) \(have) no link with the other nodes at the moment")
             }
         }
         if !mesh.lostLinks.isEmpty {
-            let links = ReadableText.few(mesh.lostLinks.map { "\($0.first) – \($0.second)" })
+            let pairs = mesh.lostLinks.map { "\(labels.label(of: $0.first)) – \(labels.label(of: $0.second))" }
+            let links = ReadableText.few(pairs)
             let subject = mesh.lostLinks.count == 1 ? "the link \(links) was" : "the links \(links) were"
             sentences.append("\(subject) lost, and the nodes have not connected again")
         }

@@ -154,7 +154,7 @@ final class HuntedCluster {
 
     /// Adds what the copy may have to do with nodes that have never got ready in it.
     private func explained(_ failure: Failure) -> Failure {
-        guard eventCursor == 0, failure.message.contains("not ready"), let note = mesh.noteOnPorts else {
+        guard eventCursor == 0, failure.reason == .startupTimedOut, let note = mesh.noteOnPorts else {
             return failure
         }
         return Failure(failure.exitCode, failure.message, advice: failure.advice.map { "\($0)\n\(note)" } ?? note)
@@ -239,15 +239,23 @@ final class HuntedCluster {
     ///
     /// - Parameter origin: the time from which theirs count, in microseconds since 1970.
     func crashes(origin: Int64) throws(Failure) -> [History.Crash] {
-        var crashes: [History.Crash] = []
+        try crashEvents().compactMap { event in
+            guard let reason = event.crash, let node = event.node, let time = Timestamp(event.time) else { return nil }
+            let at = Duration.microseconds(time.milliseconds * 1_000 - origin)
+            return History.Crash(of: node, at: at, reason: relative(reason))
+        }
+    }
+
+    /// Returns the events of the crashes since the latest reset.
+    private func crashEvents() throws(Failure) -> [ClusterEvent] {
+        var crashes: [ClusterEvent] = []
         let jobs = profile.cast.jobs.map(nodeName)
         let stream = try EventStream<ClusterEvent>(mesh.layout, waiter, after: eventCursor, follows: false)
         try stream.readAll { event in
-            guard let reason = event.crash, let node = event.node, let time = Timestamp(event.time) else { return }
+            guard event.crash != nil, let node = event.node else { return }
             // The reset has waited until each job succeeded, so this was an attempt that its policy has retried.
             if jobs.contains(node) { return }
-            let at = Duration.microseconds(time.milliseconds * 1_000 - origin)
-            crashes.append(History.Crash(of: node, at: at, reason: relative(reason)))
+            crashes.append(event)
         }
         return crashes.suffix(Self.maxCrashes)
     }
@@ -296,13 +304,16 @@ final class HuntedCluster {
     /// Returns the latest crash of this node or of another, or else the latest error in the node's log.
     private func lastError(of node: String) -> String? {
         // If the daemon does not answer, the log is still there.
-        let crashes = (try? crashes(origin: 0)) ?? []
-        if let crash = crashes.last(where: { $0.node == node }) ?? crashes.last {
-            let lines = crash.reason.hasPrefix("exit code") ? lastLines(of: crash.node) : []
+        let crashes = (try? crashEvents()) ?? []
+        let latest = crashes.last { $0.node == node } ?? crashes.last
+        if let latest, let crashed = latest.node, let reason = latest.crash {
+            // An exit code alone does not say what went wrong, so quote the log.
+            let exit = latest.exit ?? TextFallback.exit(in: latest)
+            let lines = exit?.code != nil && exit?.isExplained == false ? lastLines(of: crashed) : []
             let quote =
                 ErrorLine.aboveTrace(in: lines).map { "; the last error in its log: \($0)" }
                 ?? lines.last.map { "; its log ends with: \($0)" }
-            return "\(crash.node) has crashed: \(crash.reason)" + relative(quote ?? "")
+            return "\(crashed) has crashed: \(relative(reason))" + relative(quote ?? "")
         }
         return ErrorLine.last(in: lastLines(of: node)).map { "the last error in its log: \(relative($0))" }
     }

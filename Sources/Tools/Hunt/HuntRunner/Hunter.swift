@@ -4,7 +4,6 @@ import HuntModel
 import HuntSearch
 import HuntStories
 import Posix
-import WireCalls
 import Workload
 
 /// Runs lives in several clusters side by side, and learns from them how the program behaves.
@@ -23,6 +22,8 @@ final class Hunter {
     private let pool: ClusterPool
     private var hasNotedCopy = false
     private var notesOnOutsideData: Set<String> = []
+    /// Whether the nodes of some cluster have used a Unix socket outside their copy.
+    private var hasSharedSocket = false
     /// Whether only one cluster may run, because the nodes of two would reach each other.
     private var runsAlone = false
 
@@ -98,7 +99,7 @@ final class Hunter {
         remarks = notes
         for note in try notes + newRemarks() { line.note(note) }
         let wantsSeveral = setup.isClusterCountFixed && setup.clusterCount > 1
-        runsAlone = !wantsSeveral && remarks.contains { $0.hasSuffix(Remark.sharedSocket) }
+        runsAlone = !wantsSeveral && hasSharedSocket
         guard runsAlone, !setup.isClusterCountFixed else { return }
         pool.crowd = Crowd(width: 1, grows: false)
         line.note("because of that socket, the hunt runs one cluster at a time; --clusters overrides this")
@@ -111,6 +112,7 @@ final class Hunter {
         for cluster in pool.clusters {
             let status = try cluster.status()
             for remark in cluster.remarks(from: status) where !remarks.contains(remark) { remarks.append(remark) }
+            if status.hasSharedSocket || cluster.client.hasSharedSocket { hasSharedSocket = true }
             // A log whose name has the time or a pid would get a note from each cluster.
             guard let note = cluster.mesh.noteOnOutsideData(status) else { continue }
             if notesOnOutsideData.insert(note.filter { !$0.isNumber }).inserted { remarks.append(note) }

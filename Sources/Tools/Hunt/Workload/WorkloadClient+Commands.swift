@@ -26,7 +26,11 @@ extension WorkloadClient {
             return exchange.fail("\(error)")
         }
         run(command, variables, on: node.number, timeout: request.timeout, exchange) { result in
-            guard case .code(let code) = result.status else { return NodeAnswer(.unknown, result.complaint ?? "") }
+            guard case .code(let code) = result.status else {
+                var answer = NodeAnswer(.unknown, result.complaint ?? "")
+                answer.isSpawnFailure = result.isSpawnFailure
+                return answer
+            }
             if result.isTruncated {
                 var answer = NodeAnswer(.unknown, "the output of \(command[0]) is too long")
                 answer.isTooLarge = true

@@ -75,6 +75,8 @@ package final class WorkloadClient {
 
     /// What the commands have met outside the copy.
     package var remarks: [String] { book.remarks.map(\.text) }
+    /// Whether a command of hunt.yaml has used a Unix socket of the nodes outside the copy.
+    package var hasSharedSocket: Bool { book.hasSharedSocket }
 
     var memberSettings: [NodeSettings] { members.map(settings) }
 

@@ -70,9 +70,10 @@ struct MeshReader {
         // Ignore an error: the output is complete, even if the cluster has gone down since.
         guard requestedNode == nil, let currentNode, let status = try? status() else { return }
         if !status.mesh.isFormed, status.mesh.isConverged == false {
-            invocation.console.note(
-                "these are the transactions of \(currentNode). Not all nodes are linked, so others may have further ones"
-            )
+            invocation.console.noteWithLabels { labels in
+                "these are the transactions of \(labels.label(of: currentNode)). "
+                    + "Not all nodes are linked, so others may have further ones"
+            }
         }
         for pool in status.otherPools { invocation.console.note(pool.note) }
     }
@@ -97,7 +98,10 @@ struct MeshReader {
     /// - Returns: whether the response was complete.
     private mutating func read(_ response: FeedResponse, _ receive: Receiver) throws(Failure) -> Bool {
         if let earlier = exchange(&currentNode, with: response.node), earlier != response.node {
-            invocation.console.note("\(earlier) no longer gets all transactions; continuing with \(response.node)")
+            invocation.console.noteWithLabels { labels in
+                "\(labels.label(of: earlier)) no longer gets all transactions; "
+                    + "continuing with \(labels.label(of: response.node))"
+            }
         }
         var wasBehind = false
         repeat {

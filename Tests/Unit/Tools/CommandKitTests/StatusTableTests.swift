@@ -27,6 +27,27 @@ import Testing
 
     private let summary = "mesh: formed and converged, 780 of 780 links, daemon 7"
 
+    @Test(arguments: [1, 2])
+    func aPartitionAppearsOnceWhetherOrNotTheSummaryHasIt(ready: Int) throws {
+        let nodes = (1...2).map {
+            NodeStatus(
+                name: "node-\($0)",
+                number: $0,
+                state: $0 <= ready ? .ready : .stopped,
+                port: 4_000 + $0,
+                isPublic: true,
+                directory: ""
+            )
+        }
+        var mesh = MeshStatus(isFormed: false, isConverged: false, links: 0, linksExpected: 1)
+        try mesh.faults.divide(into: [["node-1"], ["node-2"]], silently: false)
+        let daemon = ClusterStatus.Supervisor(pid: 7, version: "1", uptimeSeconds: 1)
+        let status = ClusterStatus(name: "mesh", directory: "", supervisor: daemon, mesh: mesh, nodes: nodes)
+        let text = StatusTable(status: status, style: Style(hasColours: false), width: nil).text
+        #expect(text.ranges(of: "partitioned 1 | 2").count == 1)
+        #expect(text.contains("fault: ") == (ready == 1))
+    }
+
     @Test func nodesInTroubleAreShownFirstAndTheOthersCounted() {
         var states = [NodeState](repeating: .ready, count: 40)
         states[37] = .failed

@@ -21,7 +21,10 @@ import Testing
     }
 
     private func text(_ kind: ClusterEvent.Kind, _ message: String, of node: String? = nil) -> String {
-        shop.message(of: ClusterEvent(cursor: 1, time: "", kind: kind, node: node, message: message))
+        TextFallback.message(
+            of: ClusterEvent(cursor: 1, time: "", kind: kind, node: node, message: message),
+            with: shop
+        )
     }
 
     @Test func aLabelMeansOnlyItsOwnNode() {
@@ -40,10 +43,46 @@ import Testing
     }
 
     @Test func sentencesChangeButPathsKeysAndQuotedLogsDoNot() {
-        #expect(shop.applied(to: "node-1 to node-3 wait for node-1 (db).") == "db, web-1 and web-2 wait for db.")
-        #expect(shop.applied(to: "from node-1 to node-3") == "from db to web-2")
+        #expect(
+            TextFallback.labelling("node-1 to node-3 wait for node-1 (db).", with: shop)
+                == "db, web-1 and web-2 wait for db."
+        )
+        #expect(TextFallback.labelling("from node-1 to node-3", with: shop) == "from db to web-2")
         let literal = "/a/node-1 overrides.node-1 node-1:80 node-1.json node-1: {port: 1} node-12\n    I am node-1"
-        #expect(shop.applied(to: literal) == literal)
+        #expect(TextFallback.labelling(literal, with: shop) == literal)
+    }
+
+    @Test(arguments: [
+        ([1, 2, 3, 5], "db, web-1, web-2 and web-4"), ([1, 3, 4, 5], "db, web-2, web-3 and web-4"),
+        ([1, 3, 4, 5, 7], "db, web-2, web-3, web-4 and web-6"),
+        ([1, 2, 3, 5, 6, 7], "db, web-1, web-2, web-4, web-5 and 1 more"),
+        ([1, 2, 3, 5, 7, 9, 11, 13], "db, web-1, web-2, web-4, web-6 and 3 more"),
+    ])
+    func aListWithARangeHasASingleAnd(numbers: [Int], expected: String) {
+        let webs = (2...13).map { ($0, NodeAliases(role: NodeRole("web", index: $0 - 1), hostName: nil)) }
+        let db = (1, NodeAliases(role: NodeRole("db", index: 1), hostName: nil))
+        let labels = NodeLabels(Dictionary(uniqueKeysWithValues: [db] + webs))
+        let names = numbers.map(NodeName.name)
+        #expect(labels.text(of: names) == expected)
+        #expect(TextFallback.labelling("\(NodeName.text(of: names)) wait", with: labels) == "\(expected) wait")
+    }
+
+    @Test func aClauseAfterARangeIsNotPartOfItsList() {
+        let text = "waits for node-1 to node-3, node-1 hangs and more"
+        #expect(TextFallback.labelling(text, with: shop) == "waits for db, web-1 and web-2, db hangs and more")
+    }
+
+    @Test func nodesWithoutRolesKeepTheirRanges() {
+        #expect(NodeLabels().text(of: ["node-5", "node-1", "node-2", "node-3"]) == "node-1 to node-3 and node-5")
+    }
+
+    @Test func linesOfFaultsAreMadeWithLabels() throws {
+        var faults = Faults()
+        try faults.divide(into: [["node-1"], ["node-2", "node-3"]], silently: false)
+        #expect(faults.partitionLine(naming: shop.shortName) == "partitioned db | web-1,web-2")
+        #expect(faults.partitionLine(naming: NodeLabels().shortName) == "partitioned 1 | 2,3")
+        let report = LinkReport(Faults(), [("node-1", "node-2"), ("client", "node-3")], among: 3, shop)
+        #expect(report.lines == ["db – web-1: no fault", "client – web-2: no fault"])
     }
 
     @Test func aRemovedNodeDoesNotGetTheRoleOfItsSuccessor() {

@@ -57,14 +57,13 @@ package struct Detour: Equatable, Sendable {
 
 /// Something that users have to know about the traffic of some nodes.
 package struct Remark: Hashable, Sendable {
-    /// The end of a remark that keeps a hunt from running several copies at once.
-    package static let sharedSocket = "which other copies and your own cluster may share; give it a relative path"
-
     package let text: String
     /// The remark ends with a process of these nodes.
     let nodes: [Int]
     /// Whether it names traffic that faults do not reach.
     package let limitsFaults: Bool
+    /// Whether it names a Unix socket outside a temporary copy. A hunt then runs only one copy at a time.
+    let isAboutSharedSocket: Bool
 }
 
 /// A change of the ``SocketBook``. The daemon and the wire process send these to each other to keep their books equal.
@@ -121,7 +120,13 @@ extension BookChange {
         case "unix": self = .boundUnixSocket(node: try fields.integer("node"), path: try fields.string("path"))
         case "remark":
             let (text, nodes) = (try fields.string("text"), try fields.integers("nodes"))
-            self = .remark(Remark(text: text, nodes: nodes, limitsFaults: try fields.bool("limits")))
+            let remark = Remark(
+                text: text,
+                nodes: nodes,
+                limitsFaults: try fields.bool("limits"),
+                isAboutSharedSocket: try fields.optional("shared_socket", fields.bool) ?? false
+            )
+            self = .remark(remark)
         case "rebound": self = .rebound(node: try fields.integer("node"))
         case "crossed":
             let crossing = fields.has("crossing") ? try Crossing(try fields.object("crossing")) : nil
@@ -166,7 +171,7 @@ extension BookChange {
         case .remark(let remark):
             [
                 "change": "remark", "text": .string(remark.text), "nodes": .array(remark.nodes.map(JSONValue.integer)),
-                "limits": .bool(remark.limitsFaults),
+                "limits": .bool(remark.limitsFaults), "shared_socket": .bool(remark.isAboutSharedSocket),
             ]
         case .rebound(let node): ["change": "rebound", "node": .integer(node)]
         case .crossed(let id, let crossing):

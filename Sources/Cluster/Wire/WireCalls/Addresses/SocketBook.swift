@@ -234,11 +234,20 @@ package final class SocketBook {
     }
 
     /// Records a remark, unless it is known.
-    package func remark(_ text: String, on nodes: [Int], limitsFaults: Bool = true) {
+    package func remark(_ text: String, on nodes: [Int], limitsFaults: Bool = true, isAboutSharedSocket: Bool = false) {
         let alike = remarks.filter { $0.limitsFaults == limitsFaults }
         guard alike.count < Self.maxRemarks, !alike.contains(where: { $0.text == text }) else { return }
-        record(.remark(Remark(text: text, nodes: nodes, limitsFaults: limitsFaults)))
+        let remark = Remark(
+            text: text,
+            nodes: nodes,
+            limitsFaults: limitsFaults,
+            isAboutSharedSocket: isAboutSharedSocket
+        )
+        record(.remark(remark))
     }
+
+    /// Whether the nodes of a temporary copy use a Unix socket outside of it, which other copies would use too.
+    package var hasSharedSocket: Bool { remarks.contains(where: \.isAboutSharedSocket) }
 
     /// Takes over a change that was made in the other book.
     package func apply(_ change: BookChange) {

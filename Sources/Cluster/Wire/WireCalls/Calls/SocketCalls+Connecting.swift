@@ -240,8 +240,10 @@ extension SocketCalls {
         let absolute = call.absolute(unixPath: path)
         let isShared = loopback.copy.map { !absolute.hasPrefix($0.directory + "/") } ?? false
         if isShared, book.hasFixedName(unixSocket: absolute) {
-            let text = "the nodes use their Unix socket \(ReadableText.harmless(absolute)), \(Remark.sharedSocket)"
-            book.remark(text, on: [], limitsFaults: false)
+            let text =
+                "the nodes use their Unix socket \(ReadableText.harmless(absolute)), "
+                + "which other copies and your own cluster may share; give it a relative path"
+            book.remark(text, on: [], limitsFaults: false, isAboutSharedSocket: true)
         }
         if let other = book.node(atUnixSocket: absolute), other != node {
             let place = ReadableText.harmless(File.split(absolute).name)

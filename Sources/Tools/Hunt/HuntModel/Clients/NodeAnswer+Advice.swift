@@ -23,7 +23,7 @@ extension NodeAnswer {
 
     /// Whether the request or its expressions are plainly wrong, so that waiting cannot help.
     package var blamesRequest: Bool {
-        if unmatchedKey == "each" || text.hasPrefix("cannot start") { return true }
+        if unmatchedKey == "each" || isSpawnFailure { return true }
         let said = text.lowercased()
         if Self.signsOfStart.contains(where: { said.contains($0) }) { return false }
         return unmatchedKey != nil || Self.signsOfWrongRequest.contains { said.contains($0) }
@@ -47,9 +47,9 @@ extension NodeAnswer {
             raw.text[...].has(phrase) && !others.contains { $0.text[...].has(phrase) }
         }
         if let telling { return "\(key): '\(telling)'" }
-        guard let status = raw.status, status != 0, !text[...].has("HTTP 2"),
-            !others.contains(where: { $0.status == status })
-        else { return nil }
+        guard let status = raw.status else { return nil }
+        let isSuccess = raw.isHTTP ? (200..<300).contains(status) : status == 0
+        if isSuccess || others.contains(where: { $0.status == status }) { return nil }
         return "\(key): [\(status)]"
     }
 }

@@ -40,10 +40,12 @@ package struct NodeAnswer: Equatable, Sendable {
         package let text: String
         /// The status of an HTTP response, or the exit code of a command.
         package let status: Int?
+        package let isHTTP: Bool
 
-        package init(_ text: String, status: Int?) {
+        package init(_ text: String, status: Int?, isHTTP: Bool = false) {
             self.text = text.utf8.count > searchedBytes ? String(text.prefix(searchedBytes)) : text
             self.status = status
+            self.isHTTP = isHTTP
         }
     }
 
@@ -66,6 +68,8 @@ package struct NodeAnswer: Equatable, Sendable {
     package var isMissingKey = false
     /// Whether the user's `client` has exited instead of answering.
     package var isExitOfClient = false
+    /// Whether the command that hunt.yaml names could not be started.
+    package var isSpawnFailure = false
     /// Whether the answer exceeded the hunt's size limit.
     package var isTooLarge = false
     /// `yes` or `each`, if that expression of hunt.yaml matches nothing in an answer that otherwise looks good.

@@ -104,8 +104,7 @@ struct DescribedDialect: Dialect {
             return
                 "If this redirect means that the write is stored, set `yes: [\(status)]` for \(call.operation.name) in hunt.yaml"
         }
-        let line =
-            call.isRead && call.answer.text.hasPrefix("HTTP 404") ? call.answer.matchingLine("no") : nil
+        let line = call.isRead && call.answer.raw?.status == 404 ? call.answer.matchingLine("no") : nil
         let hint = line.map { "A 404 counts as no value. If this one is a refusal, add `\($0)` to read in hunt.yaml" }
         return adviceToTryByHand(hint: hint, afterWaiting: wait)
     }

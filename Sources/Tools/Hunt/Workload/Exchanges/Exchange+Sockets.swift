@@ -84,7 +84,10 @@ extension Exchange {
         }
         guard isUndone || port.node != request.port.node else {
             guard rules.acknowledges(redirect: status, body: response.body) else {
-                return giveUp("on the same node", raw: NodeAnswer.Raw(response.body.plain, status: status))
+                return giveUp(
+                    "on the same node",
+                    raw: NodeAnswer.Raw(response.body.plain, status: status, isHTTP: true)
+                )
             }
             return finish(rules.answer(toStatus: status, body: response.body))
         }

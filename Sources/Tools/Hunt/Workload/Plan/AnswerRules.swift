@@ -50,11 +50,13 @@ struct AnswerRules {
             default: .unknown
             }
         let isUsualNotFound = purpose == .read && status == 404 || purpose == .cas && status == 412
-        guard isUsualNotFound, no?.matches(body, status: status) != true else {
-            return answer(body, status: status, presuming: presumed, quote: quote)
-        }
-        var answer = notFound(quote)
-        answer.raw = NodeAnswer.Raw(body.plain, status: status)
+        var answer =
+            if isUsualNotFound, no?.matches(body, status: status) != true {
+                notFound(quote)
+            } else {
+                meaning(of: body, status: status, presuming: presumed, quote: quote)
+            }
+        answer.raw = NodeAnswer.Raw(body.plain, status: status, isHTTP: true)
         return answer
     }
 

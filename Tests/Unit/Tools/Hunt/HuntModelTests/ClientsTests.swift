@@ -26,13 +26,21 @@ private func failure(_ operation: ClientOperation, _ text: String) -> Call {
 
     @Test(arguments: [
         ("HTTP 500 No cluster leader", false, 30), ("HTTP 400 not the leader", false, 30), ("timed out", false, 30),
-        ("HTTP 404", false, 10), ("cannot start: ./cluster-cli", false, 10), ("HTTP 500", true, 10),
+        ("HTTP 404", false, 10), ("HTTP 500", true, 10),
     ])
     func onlyAPossibleElectionGetsMoreTime(answer: String, isSettleFixed: Bool, limit: Int) throws {
         var first = begun(isSettleFixed: isSettleFixed)
         #expect(try first.wrote(failure(.write("v0"), answer), now: .seconds(limit)) == .write)
         #expect(first.nextWrite(among: 1...3).order.first == 2)
         #expect(throws: Flaw.self) { try first.wrote(failure(.write("v0"), answer), now: .seconds(limit + 1)) }
+    }
+
+    @Test func aCommandThatCannotStartGetsNoMoreTime() {
+        // The word "cluster" alone would suggest an election.
+        var answer = NodeAnswer(.unknown, "cannot start: ./cluster-cli")
+        #expect(!answer.blamesRequest)
+        answer.isSpawnFailure = true
+        #expect(answer.blamesRequest)
     }
 
     @Test func aRegisterIsWrittenAgainIfAnEarlierAttemptHasArrivedLate() throws {

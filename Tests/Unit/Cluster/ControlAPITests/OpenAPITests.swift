@@ -67,6 +67,7 @@ import Testing
         status.lateness = Lateness()
         status.wirePID = 2
         status.hasClient = true
+        status.hasSharedSocket = true
         status.roles = [ClusterStatus.Role("peer")]
         let otherPool = OtherPool(.keptFile, of: "node-3", transactions: 1, path: "/a", note: "")
         status.otherPools = [otherPool]
@@ -75,6 +76,7 @@ import Testing
             cursor: 1,
             time: "",
             kind: .mesh,
+            code: .gaveUp,
             node: "node-1",
             message: "",
             state: .ready,
@@ -82,6 +84,7 @@ import Testing
             mesh: progress,
             partition: [],
             crash: "exit code 3",
+            exit: ClusterEvent.Exit(code: 3, isExplained: false),
             mistake: ClusterEvent.Mistake("has not answered init", advice: "Reply"),
             wave: Wave(of: "v1", from: "node-1", sentMilliseconds: 1)
         )

@@ -1,4 +1,6 @@
 import Basics
+import ControlAPI
+import Posix
 import Supervision
 import Testing
 
@@ -21,6 +23,24 @@ import Testing
         history.note(.killing(SpawnID(1), .requested))
         #expect(history.crash(in: exit(.signal(.kill)), countingStops: true) == nil)
         #expect(history.crash(in: exit(.code(2)), countingStops: true) != nil)
+    }
+
+    @Test func anExitSaysWhetherItsCrashIsExplained() {
+        var history = ExitHistory()
+        #expect(history.exit(in: .stopped(.code(0))) == nil)
+        #expect(history.exit(in: exit(.code(3))) == ClusterEvent.Exit(code: 3, isExplained: false))
+        history.explanation = LastExit.Explanation("KeyError", advice: nil)
+        #expect(history.exit(in: exit(.signal(.kill))) == ClusterEvent.Exit(code: nil, isExplained: true))
+    }
+
+    @Test func aMissedStartupIsRememberedUntilTheNextProcessExits() {
+        var history = ExitHistory()
+        history.hung(.startupTimedOut(.seconds(1)), complaint: nil, activity: nil)
+        history.exited(at: Timestamp.now())
+        history.note(.started(SpawnID(2)))
+        #expect(history.lastMissedStartup)
+        history.exited(at: Timestamp.now())
+        #expect(!history.lastMissedStartup)
     }
 
     private func exit(_ status: Basics.ExitStatus) -> LifecycleReport { .exited(status, nextTry: nil) }

@@ -86,9 +86,7 @@ struct NodeReport {
         for note in notes + keptPools.map(\.text) { invocation.console.note(note) }
         guard let first = failures.first?.failure else { return }
         if done.isEmpty, failures.allSatisfy({ $0.failure == first }) { throw first }
-        let lines = failures.map { node, failure in
-            failure.message.contains(node) ? failure.message : "\(node): \(failure.message)"
-        }
+        let lines = failures.map { node, failure in TextFallback.naming(node, in: failure.message) }
         let code = done.isEmpty ? first.exitCode : .someOnly
         throw Failure(code, lines.joined(separator: "\n"), advice: first.advice)
     }

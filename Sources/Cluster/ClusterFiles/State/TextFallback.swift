@@ -49,6 +49,11 @@ extension TextFallback {
         event.node.map(event.message.hasPrefix) ?? false
     }
 
+    /// Puts the name of a node before a message about it, unless the message has the name already.
+    package static func naming(_ node: String, in message: String) -> String {
+        message.contains(node) ? message : "\(node): \(message)"
+    }
+
     /// Returns an event's message without the `node-2: ` at its start.
     package static func messageWithoutNode(of event: ClusterEvent) -> Substring {
         guard let node = event.node else { return event.message[...] }

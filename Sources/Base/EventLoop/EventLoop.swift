@@ -52,7 +52,7 @@ package final class EventLoop {
     /// because its address is optional and that version declares that epoll_wait(2) does not accept a null pointer.
     private let events: UnsafeMutablePointer<epoll_event>
     private let capacity: Int32
-    private var sources = SourceTable()
+    private var sources = EventSourceTable()
     private var timers = TimerQueue<() -> Void>()
     private var isStopped = false
     private var isSimulated = false

@@ -70,7 +70,7 @@ public struct Readiness: OptionSet, Hashable, Sendable {
 
 /// The registered sources by slot. A reused slot gets a new generation, which tells apart an event that was fetched for
 /// the previous occupant, even if the descriptor's number is the same.
-struct SourceTable {
+struct EventSourceTable {
     private struct Slot {
         var generation: UInt32 = 0
         var descriptor: Int32 = -1

@@ -1,6 +1,6 @@
 // `YAMLNode.parse` reads a document into a tree, or throws a YAMLError with line and column.
 //
-//     YAMLSource   decodes the text and checks its characters
+//     YAMLCharacterCheck   decodes the text and checks its characters
 //     YAMLParser   walks over it with a YAMLCursor; its extensions hold the grammar
 //     YAMLNode     the resulting tree; a YAMLScalar keeps its text, and resolves its type on demand
 
@@ -68,7 +68,7 @@ extension YAMLNode {
         limits: YAMLLimits = YAMLLimits(),
         allowingPlaceholders: Bool = false
     ) throws(YAMLError) -> YAMLNode {
-        let source = try YAMLSource.validated(bytes, limits: limits)
+        let source = try YAMLCharacterCheck.validated(bytes, limits: limits)
         var parser = YAMLParser(source, limits: limits)
         parser.allowsPlaceholders = allowingPlaceholders
         return try parser.document()

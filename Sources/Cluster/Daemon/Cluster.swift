@@ -50,14 +50,14 @@ final class Cluster {
     private(set) lazy var shutdown = Shutdown(disposal, marks, executor, parts.waiters) { [unowned self] in handle($0) }
     private var nodes: NodeRegistry { parts.nodes }
     private(set) lazy var disposal = Disposal(parts, store, platform)
-    private lazy var executor = Executor(nodes, gate, parts.loop)
+    private lazy var executor = StepExecutor(nodes, gate, parts.loop)
 
     init(_ parts: SharedParts, _ platform: any Platform, _ store: any NodeStore & IDStore, bootID: String) {
         self.parts = parts
         self.platform = platform
         self.store = store
         self.bootID = bootID
-        gate.isOpen = parts.mode.current == .running
+        gate.isOpen = parts.activity.current == .running
         parts.network.opensPublishedPorts = gate.isOpen && parts.copy == nil
         if parts.copy != nil { parts.network.markAsCopy() }
         nodes.services = Node.Services(
@@ -107,7 +107,7 @@ final class Cluster {
     var requests: NodeRequests {
         NodeRequests(
             nodes: nodes,
-            mode: parts.mode,
+            activity: parts.activity,
             waiters: parts.waiters,
             hooks: hooks,
             saver: saver,
@@ -238,7 +238,7 @@ final class Cluster {
         case .wantsProcess(let id): gate.admit(node, id)
         case .launched:
             nodes.hasRunNodes = true
-            nodes.agenda.launched(node.number)
+            nodes.pendingSteps.launched(node.number)
             parts.mesh.change { $0.launched(node.name, at: parts.loop.now) }
         case .vacated: updater.finishDelayedCopy(to: node)
         case .settingsChanged(let old):
@@ -300,7 +300,7 @@ final class Cluster {
             parts.events.record(.warning, node: node, message: node.map { "\($0): \(text)" } ?? text)
         case .hint(let text, let node): parts.events.record(.nodeState, node: node, message: "\(node): \(text)")
         case .lostCalls(let names):
-            CutOffNodes(mode: parts.mode, events: parts.events, executor: executor)
+            CutOffNodes(activity: parts.activity, events: parts.events, executor: executor)
                 .restart(names.compactMap { nodes[$0] }, hasHadUp: up.hasHadRequest)
         case .wireExited: parts.mesh.change { $0.isDisturbed = true }
         case .listening, .refusedDial, .loop, .pipes: break
@@ -317,8 +317,8 @@ final class Cluster {
     private func handle(_ event: Shutdown.Event) {
         switch event {
         case .began:
-            parts.events.record(.supervisor, message: ClusterEvent.shutdownMessage)
-            parts.mode.current = .goingDown
+            parts.events.record(.supervisor, code: .goingDown, message: ClusterEvent.shutdownMessage)
+            parts.activity.current = .goingDown
             gate.isOpen = false
             parts.network.willStop()
             parts.mesh.isFrozen = true

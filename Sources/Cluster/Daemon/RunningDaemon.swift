@@ -94,7 +94,7 @@ struct RunningDaemon {
         let parts = server.parts
         parts.events.record(.supervisor, message: "the supervisor is running")
         platform.logRotator.startWatching(parts.layout.daemonLogPath)
-        if parts.mode.current == .running { DaemonLog.noting(watchFolders) }
+        if parts.activity.current == .running { DaemonLog.noting(watchFolders) }
         // Subscribes to messages for the page of a failed `run`. Built-in nodes report them only to subscribers.
         if parts.copy?.root.isForRun == true { parts.messages.readerJoined(rate: .max) {} }
         var isOrphaned = false
@@ -115,7 +115,7 @@ struct RunningDaemon {
     private func watchFolders() throws(SystemCallError) {
         let (cluster, nodes) = (server.cluster, server.parts.nodes)
         // The loop keeps the watch.
-        let watch = try FolderWatch(cluster.parts, FileRepair(cluster.parts, cluster.saver, platform))
+        let watch = try ClusterFolderMonitor(cluster.parts, FileRepair(cluster.parts, cluster.saver, platform))
         watch.foldersChanged = { [deleted = cluster.deletedNodes] in
             deleted.removeIfFolderIsLost(nodes.all.filter { !$0.lifecycle.isAtRest })
         }

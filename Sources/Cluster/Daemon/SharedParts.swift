@@ -13,11 +13,11 @@ struct SharedParts {
     let copy: TemporaryCopy?
     let events: EventLog
     let messages: MessageLog
-    let mode: Mode
+    let activity: ClusterActivity
     let waiters: Waiters
     let nodes = NodeRegistry()
     let network: Network
-    let mesh: MeshWatch
+    let mesh: MeshTracker
     let pools: PoolCensus
     let syncs: Syncs
 
@@ -39,7 +39,7 @@ struct SharedParts {
         events = EventLog(layout.eventsPath, after: cursors.event)
         messages = MessageLog(loop, after: cursors.message)
         messages.isFedOnDemand = !plan.observesLinks
-        mode = Mode(mayStart ? .running : .onlyStopping)
+        activity = ClusterActivity(mayStart ? .running : .onlyStopping)
         waiters = Waiters(loop)
         let ownLoopback = copy.flatMap { Loopback.Copy(in: $0.enclosure, directory: layout.directory) }
         network = Network(
@@ -53,7 +53,7 @@ struct SharedParts {
             ),
             loop
         )
-        mesh = MeshWatch(Mesh(plan), nodes, network, waiters)
+        mesh = MeshTracker(Mesh(plan), nodes, network, waiters)
         pools = PoolCensus(layout, nodes, mesh)
         syncs = Syncs(nodes, network, waiters)
         // `run` sees in the status whether this has worked.

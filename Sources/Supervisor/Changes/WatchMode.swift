@@ -9,23 +9,23 @@ import Posix
 final class WatchMode {
     private let layout: Layout
     private let console: Console
-    private let interruption: SignalWatch
-    private let sources: SourceWatch
-    private var state: WatchState
+    private let interruption: SignalReceiver
+    private let sources: SourceFileWatcher
+    private var state: WatchModeState
     /// False once a command in another shell has given the nodes its variables, which the watch must not take back.
     private var usesOwnShell = true
     /// What has changed during the latest build, until the daemon has said which of it is the program.
-    private var duringBuild: WatchState.Changes?
+    private var duringBuild: WatchModeState.ChangedFiles?
     /// The notes that `up` or the latest update has printed. The watch does not repeat them at the next save.
     var standingNotes: [String] = []
 
     /// - Parameter plan: nil if cluster.yaml has an error, or uses a variable that this shell lacks.
-    init(_ layout: Layout, _ plan: ClusterPlan?, _ console: Console, _ interruption: SignalWatch) throws(Failure) {
+    init(_ layout: Layout, _ plan: ClusterPlan?, _ console: Console, _ interruption: SignalReceiver) throws(Failure) {
         self.layout = layout
         self.console = console
         self.interruption = interruption
-        state = WatchState(layout, written: ProcessFiles(of: CurrentProcess.pid).written)
-        sources = try SourceWatch(layout, Comparison(plan ?? ClusterPlan(), in: layout))
+        state = WatchModeState(layout, written: ProcessFiles(of: CurrentProcess.pid).written)
+        sources = try SourceFileWatcher(layout, Comparison(plan ?? ClusterPlan(), in: layout))
     }
 
     var descriptor: Int32 { sources.descriptor }
@@ -143,18 +143,18 @@ final class WatchMode {
         }
         guard let after = try compare(client) else { return added.names }
         try follow(after)
-        let news = ChangeNews(comparison: after)
+        let news = ChangeNotes(comparison: after)
         let new = added.names.filter { name in before.problem == nil && !before.nodes.contains { $0.name == name } }
         var notes = added.notes + news.restarts(of: added.names.filter { !new.contains($0) })
         notes += news.newVariables(of: added.names)
         if added.names.isEmpty, hasBuilt { notes.append("built; no program of a running node has changed") }
         if !new.isEmpty { notes.append("added \(NodeName.text(of: new))") }
-        if added.names.isEmpty, after.settings.isEmpty, let note = ChangeNews(comparison: before).appliedSettings {
+        if added.names.isEmpty, after.settings.isEmpty, let note = ChangeNotes(comparison: before).appliedSettings {
             notes.append(note)
         }
         let saves = state.pending.subtracting(before.paths).filter { !layout.isInNodeFolder($0) }
         let times = Dictionary(uniqueKeysWithValues: saves.map { ($0, FileInfo.changeMilliseconds(of: $0) ?? start) })
-        var standing = OtherSources(comparison: after, layout: layout).notes(about: times)
+        var standing = UnexplainedEdits(comparison: after, layout: layout).notes(about: times)
         standing += news.keptFiles(of: nil) + news.unapplied(paused: try client.status().pausedNodes)
         if state.pending.contains(layout.path(of: after.file)) { standing += news.surplus(over: nil) }
         for note in notes + standing.filter({ !standingNotes.contains($0) }) { console.note(note) }

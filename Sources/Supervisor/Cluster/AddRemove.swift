@@ -70,9 +70,9 @@ enum Add {
             invocation.console.note("skipped \(path): \(FolderOrigin(of: path).text)")
         }
         // The daemon has time for the comparison while the new nodes start.
-        let news = try client.compare(.nodes).map(ChangeNews.init)
+        let news = try client.compare(.nodes).map(ChangeNotes.init)
         for note in news?.unapplied(paused: before.pausedNodes) ?? [] { invocation.console.note(note) }
-        defer { ChangeNews.reportOldLists(client, invocation.console) }
+        defer { ChangeNotes.reportOldLists(client, invocation.console) }
         let progress = FormationProgress(wanted: wanted, before: before)
         let deadline = invocation.deadlineForNodes()
         let cluster = try formation.wait(from: progress, added: added.names, until: deadline)
@@ -146,7 +146,7 @@ enum Remove {
             }
             report.keptPools += kept
         }
-        defer { if !report.done.isEmpty { ChangeNews.reportOldLists(client, invocation.console) } }
+        defer { if !report.done.isEmpty { ChangeNotes.reportOldLists(client, invocation.console) } }
         try report.show(invocation)
     }
 }

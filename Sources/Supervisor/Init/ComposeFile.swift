@@ -15,7 +15,7 @@ struct ComposeFile {
     private static let maxQuotationLength = 100
     private static let maxExtensions = 8
 
-    let source: DraftSource
+    let source: DraftInput
     private(set) var variables: ComposeVariables
     private(set) var services: [ComposeService] = []
     private(set) var dependencies: [ComposeService.Setting] = []
@@ -25,7 +25,7 @@ struct ComposeFile {
     private(set) var dataFolders: [String] = []
     private let topLevelKeys: ComposeKeys
 
-    init(_ source: DraftSource) throws(YAMLError) {
+    init(_ source: DraftInput) throws(YAMLError) {
         self.source = source
         let expanded = EnvironmentFile(source.read(source.dotEnvPath) ?? [], variables: ["PWD": source.folder]).known
         variables = ComposeVariables(values: source.variables(in: source.dotEnvPath).merging(expanded) { $1 })
@@ -38,9 +38,9 @@ struct ComposeFile {
             && root["hooks"] == nil
         let written = isFlat ? top : root["services"]?.entries ?? []
         topLevelKeys = ComposeKeys(topLevel: isFlat ? [] : top)
-        guard (1...DraftSource.maxRoles).contains(written.count) else {
+        guard (1...DraftInput.maxRoles).contains(written.count) else {
             throw YAMLError(
-                "expected `services` with a mapping of 1 to \(DraftSource.maxRoles) services, or a file named Procfile",
+                "expected `services` with a mapping of 1 to \(DraftInput.maxRoles) services, or a file named Procfile",
                 at: (root["services"] ?? root).position
             )
         }
@@ -146,7 +146,7 @@ struct ComposeFile {
     }
 
     /// Returns the absolute path for one in the compose file.
-    func path(_ node: YAMLNode?) -> String? { text(node).map { DraftSource.path(of: $0, in: source.folder) } }
+    func path(_ node: YAMLNode?) -> String? { text(node).map { DraftInput.path(of: $0, in: source.folder) } }
 
     /// Returns the beginning of a gap or a comment, such as "compose.yaml:3 has `image: redis`".
     func quote(_ entry: YAMLEntry) -> String {

@@ -39,7 +39,7 @@ struct ComposeRole {
     /// Whether a translated text needs a variable of `.env`.
     var usesDotEnv = false
 
-    var source: DraftSource { file.source }
+    var source: DraftInput { file.source }
     var stockImage: StockImage? {
         StockImage.named(service["build"] == nil ? file.text(service["image"]?.value) ?? "" : dockerfile.base)
     }

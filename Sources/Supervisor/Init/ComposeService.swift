@@ -103,7 +103,7 @@ struct ComposeVolume {
             file.text(node)?.split(separator: ":", maxSplits: 2).map(String.init)
             ?? ["source", "target"].compactMap { file.text(node[$0]) }
         source = parts.count > 1 ? parts[0] : nil
-        target = DraftSource.path(of: parts.prefix(2).last ?? "", in: "/")
+        target = DraftInput.path(of: parts.prefix(2).last ?? "", in: "/")
         options = parts.dropFirst(2).first
         isReadOnly = options?.split(separator: ",").contains("ro") == true || file.flag(node["read_only"]) == true
         isBound = parts.count > 1 && ("./~".contains(parts[0].first ?? " ") || file.text(node["type"]) == "bind")

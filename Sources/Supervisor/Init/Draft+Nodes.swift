@@ -14,10 +14,10 @@ extension Draft {
     private struct MissingFile: Error {}
 
     /// Reads the draft as `up` would, and returns its nodes with their placeholders filled in.
-    func nodes(in source: DraftSource, shell: Shell) throws -> [NodeSettings] {
+    func nodes(in source: DraftInput, shell: Shell) throws -> [NodeSettings] {
         let bytes = Array(text(withRemarks: false).utf8)
         let plan = try ClusterPlan.parse(bytes.span, file: "", variables: variables(of: shell, in: source)) { path in
-            source.read(DraftSource.path(of: path, in: source.clusterDirectory)).map(Result.success)
+            source.read(DraftInput.path(of: path, in: source.clusterDirectory)).map(Result.success)
                 ?? .failure(MissingFile())
         }
         let all = (1...plan.nodes).map(plan.node)
@@ -28,7 +28,7 @@ extension Draft {
         }
     }
 
-    private func variables(of shell: Shell, in source: DraftSource) -> [String: String] {
+    private func variables(of shell: Shell, in source: DraftInput) -> [String: String] {
         var references = ShellLexer.Dialect.anyShell.references(in: text(withRemarks: false))
         if shell == .empty {
             let known = source.variables(in: source.dotEnvPath)

@@ -4,15 +4,15 @@ import YAML
 
 // `init --from` translates a compose file or a Procfile into a Draft. Only Init+Draft touches the disk.
 //
-//     DraftSource        the file, its neighbours, and the paths that lead to them from cluster.yaml
-//     Procfile           makes a role of each process
-//     ComposeFile        reads the services, and answers the questions that concern several of them
-//     ComposeService     one service as it is written; Dockerfile and StockImage know what its image adds
-//     ComposeKeys        names the keys that nothing translates
-//     ComposeRole        translates one service, with ComposeVariables for each `$NAME`
-//     VariableCheck      makes a gap of each value that would differ from that of Compose
-//     Disk/              gives each node the files and the mounts of its container
-//     Folding/           makes one role of numbered services
+//     DraftInput      the file, its neighbours, and the paths that lead to them from cluster.yaml
+//     Procfile        makes a role of each process
+//     ComposeFile     reads the services, and answers the questions that concern several of them
+//     ComposeService  one service as it is written; Dockerfile and StockImage know what its image adds
+//     ComposeKeys     names the keys that nothing translates
+//     ComposeRole     translates one service, with ComposeVariables for each `$NAME`
+//     VariableCheck   makes a gap of each value that would differ from that of Compose
+//     Disk/           gives each node the files and the mounts of its container
+//     Folding/        makes one role of numbered services
 //
 // Each setting becomes a key if its translation is certain, a comment if the program runs without it, and otherwise a gap.
 

@@ -42,7 +42,7 @@ extension Init {
         do {
             draft = try source.draft()
         } catch {
-            let line = DraftSource.lines(of: source.contents).prefix(error.line).last ?? ""
+            let line = DraftInput.lines(of: source.contents).prefix(error.line).last ?? ""
             let cause = line.unicodeScalars.compactMap { Lookalike($0) }.first.map {
                 " (the line has \($0); \($0.advice))"
             }
@@ -83,13 +83,13 @@ extension Init {
         console.note("\(start) the cluster with: supervisor up\(option)")
     }
 
-    private static func source(_ file: String, _ layout: Layout) throws(Failure) -> DraftSource {
+    private static func source(_ file: String, _ layout: Layout) throws(Failure) -> DraftInput {
         let path = layout.path(of: file)
         guard kind(of: path) == .regular else {
             throw Failure(.failed, "there is no file \(path)", advice: "--from takes a compose file or a Procfile")
         }
         let (folder, name) = File.split(path)
-        return DraftSource(
+        return DraftInput(
             path: Directory.path(of: name, in: Directory.resolved(folder)),
             contents: try reporting(File.read(path, limitInBytes: limitInBytes)),
             clusterDirectory: layout.directory,

@@ -15,12 +15,12 @@ struct Procfile {
     /// The files that count only on Heroku.
     private static let platformFiles = ["app.json", ".profile", ".profile.d"]
 
-    private let source: DraftSource
+    private let source: DraftInput
     private var processes: [(name: String, command: String)] = []
 
-    init(_ source: DraftSource) throws(YAMLError) {
+    init(_ source: DraftInput) throws(YAMLError) {
         self.source = source
-        for (number, line) in zip(1..., DraftSource.lines(of: source.contents))
+        for (number, line) in zip(1..., DraftInput.lines(of: source.contents))
         where !line.isEmpty && !line.hasPrefix("#") {
             let position = YAMLPosition(line: number, column: 1)
             let name = String(line.prefix { $0.isLetter || $0.isNumber || "-_.".contains($0) })
@@ -32,8 +32,8 @@ struct Procfile {
             if processes.contains(where: { $0.name == name }) {
                 throw YAMLError("a second process is named '\(name.abridged)'; rename one", at: position)
             }
-            if processes.count == DraftSource.maxRoles {
-                throw YAMLError("more than \(DraftSource.maxRoles) processes", at: position)
+            if processes.count == DraftInput.maxRoles {
+                throw YAMLError("more than \(DraftInput.maxRoles) processes", at: position)
             }
             processes.append((name, command))
         }

@@ -115,7 +115,7 @@ struct VariableCheck {
     private func environment(of node: NodeSettings) -> [String: String] {
         var values: [String: String] = [:]
         for path in node.worker.environmentFiles {
-            let contents = role.source.read(DraftSource.path(of: path, in: role.source.clusterDirectory)) ?? []
+            let contents = role.source.read(DraftInput.path(of: path, in: role.source.clusterDirectory)) ?? []
             values.merge(EnvironmentFile(contents, variables: values).values) { _, later in later }
         }
         return values.merging(node.environment) { _, own in own }

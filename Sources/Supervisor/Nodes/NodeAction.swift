@@ -52,7 +52,7 @@ struct NodeAction: Sendable {
     func names(of selection: NodeSelection, _ client: ControlClient, _ invocation: Invocation) throws(Failure)
         -> [String]
     {
-        let updates = startsNodes && invocation.arguments.has(ChangeNews.option)
+        let updates = startsNodes && invocation.arguments.has(ChangeNotes.option)
         if let typed = selection.typedNames, !updates { return typed }
         let nodes = try client.status().nodes
         // The daemon reports a file with an error when it matters.
@@ -90,7 +90,7 @@ struct NodeAction: Sendable {
 
     /// Runs the build before a restart or an update, and returns the action with what `--update` needs.
     func prepared(_ client: ControlClient, _ invocation: Invocation) throws(Failure) -> NodeAction {
-        let updates = startsNodes && invocation.arguments.has(ChangeNews.option)
+        let updates = startsNodes && invocation.arguments.has(ChangeNotes.option)
         guard updates || operation == .restart else { return self }
         let comparison = try client.compare(.settings, for: updates ? .update : .plain)
         if updates, comparison == nil { try client.requireLaterRelease() }
@@ -113,7 +113,7 @@ struct NodeAction: Sendable {
         _ console: Console,
         until deadline: Instant
     ) throws(Failure) -> NodeReport {
-        let watch = try ClusterWatch(client, console: console)
+        let watch = try StatusWaiter(client, console: console)
         let before = try client.status()
         let jobs = before.nodes.filter {
             $0.isJob && names.contains($0.name) && (operation == .restart || operation == .start && $0.pid == nil)
@@ -176,7 +176,7 @@ struct NodeAction: Sendable {
     private func wait(
         for report: inout NodeReport,
         _ before: [String: NodeStatus],
-        _ watch: ClusterWatch,
+        _ watch: StatusWaiter,
         until deadline: Instant
     ) throws(Failure) {
         let accepted = report.done

@@ -15,7 +15,7 @@ struct NodeReport {
     var status: ClusterStatus?
     /// The pools that removed nodes could not hand over.
     var keptPools: [KeptPool] = []
-    private var news: ChangeNews?
+    private var news: ChangeNotes?
 
     init(_ done: [String], _ participle: String) {
         self.done = done
@@ -70,7 +70,7 @@ struct NodeReport {
 
     /// Finds out what the started nodes have got, and what is out of date.
     mutating func compare(_ client: ControlClient) throws(Failure) {
-        news = try client.compare(.nodes).map(ChangeNews.init)
+        news = try client.compare(.nodes).map(ChangeNotes.init)
     }
 
     /// Prints the successes, and throws the failures as one.

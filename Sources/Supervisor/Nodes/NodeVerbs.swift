@@ -8,7 +8,7 @@ extension Verb {
         summary: "start nodes that are not running",
         operands: "NODE…",
         operandCount: 1...1_000,
-        options: [ChangeNews.option],
+        options: [ChangeNotes.option],
         details: "Forgets the earlier crashes of a node that has failed. Returns when the nodes are ready.",
         examples: [("start node-2", "start node-2 again"), ("start all", "start all that are not running")],
         run: NodeAction.start.run
@@ -88,7 +88,7 @@ extension Verb {
         summary: "stop nodes and start them again",
         operands: "NODE…",
         operandCount: 1...1_000,
-        options: [Restart.rolling, ChangeNews.option],
+        options: [Restart.rolling, ChangeNotes.option],
         details: "Returns when the nodes are ready again.",
         examples: [
             ("restart node-2", "restart node-2"),
@@ -130,7 +130,7 @@ enum Restart {
             }
             // With one node down already, restarting the next could cut the mesh.
             if !all.failures.isEmpty { break }
-            let (isFormed, status) = try ClusterWatch(client).look(until: deadline) { Shortfall($0).isAsFormedAsCanBe }
+            let (isFormed, status) = try StatusWaiter(client).look(until: deadline) { Shortfall($0).isAsFormedAsCanBe }
             if !isFormed { throw Shortfall(status).timeout(after: "the restart of \(name)") }
             invocation.console.noteWithLabels { labels in "restarted \(labels.label(of: name))" }
         }

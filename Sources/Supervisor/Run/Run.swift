@@ -57,7 +57,7 @@ struct Run {
     let mesh: TemporaryMesh
     let network: TestNetwork
     let review: RunReview
-    let interruption: SignalWatch
+    let interruption: SignalReceiver
     private let mark: TestMark
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
@@ -76,7 +76,7 @@ struct Run {
         }
         let outcome = try result.get()
         // Raises SIGINT again, because a shell aborts its script only if that signal has killed the child.
-        if outcome.wasInterrupted, outcome.code == ExitCode.interrupted.rawValue { SignalWatch.obey(.interrupt) }
+        if outcome.wasInterrupted, outcome.code == ExitCode.interrupted.rawValue { SignalReceiver.obey(.interrupt) }
         CurrentProcess.exit(outcome.code)
     }
 
@@ -135,7 +135,7 @@ struct Run {
         let failedRun = try FailedRun(beside: layout, invocation)
         let test = try invocation.arguments.number(Self.fixture, in: 1...Int(Int32.max), of: invocation.verb)
         mark = try reporting(TestMark(on: test.map(Int32.init) ?? CurrentProcess.pid, of: layout))
-        interruption = try reporting(SignalWatch([.interrupt, .terminate, .hangUp]))
+        interruption = try reporting(SignalReceiver([.interrupt, .terminate, .hangUp]))
         mesh = try TemporaryMesh(
             forCommand: plan,
             in: layout,

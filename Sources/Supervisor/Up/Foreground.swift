@@ -9,7 +9,7 @@ import Supervision
 struct Foreground {
     private let client: ControlClient
     private let invocation: Invocation
-    private var news: CrashNews
+    private var news: CrashNotes
     private let watch: WatchMode?
     /// When the nodes were started, until their mesh has formed.
     private var startedAt: Instant?
@@ -38,7 +38,7 @@ struct Foreground {
         held = startedAt.map { ([], $0 + Self.maxHold) }
         let roles = RecordedLabels(client.layout)
         printer = try LogPrinter(invocation, roles)
-        news = try CrashNews(client.layout, client.waiter, roles)
+        news = try CrashNotes(client.layout, client.waiter, roles)
         // Following a log takes several descriptors.
         CurrentProcess.raiseDescriptorLimit()
         logs = try Self.followNewLines(in: client.layout)
@@ -52,11 +52,11 @@ struct Foreground {
     }
 
     /// Returns when the daemon exits, or throws ``Failure/interrupted`` on Ctrl-C.
-    mutating func stay(until interruption: SignalWatch) throws(Failure) {
+    mutating func stay(until interruption: SignalReceiver) throws(Failure) {
         let console = invocation.console
         let watching = watch.map { ", and watching \($0.summary)" } ?? ""
         console.note("following the logs\(watching); Ctrl-C stops the cluster and keeps its data")
-        var crashes = try CrashWatch(client, console)
+        var crashes = try CommonCrashReporter(client, console)
         guard let daemon = try client.daemon() else { return }
         let ends = [interruption.rawValue, daemon.descriptor.rawValue]
         try reportFormation()
@@ -84,7 +84,7 @@ struct Foreground {
     }
 
     /// Returns when one of the descriptors is readable.
-    private mutating func follow(_ crashes: inout CrashWatch, until ends: [Int32]) throws(Failure) {
+    private mutating func follow(_ crashes: inout CommonCrashReporter, until ends: [Int32]) throws(Failure) {
         let console = invocation.console
         var directory = client.layout.directory
         while true {

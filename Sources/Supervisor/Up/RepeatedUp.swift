@@ -73,7 +73,7 @@ struct RepeatedUp {
         defer {
             // An update has named the old lists of peers already.
             if daemon.comparison != nil, !isSingleUpdate, report.hasStartedNodes {
-                ChangeNews.reportOldLists(client, console)
+                ChangeNotes.reportOldLists(client, console)
             }
         }
         // Under --watch nobody waits for the mesh. A program with a mistake shows it in the logs, and may be fixed.
@@ -142,6 +142,6 @@ struct RepeatedUp {
     }
 
     private func noteUnapplied(_ comparison: Comparison, in cluster: FormedCluster) {
-        ChangeNews(comparison: comparison).unapplied(paused: cluster.status.pausedNodes).forEach(console.note)
+        ChangeNotes(comparison: comparison).unapplied(paused: cluster.status.pausedNodes).forEach(console.note)
     }
 }

@@ -17,7 +17,7 @@ extension Verb {
         summary: "start the cluster, or add nodes to it until there are N",
         operands: "[N]",
         operandCount: 0...1,
-        options: [Up.nodes, Up.foreground, Up.watch, Up.noWait, ChangeNews.option, TakeBack.option],
+        options: [Up.nodes, Up.foreground, Up.watch, Up.noWait, ChangeNotes.option, TakeBack.option],
         details: """
             Starts the daemon if none is running, creates the folders up to node-N, starts the nodes, and returns when all are
             linked. Without N, cluster.yaml says how many nodes there are. --timeout limits the start; it does not end
@@ -65,7 +65,7 @@ struct Up {
     /// How many nodes there should be; nil for as many as cluster.yaml says.
     let count: Int?
     var layout: Layout
-    let interruption: SignalWatch
+    let interruption: SignalReceiver
     /// Nil without `--watch`.
     var watchMode: WatchMode?
     /// When the command began, and so before any build.
@@ -73,7 +73,7 @@ struct Up {
 
     var console: Console { invocation.console }
     var mode: StartMode {
-        invocation.arguments.has(ChangeNews.option) || invocation.arguments.has(Self.watch) ? .update : .plain
+        invocation.arguments.has(ChangeNotes.option) || invocation.arguments.has(Self.watch) ? .update : .plain
     }
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
@@ -101,7 +101,7 @@ struct Up {
         count = try Self.count(invocation.arguments, of: invocation.verb)
         layout = try invocation.announcedLayout()
         try Self.refuseNodeFolder(layout)
-        interruption = try reporting(SignalWatch([.interrupt, .terminate, .hangUp]))
+        interruption = try reporting(SignalReceiver([.interrupt, .terminate, .hangUp]))
     }
 
     // MARK: Step 1: cluster.yaml

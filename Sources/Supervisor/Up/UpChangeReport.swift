@@ -24,7 +24,7 @@ extension UpChangeReport {
     init(of answer: NodeNames, _ after: Comparison, _ up: Up, _ daemon: Up.Daemon) throws(Failure) {
         let layout = daemon.client.layout
         let isUpdate = up.mode == .update
-        let news = ChangeNews(comparison: after)
+        let news = ChangeNotes(comparison: after)
         let started = answer.names
         hasStartedNodes = after.nodes.contains { $0.jobKind != .always && started.contains($0.name) }
         outOfDate = after.outOfDate
@@ -34,8 +34,8 @@ extension UpChangeReport {
         let unapplied = news.unapplied(paused: isAllApplied ? [] : try daemon.client.status().pausedNodes)
         standingNotes = news.keptFiles(of: isUpdate ? nil : started) + unapplied
 
-        let otherSources = OtherSources(comparison: after, layout: layout, isOnlyAboutJobs: !isUpdate)
-        let search = otherSources.search(buildStart: up.beginning)
+        let unexplainedEdits = UnexplainedEdits(comparison: after, layout: layout, isOnlyAboutJobs: !isUpdate)
+        let search = unexplainedEdits.search(buildStart: up.beginning)
         let warnings = news.oldLists + search.notes + (isUpdate ? news.otherVariables : [])
 
         notes = news.restarts(of: answer.restarted)
@@ -43,7 +43,7 @@ extension UpChangeReport {
         notes += news.newVariables(of: started)
         // An update that has restarted nothing says why, so that the user does not wonder whether it has worked.
         if isUpdate, up.watchMode == nil, !hasStartedNodes, unapplied.isEmpty, let before = daemon.comparison {
-            if let applied = ChangeNews(comparison: before).appliedSettings {
+            if let applied = ChangeNotes(comparison: before).appliedSettings {
                 notes.append(applied)
             } else if started.isEmpty, warnings.isEmpty, standingNotes.isEmpty {
                 notes.append(news.noChange(doubt: search.doubt))

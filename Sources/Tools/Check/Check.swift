@@ -140,7 +140,7 @@ enum Check {
         _ invocation: Invocation,
         _ report: @escaping (Rule) -> Void
     ) throws(Failure) -> [RuleVerdict] {
-        let interruption = try reporting(SignalWatch([.interrupt, .terminate, .hangUp]))
+        let interruption = try reporting(SignalReceiver([.interrupt, .terminate, .hangUp]))
         let mesh = try TemporaryMesh(for: plan, in: layout, copyingWhole: try TemporaryMesh.wholePaths(invocation))
         for warning in mesh.warnings { invocation.console.note(warning) }
         var result: Result<[RuleVerdict], Failure>

@@ -46,7 +46,7 @@ struct MeshCheck {
         guard givesIDs || setsUp else { return }
         // The check waits for these hooks first, so that a slow or failed hook does not count as a broken rule.
         let limit = MonotonicClock.now() + mesh.plan.hooks.timeout * (count + 2)
-        let (isDone, _) = try ClusterWatch(client).look(until: deadline ?? limit) { status throws(Failure) in
+        let (isDone, _) = try StatusWaiter(client).look(until: deadline ?? limit) { status throws(Failure) in
             let waiting = status.nodes.first {
                 givesIDs && $0.id == nil || setsUp && $0.pid == nil && $0.lastExit == nil
             }

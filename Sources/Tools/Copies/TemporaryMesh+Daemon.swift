@@ -13,7 +13,7 @@ extension TemporaryMesh {
     /// Starts the daemon and the nodes, and waits for the mesh.
     ///
     /// - Parameter reword: replaces a failure of the mesh, whose advice is about a cluster that will soon be deleted.
-    package func form(_ invocation: Invocation, _ signals: SignalWatch, reword: (Failure, ControlClient) -> Failure)
+    package func form(_ invocation: Invocation, _ signals: SignalReceiver, reword: (Failure, ControlClient) -> Failure)
         throws(Failure) -> ClusterStatus
     {
         _ = try daemon(invocation.console).start()

@@ -60,7 +60,7 @@ enum Status {
         Readable.endWaitsWithReaderOfOutput()
         let events = try EventStream<ClusterEvent>(client.layout, client.waiter)
         // After SIGCONT other text may cover the window.
-        let window = try reporting(SignalWatch([.resize, .resume]))
+        let window = try reporting(SignalReceiver([.resize, .resume]))
         var screen = Screen(invocation.console)
         do throws(Failure) {
             repeat {
@@ -84,7 +84,7 @@ enum Status {
     /// exited.
     private static func waitForNews(
         _ events: EventStream<ClusterEvent>,
-        _ window: SignalWatch,
+        _ window: SignalReceiver,
         until end: Instant
     ) throws(Failure) -> Bool {
         guard let news = try events.drain(until: MonotonicClock.now() + pause) else { return false }

@@ -62,7 +62,7 @@ enum Wait {
         if condition.needsConverged, let cluster = try LiveCluster(ifDescribed: client, invocation) {
             return try waitForReads(of: cluster, condition.withoutPools, &progress, invocation)
         }
-        let watch = try ClusterWatch(client, needsPools: condition.needsConverged)
+        let watch = try StatusWaiter(client, needsPools: condition.needsConverged)
         let (isDone, status) = try watch.look(until: deadline, every: progress.interval) { status throws(Failure) in
             try condition.requireChance(in: status)
             if condition.holds(in: status) { return true }

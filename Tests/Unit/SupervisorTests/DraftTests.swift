@@ -11,7 +11,7 @@ struct DraftTests {
     private func translate(_ text: String, named name: String = "compose.yaml", beside files: [String: String] = [:])
         throws -> Draft
     {
-        let draft = try DraftSource(
+        let draft = try DraftInput(
             path: "/shop/\(name)",
             contents: Array(text.utf8),
             clusterDirectory: "/shop",

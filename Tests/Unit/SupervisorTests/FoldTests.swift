@@ -58,7 +58,7 @@ struct FoldTests {
 
     private func translate(_ services: [String]) throws -> Draft {
         let text = "services: {\(services.joined(separator: ", "))}"
-        return try DraftSource(
+        return try DraftInput(
             path: "/shop/compose.yaml",
             contents: Array(text.utf8),
             clusterDirectory: "/shop",

@@ -70,7 +70,7 @@ package final class OutsideStarter {
         let signals = try FileDescriptor.receiving((GuardedCommand.forwarded + [SIGWINCH]).map(Signal.init))
         guard let sharesGroup = try parent.receiveNumbers()?.numbers.first else { return }
         let status = (try? awaitExit(from: parent, forwarding: signals, sharesGroup: sharesGroup != 0)) ?? SIGKILL
-        if status & 0x7F != 0 { SignalWatch.obey(Signal(rawValue: status & 0x7F)) }
+        if status & 0x7F != 0 { SignalReceiver.obey(Signal(rawValue: status & 0x7F)) }
         _exit(status >> 8 & 0xFF)
     }
 
@@ -99,7 +99,7 @@ package final class OutsideStarter {
         let folder = try File.open(".", .folder)
         let mask = umask(0)
         umask(mask)
-        let ignored = standardSignals.filter { SignalWatch.isIgnored(Signal(rawValue: $0)) }.map(Int64.init)
+        let ignored = standardSignals.filter { SignalReceiver.isIgnored(Signal(rawValue: $0)) }.map(Int64.init)
         try parent.send(numbers: [folderNumber, Int64(mask)] + ignored, with: [folder.rawValue])
     }
 

@@ -8,7 +8,7 @@ package final class LogFollower {
     /// The requested nodes; nil for all.
     private let wanted: Set<String>?
     private var files: [String: LogFile] = [:]
-    private var watch: FileWatch?
+    private var watch: FileNotifications?
     /// False until the logs were read once: no event tells of the lines that are older than the watch.
     private var hasReadOnce = false
 
@@ -37,7 +37,7 @@ package final class LogFollower {
 
     /// Starts to watch the logs, so that new lines wake ``next(orUntil:)``.
     package func follow() throws(SystemCallError) {
-        watch = try FileWatch()
+        watch = try FileNotifications()
         try watchAll()
     }
 

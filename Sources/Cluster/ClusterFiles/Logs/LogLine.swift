@@ -135,17 +135,17 @@ package struct LogMerge {
     /// The most lines returned at a time.
     private static let batch = 1_000
 
-    private struct Source {
+    private struct OpenLog {
         let log: LogFile
         var lines: ArraySlice<LogLine> = []
         var hasEnded = false
     }
 
-    private var sources: [Source]
+    private var sources: [OpenLog]
 
     /// - Parameter logs: positioned with ``LogFile/begin(last:since:)``.
     package init(_ logs: [LogFile]) {
-        sources = logs.map { Source(log: $0) }
+        sources = logs.map { OpenLog(log: $0) }
     }
 
     /// Returns the next lines, or nil at the end. An empty array means to call again later. Reads at most one portion

@@ -19,9 +19,9 @@ package struct TemplateFolder: Sendable {
     /// The permission bits of the files, by path in a node's folder.
     private let modes: [String: UInt32]
     /// The template's files by their path in a node's folder, except those that nodes write themselves.
-    private var sources: [String: Source]
+    private var sources: [String: FileVersion]
 
-    private struct Source: Equatable, Sendable {
+    private struct FileVersion: Equatable, Sendable {
         let fingerprint: Fingerprint
         /// Whether a node's copy differs from it, because placeholders are replaced.
         let isRendered: Bool
@@ -194,9 +194,9 @@ package struct TemplateFolder: Sendable {
         do {
             let template = try NodeTemplate(files: files)
             // Every node has a `.env` with its own port, even if the template has none.
-            var sources = [NodeTemplate.settingsFile: Source(fingerprint: Fingerprint(of: []), isRendered: true)]
+            var sources = [NodeTemplate.settingsFile: FileVersion(fingerprint: Fingerprint(of: []), isRendered: true)]
             for file in files where !NodeTemplate.isWrittenByNodes(file.outputPath) {
-                sources[file.outputPath] = Source(
+                sources[file.outputPath] = FileVersion(
                     fingerprint: Fingerprint(of: file.contents),
                     isRendered: file.isRendered || file.outputPath == NodeTemplate.settingsFile
                 )

@@ -16,7 +16,7 @@ extension ControlServer {
     /// failed start leaves nothing behind except the data of earlier nodes, including removed ones.
     func addNodes(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
         cluster.up.begin(try request.addNodes(), try request.startMode()) { [self] result in
-            guard case .failure = result, !parts.nodes.hasRunNodes, parts.mode.current != .goingDown else {
+            guard case .failure = result, !parts.nodes.hasRunNodes, parts.activity.current != .goingDown else {
                 return reply(result.map(\.json))
             }
             goDown(keepingData: !parts.nodes.all.isEmpty || parts.pools.hasRemovedPools) { _ in

@@ -6,7 +6,7 @@ import Transport
 /// Answers the requests that read transactions. The daemon has none itself, so it asks the nodes.
 extension ControlServer {
     /// A ready node that answers questions about its pool.
-    struct Source {
+    struct PoolOwner {
         let node: Node
         let questions: PoolQuestions
     }
@@ -54,10 +54,10 @@ extension ControlServer {
 
     /// Returns the node that a cursor has come from, since no other can continue there. Otherwise returns the node
     /// with the most transactions.
-    private func source(of start: FeedStart, named name: String?) throws(APIError) -> Source {
+    private func source(of start: FeedStart, named name: String?) throws(APIError) -> PoolOwner {
         guard case .after(let text) = start else {
             let sources = try sources(named: name)
-            let count = { (source: Source) in self.parts.pools.lastPool(of: source.node)?.transactions ?? 0 }
+            let count = { (source: PoolOwner) in self.parts.pools.lastPool(of: source.node)?.transactions ?? 0 }
             // Of several nodes with the most, this finds the first.
             return sources.max { count($0) < count($1) } ?? sources[0]
         }
@@ -76,11 +76,11 @@ extension ControlServer {
     /// Returns at least one node. Those that have caught up and have no problems come first.
     ///
     /// - Parameter name: a node or a role; nil for all nodes.
-    private func sources(named name: String?) throws(APIError) -> [Source] {
+    private func sources(named name: String?) throws(APIError) -> [PoolOwner] {
         let candidates = try name.map(findNodes) ?? parts.nodes.all
         let numbers = Set(candidates.map(\.number))
         let sources = parts.pools.readyMembers.filter { numbers.contains($0.number) }.compactMap { node in
-            node.driver.member?.questions.map { Source(node: node, questions: $0) }
+            node.driver.member?.questions.map { PoolOwner(node: node, questions: $0) }
         }
         guard sources.isEmpty else { return sources }
         let builtIn = candidates.filter(\.settings.traits.comesWithSupervisor)

@@ -139,8 +139,8 @@ final class ControlServer: ConnectionDelegate {
                 reply.ignored = request.ignored
                 // Only the cluster's owner may pass variables, on the control socket: LD_PRELOAD can run any program.
                 request.takesShell = client?.uid == CurrentProcess.uid
-                // A refused `up` may have to end the daemon, so `Adding` checks the mode itself.
-                if operation != .addNodes { try parts.mode.check(operation) }
+                // A refused `up` may have to end the daemon, so `UpOperation` makes this check itself.
+                if operation != .addNodes { try parts.activity.check(operation) }
                 try perform(operation, name ?? "", request, from: client?.pid, on: connection, reply)
             } catch {
                 throw RequestRefusal(error)

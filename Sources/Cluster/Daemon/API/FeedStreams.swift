@@ -11,7 +11,7 @@ import Transport
 final class FeedStream {
     let connection: Connection
     private let request: FeedRequest
-    private let source: ControlServer.Source
+    private let source: ControlServer.PoolOwner
     private let fields: HTTPFields
     private let reply: Reply
     /// The cursor after the last piece; nil until the response has begun.
@@ -25,7 +25,7 @@ final class FeedStream {
 
     init(
         _ request: FeedRequest,
-        from source: ControlServer.Source,
+        from source: ControlServer.PoolOwner,
         to connection: Connection,
         fields: HTTPFields,
         _ reply: Reply

@@ -188,7 +188,7 @@ final class StatusReport {
 
     private var awaitsTraffic: Bool {
         let now = parts.loop.now
-        return parts.mode.current != .goingDown
+        return parts.activity.current != .goingDown
             && (network.traffic.isAwaited(now: now)
                 || nodes.contains { $0.driver.traffic?.isAwaited(now: now) == true })
     }

@@ -51,7 +51,7 @@ struct Admission<Node: AdmissionCandidate> {
     /// Ordered by number.
     let nodes: [Node]
     var isSetUp = false
-    var agenda = StepAgenda()
+    var pendingSteps = PendingSteps()
 
     var hasMembers: Bool { nodes.contains { $0.membership == .member } }
 
@@ -76,7 +76,7 @@ struct Admission<Node: AdmissionCandidate> {
     /// `job: always` is treated as if it had not run yet, because `up` may start it while its store recovers from a crash.
     func awaited(by node: Node) -> [Node] {
         if node.wanted.prerequisites.isEmpty { return [] }
-        let companions = agenda.starts(awaitedBy: node.wanted.number)
+        let companions = pendingSteps.starts(awaitedBy: node.wanted.number)
         let hasRun = node.hasRun && node.wanted.job != .always
         if hasRun, companions.isEmpty { return [] }
         let earlier = nodes.filter { node.wanted.comesAfter($0.wanted) }
@@ -90,7 +90,7 @@ struct Admission<Node: AdmissionCandidate> {
             // other member, because the job would then have no store to work on.
             if holdsBack(other) { return node.wanted.isJob && !hasMembers(inRoleOf: other) }
             // A node that comes back only for its users' last writes is stopped before the earlier roles.
-            if agenda.action(for: node.wanted.number) != nil, other.state == .ready { return false }
+            if pendingSteps.action(for: node.wanted.number) != nil, other.state == .ready { return false }
             if companions.contains(other.wanted.number) { return !staysReady(other) }
             if other.wanted.isJob { return !hasRun && !other.isDone }
             return !hasRun && [.created, .starting, .backoff].contains(other.state)
@@ -98,7 +98,7 @@ struct Admission<Node: AdmissionCandidate> {
     }
 
     /// Whether a node is ready or done, and no request is about to stop it.
-    func staysReady(_ node: Node) -> Bool { node.isReadyOrDone && agenda.action(for: node.wanted.number) == nil }
+    func staysReady(_ node: Node) -> Bool { node.isReadyOrDone && pendingSteps.action(for: node.wanted.number) == nil }
 
     func role(of node: Node) -> [Node] { nodes.filter { $0.wanted.role?.name == node.wanted.role?.name } }
 

@@ -88,7 +88,7 @@ struct OnceJobs {
     func noteSuccess(of job: Node) {
         guard let role = job.role, nodes.members(ofRole: role).allSatisfy(\.isDone) else { return }
         // A job that is about to run again has worked on a store that was replaced meanwhile.
-        if nodes.agenda.action(for: job.number)?.startsProcess == true { return }
+        if nodes.pendingSteps.action(for: job.number)?.startsProcess == true { return }
         do {
             try changeLists { $0.subtracting([role]) }
         } catch {

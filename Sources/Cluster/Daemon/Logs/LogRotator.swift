@@ -21,7 +21,7 @@ final class LogRotator: EventSource {
 
     var policy: LogPolicy
     private let loop: EventLoop
-    private let watch: FileWatch
+    private let watch: FileNotifications
     private let program: String
     private let daemonLog: String
     /// Called when the last of the ``finishing`` rotations has ended.
@@ -50,7 +50,7 @@ final class LogRotator: EventSource {
         self.program = program
         self.loop = loop
         self.daemonLog = daemonLog
-        watch = try FileWatch()
+        watch = try FileNotifications()
         super.init()
         try loop.register(watch.rawValue, source: self, interest: .readable)
     }

@@ -12,14 +12,14 @@ final class Introductions {
     /// How long an introduction may take. After that the node gets another one, to another member.
     private static let retryDelay: Duration = .seconds(2)
 
-    private unowned let mesh: MeshWatch
+    private unowned let mesh: MeshTracker
     private let nodes: NodeRegistry
     private let loop: EventLoop
     private lazy var timer = DeadlineTimer(loop) { [unowned self] in introduceOutsiders() }
     private var seen = (links: 0, ready: 0, faults: Faults())
     private var round = 0
 
-    init(_ mesh: MeshWatch, _ nodes: NodeRegistry, _ loop: EventLoop) {
+    init(_ mesh: MeshTracker, _ nodes: NodeRegistry, _ loop: EventLoop) {
         self.mesh = mesh
         self.nodes = nodes
         self.loop = loop

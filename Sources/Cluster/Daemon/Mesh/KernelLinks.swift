@@ -24,7 +24,7 @@ final class KernelLinks {
     /// The longest such pause. A check also seems to take long if the daemon was suspended during it.
     private static let maxThrottledPause: Duration = .seconds(10)
 
-    private unowned let mesh: MeshWatch
+    private unowned let mesh: MeshTracker
     private let nodes: NodeRegistry
     private let book: SocketBook
     private let loop: EventLoop
@@ -36,7 +36,7 @@ final class KernelLinks {
     private var cost: Duration = .zero
     private var links: [String: Set<String>] = [:]
 
-    init(_ mesh: MeshWatch, _ nodes: NodeRegistry, _ book: SocketBook, _ loop: EventLoop) {
+    init(_ mesh: MeshTracker, _ nodes: NodeRegistry, _ book: SocketBook, _ loop: EventLoop) {
         self.mesh = mesh
         self.nodes = nodes
         self.book = book

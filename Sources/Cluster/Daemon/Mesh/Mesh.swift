@@ -3,7 +3,7 @@ import ClusterConfig
 import ControlAPI
 import Supervision
 
-// Mesh decides whether the nodes have all expected links and the same transactions. It only computes; MeshWatch passes in
+// Mesh decides whether the nodes have all expected links and the same transactions. It only computes; MeshTracker passes in
 // the time and the links. The links come from the wire process if one runs, and otherwise from KernelLinks.
 // CrashSplit finds the nodes that a crash has left apart, and CrashLoops those that crash again after each start.
 // With several roles, IdleNodes lets the mesh count as formed although some nodes have no links. Introductions joins the

@@ -26,12 +26,12 @@ final class PoolCensus {
 
     private let files: RemovedPools
     private let nodes: NodeRegistry
-    private let mesh: MeshWatch
+    private let mesh: MeshTracker
     private var handovers: [Handover] = [] {
         didSet { mesh.change { $0.hasHandovers = !handovers.isEmpty } }
     }
 
-    init(_ layout: Layout, _ nodes: NodeRegistry, _ mesh: MeshWatch) {
+    init(_ layout: Layout, _ nodes: NodeRegistry, _ mesh: MeshTracker) {
         files = RemovedPools(layout)
         self.nodes = nodes
         self.mesh = mesh

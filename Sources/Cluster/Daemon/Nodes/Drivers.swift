@@ -9,7 +9,7 @@ import WireModel
 /// Makes each node's driver, holds what the drivers share, and passes on the events that only one kind of them needs.
 final class Drivers {
     let nodes: NodeRegistry
-    let mesh: MeshWatch
+    let mesh: MeshTracker
     let network: Network
     let messages: MessageLog
     let events: EventLog

@@ -57,7 +57,7 @@ extension Node {
         status.updated = ledger.applied.copiedFiles
         status.outdated = ledger.applied.skippedFiles
         status.outOfDate = ledger.pending.names
-        if let remark = spawner.hangWatch?.remark(after: status.reason) {
+        if let remark = spawner.hangInspector?.remark(after: status.reason) {
             status.isSlowToStart = state == .starting && status.reason == nil
             status.reason = remark
         }

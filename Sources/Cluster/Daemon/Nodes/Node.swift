@@ -529,7 +529,7 @@ final class Node {
         switch news {
         case .killing(_, let reason) where reason.missedDeadline != nil:
             // What a silent process was doing cannot be found out after its exit.
-            history.hung(reason, complaint: driver.complaint, activity: spawner.hangWatch?.activityAndLastLine)
+            history.hung(reason, complaint: driver.complaint, activity: spawner.hangInspector?.activityAndLastLine)
             driver.hung(reason)
         case .killing(_, .stopTimedOut(let time)) where stopPurpose != .shutdown && options.warnsOfKills:
             warn(
@@ -546,7 +546,15 @@ final class Node {
         if case .killing = news, let hung = history.hung { message += "; \(hung)" }
         // The answer to `down` names the nodes that crash meanwhile.
         let crash = history.crash(in: news, countingStops: stopPurpose != .shutdown)
-        services.events.record(.nodeState, node: name, message: message, state: state, crash: crash)
+        services.events.record(
+            .nodeState,
+            code: news.eventCode,
+            node: name,
+            message: message,
+            state: state,
+            crash: crash,
+            exit: history.exit(in: news)
+        )
     }
 
     private func reportCrashWhileStopping(_ reason: String) {
@@ -570,14 +578,14 @@ final class Node {
             case .stop, .startup: deadline.at + loop.timeInTurn
             case .restart: deadline.at
             }
-        timer.set(to: min(instant, spawner.hangWatch?.nextSample?.roundedUp(to: Self.healthGrain) ?? instant))
+        timer.set(to: min(instant, spawner.hangInspector?.nextSample?.roundedUp(to: Self.healthGrain) ?? instant))
     }
 
     private func deadlineReached() {
         if !driver.isHealthChecked { heartbeat() }
-        spawner.hangWatch?.sampleIfDue()
+        spawner.hangInspector?.sampleIfDue()
         if let deadline = lifecycle.deadline, loop.now < deadline.at { return arm(deadline) }
-        let hungTime = spawner.hangWatch?.hungTimeAtDeadline()
+        let hungTime = spawner.hangInspector?.hungTimeAtDeadline()
         handle { $0.deadlineReached(at: loop.now, hungTime: hungTime) }
     }
 }

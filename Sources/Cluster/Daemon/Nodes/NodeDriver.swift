@@ -13,7 +13,7 @@ import Supervision
 /// cluster and the API do not know which of them they talk to.
 ///
 /// A node gets a new driver with the first process that has other settings. The driver announces readiness with
-/// ``Node/readinessChanged(_:)``, pools and links to the ``MeshWatch``, and messages to the ``MessageLog``.
+/// ``Node/readinessChanged(_:)``, pools and links to the ``MeshTracker``, and messages to the ``MessageLog``.
 protocol NodeDriver: AnyObject {
     typealias Answer = (Result<Receipt, APIError>) -> Void
 

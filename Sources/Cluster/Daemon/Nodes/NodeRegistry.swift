@@ -21,7 +21,7 @@ final class NodeRegistry {
     var isSetUp = false
     var readyHooks = ReadyHooks()
     /// The stops and starts that wait for other nodes.
-    var agenda = StepAgenda()
+    var pendingSteps = PendingSteps()
     /// The ``Cluster`` sets these two before any node is added.
     var services: Node.Services?
     var report: (Node, Event) -> Void = { _, _ in }
@@ -35,7 +35,7 @@ final class NodeRegistry {
     }
 
     var wanted: [NodeSettings] { all.map(\.wanted) }
-    var admission: Admission<Node> { Admission(nodes: all, isSetUp: isSetUp, agenda: agenda) }
+    var admission: Admission<Node> { Admission(nodes: all, isSetUp: isSetUp, pendingSteps: pendingSteps) }
 
     func members(ofRole name: String) -> [Node] { all.filter { $0.wanted.role?.name == name } }
 
@@ -83,7 +83,7 @@ final class NodeRegistry {
         if all.isEmpty { isSetUp = false }
         names = names.filter { gone[$0.value] == nil }
         for node in nodes {
-            agenda.forget(node.number)
+            pendingSteps.forget(node.number)
             report(node, .removed)
         }
     }

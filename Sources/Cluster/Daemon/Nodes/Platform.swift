@@ -59,7 +59,7 @@ protocol Spawner: AnyObject {
     var process: LatestProcess? { get }
     /// The same for the state file.
     var record: NodeRecord.Process? { get }
-    var hangWatch: HangWatch? { get }
+    var hangInspector: HangInspector? { get }
 
     func spawn(_ id: SpawnID) throws(SpawnFailure)
     /// Begins to watch what an earlier daemon has left of the node; nil if there is nothing.

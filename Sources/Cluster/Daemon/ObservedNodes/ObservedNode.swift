@@ -8,12 +8,13 @@ import WireCalls
 
 // An observed node runs a program that reports nothing, so the daemon learns everything from outside.
 //
-//     PortProbe       tells whether the program serves its port; with `health.ready`, a ReadinessCheck runs a command instead
-//     WrongListener   says where a program listens instead; ProbeHarm, whether the probe has broken the program
-//     ProgramPool     reads the pool from the program's transactions.json
-//     ProgramClient   submits transactions as any client would
+//     PortProbe      tells whether the program serves its port; with `health.ready`, a ReadinessCheck runs a command
+//                    instead
+//     WrongListener  says where a program listens instead; ProbeHarm, whether the probe has broken the program
+//     ProgramPool    reads the pool from the program's transactions.json
+//     ProgramClient  submits transactions as any client would
 //
-// ObservedNode puts these behind the NodeDriver protocol. A HangWatch examines a program that fails the check, and
+// ObservedNode puts these behind the NodeDriver protocol. A HangInspector examines a program that fails the check, and
 // OwnProgram explains why a process has ended.
 //
 // A program that speaks Maelstrom's protocol has no port and no pool. Its driver is a PipedNode.
@@ -96,7 +97,8 @@ final class ObservedNode: NodeDriver {
     }
 
     func hung(_ reason: KillReason) {
-        let isHarmed = reason.missedDeadline != nil && node.spawner.hangWatch?.wasStopped != true && harm.explainsHang
+        let isHarmed =
+            reason.missedDeadline != nil && node.spawner.hangInspector?.wasStopped != true && harm.explainsHang
         if isHarmed, harm.error != nil { isHarmedByProbe = true }
         program.hung(
             reason,

@@ -232,14 +232,14 @@ final class ProgramPools: EventSource {
     /// same.
     fileprivate var unused: Set<String> = []
     fileprivate let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: pieceBytes, alignment: 64)
-    private let watch: FileWatch
+    private let watch: FileNotifications
     /// The pools by the paths that are watched: the file, and its folder for the case that the file is replaced.
     private var pools: [String: ProgramPool] = [:]
 
     init(loop: EventLoop, timeout: Duration = .seconds(2)) throws(SystemCallError) {
         self.loop = loop
         self.timeout = timeout
-        watch = try FileWatch()
+        watch = try FileNotifications()
         super.init()
         try loop.register(watch.rawValue, source: self, interest: .readable)
     }

@@ -2,9 +2,9 @@ import ControlAPI
 
 /// Restarts the servers whose intercepted calls nobody answers any more. A job may still finish without those calls.
 struct CutOffNodes {
-    let mode: Mode
+    let activity: ClusterActivity
     let events: EventLog
-    let executor: Executor
+    let executor: StepExecutor
 
     /// - Parameter hasHadUp: whether this daemon has got the request of the `up` that started it.
     func restart(_ candidates: [Node], hasHadUp: Bool) {
@@ -13,7 +13,7 @@ struct CutOffNodes {
             let reason = "the daemon and the wire process were killed, and since then it cannot connect"
             events.record(.warning, node: node.name, message: "\(node.name): restarting, because \(reason)")
         }
-        guard mode.current == .running else { return }
+        guard activity.current == .running else { return }
         // Nodes with roles are only stopped if that request is still to come. It then starts them together with the
         // nodes that have died, in the order of `after`.
         let awaitsUp = !hasHadUp && servers.contains { $0.role != nil }

@@ -11,12 +11,12 @@ struct NodeRequests {
     typealias Answers = (Node, Result<JSONValue, APIError>) -> Void
 
     let nodes: NodeRegistry
-    let mode: Mode
+    let activity: ClusterActivity
     let waiters: Waiters
     let hooks: Hooks
     let saver: StateSaver
     let updater: NodeUpdater
-    let executor: Executor
+    let executor: StepExecutor
     let disposal: Disposal
 
     /// - Parameters:
@@ -81,7 +81,7 @@ struct NodeRequests {
     ) {
         let before = node.process?.spawn
         let awaitsTurn = {
-            [.start, .restart, .stop].contains(operation) && nodes.agenda.action(for: node.number) != nil
+            [.start, .restart, .stop].contains(operation) && nodes.pendingSteps.action(for: node.number) != nil
         }
         let finish = {
             answer(done) {
@@ -142,7 +142,7 @@ struct NodeRequests {
         remove(next, keepingFolder: keepingFolders, isForced: isForced) { result in
             done(next, result)
             let rest = chosen.filter { $0 !== next }
-            if mode.current == .goingDown {
+            if activity.current == .goingDown {
                 for node in rest { done(node, .failure(.goingDown)) }
                 return
             }
@@ -158,7 +158,7 @@ struct NodeRequests {
         let tooLate = APIError(.conflict, "\(node.name) has been removed already")
         guard nodes[node.name] === node else { return done(.failure(tooLate)) }
         hooks.remove(node) { problem in
-            if mode.current == .goingDown { return done(.failure(.goingDown)) }
+            if activity.current == .goingDown { return done(.failure(.goingDown)) }
             guard nodes[node.name] === node else { return done(.failure(tooLate)) }
             if let problem, !isForced {
                 let advice = Advice.remove([node], keepingFolders: keepingFolder, isForced: true).offered(

@@ -55,7 +55,7 @@ struct Reset: Operation {
     func begin() throws(APIError) {
         try store.requireOwnFolders(of: nodes.map(\.stored))
         try store.reloadTemplates(of: plan, for: parts.copy == nil ? nil : .edits)
-        parts.mode.current = .resetting
+        parts.activity.current = .resetting
         if parts.hasLives { parts.nodes.options = .hunt }
         saver.followsChanges = parts.nodes.options.savesEachChange
         parts.network.allowsSlowDisks = request.allowsSlowDisks
@@ -63,7 +63,7 @@ struct Reset: Operation {
     }
 
     func isOver(_ step: Step) -> Bool {
-        if parts.mode.current != .resetting { return true }
+        if parts.activity.current != .resetting { return true }
         return switch step {
         case .initialising: !isInitialising
         case .stopping: nodes.allSatisfy(\.lifecycle.isAtRest)
@@ -89,7 +89,7 @@ struct Reset: Operation {
 
     func step(after step: Step, hasTimedOut: Bool) -> Step? {
         do throws(APIError) {
-            guard parts.mode.current == .resetting else { throw .goingDown }
+            guard parts.activity.current == .resetting else { throw .goingDown }
             switch step {
             case .initialising:
                 if let failure = nodes.filter({ $0.wanted.awaitsID || parts.nodes.admission.awaitsSetup($0) })
@@ -128,7 +128,7 @@ struct Reset: Operation {
 
     private func stop() -> Step {
         hooks.cancel(because: "the cluster is being reset")
-        parts.nodes.agenda = StepAgenda()
+        parts.nodes.pendingSteps = PendingSteps()
         for node in nodes { node.holdForStop() }
         for node in nodes {
             // A node that gets its stop signal must not wait for the disk until it is killed.
@@ -178,7 +178,7 @@ struct Reset: Operation {
     }
 
     private func finish(_ result: Result<ResetResult, APIError>) {
-        if parts.mode.current == .resetting { parts.mode.current = .running }
+        if parts.activity.current == .resetting { parts.activity.current = .running }
         saver.saveChanges()
         done(result)
     }

@@ -13,7 +13,7 @@ struct Restoration {
     let hasMoved: Bool
     let mayStart: Bool
     let disposal: Disposal
-    let executor: Executor
+    let executor: StepExecutor
     let faults: ClusterFaults
     let onceJobs: OnceJobs
 

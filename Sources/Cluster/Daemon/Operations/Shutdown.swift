@@ -19,7 +19,7 @@ final class Shutdown: Operation {
 
     private let disposal: Disposal
     private let marks: DataMarks
-    private let executor: Executor
+    private let executor: StepExecutor
     private let waiters: Waiters
     private let report: (Event) -> Void
     private var nodes: [Node] { disposal.nodes.all }
@@ -38,7 +38,7 @@ final class Shutdown: Operation {
     init(
         _ disposal: Disposal,
         _ marks: DataMarks,
-        _ executor: Executor,
+        _ executor: StepExecutor,
         _ waiters: Waiters,
         report: @escaping (Event) -> Void
     ) {

@@ -2,9 +2,9 @@ import ClusterConfig
 
 // Every request that stops or starts nodes is planned as a list of steps, which follow the order of `after`.
 //
-//     NodeStep     says what happens to one node, and which nodes that waits for; `plan` makes the steps of a request
-//     StepAgenda   holds the steps of all requests until they are due
-//     Executor     carries them out
+//     NodeStep      says what happens to one node, and which nodes that waits for; `plan` makes the steps of a request
+//     PendingSteps  holds the steps of all requests until they are due
+//     StepExecutor  carries them out
 
 /// What a request does to one node. Nodes are named by their numbers.
 struct NodeStep: Equatable {

@@ -56,7 +56,7 @@ final class OwnProgram {
         let before = explanation?.advice
         explanation = .init(
             reason,
-            activity: node.driver.complaint ?? node.spawner.hangWatch?.activity,
+            activity: node.driver.complaint ?? node.spawner.hangInspector?.activity,
             listener: listener
         )
         if listener == nil {

@@ -8,11 +8,11 @@ import Transport
 
 // This folder runs nodes on Linux.
 //
-//     LinuxPlatform    holds what the nodes share, and gives each a LinuxSpawner and a driver
-//     Launcher        spawns programs and hooks, with their NodeEnvironment
+//     LinuxPlatform  holds what the nodes share, and gives each a LinuxSpawner and a driver
+//     Launcher       spawns programs and hooks, with their NodeEnvironment
 //     LinuxSpawner   watches and signals one node's processes: a MainProcess, and the Orphans that it leaves
-//     ProcessCensus   finds processes by their markers, and adds up their memory
-//     HangWatch       examines a program that is silent
+//     ProcessCensus  finds processes by their markers, and adds up their memory
+//     HangInspector  examines a program that is silent
 
 final class LinuxPlatform: Platform {
     let drivers: Drivers

@@ -294,7 +294,7 @@ struct CommandWalk {
         guard depth < Self.maxDepth else { return }
         depth += 1
         defer { depth -= 1 }
-        let source = facts.source(at: path)
+        let source = facts.references(in: path)
         let home = File.split(path).folder
         if let interpreter = source.interpreter { read(program: interpreter, in: [start]) }
         guard isInProject else { return }

@@ -10,8 +10,8 @@ import Posix
 final class FileFacts {
     typealias Listing = (paths: [String], isComplete: Bool)
 
-    /// What a file names.
-    struct Source {
+    /// The modules, programs and files that a file refers to.
+    struct References {
         /// The program that `#!/usr/bin/env` looks up.
         var interpreter: String?
         var script: ScriptWords?
@@ -35,9 +35,9 @@ final class FileFacts {
     private var infos: [String: FileInfo?] = [:]
     private var programs: [[String]: String?] = [:]
     private var trees: [String: Listing] = [:]
-    private var named: [[String]: NamedSources] = [:]
+    private var named: [[String]: DeclaredSources] = [:]
     private var fingerprints: [String: (info: FileInfo, value: Fingerprint)] = [:]
-    private var sources: [String: (FileInfo, Source)] = [:]
+    private var sources: [String: (FileInfo, References)] = [:]
 
     init(_ layout: Layout, _ loop: EventLoop) {
         self.layout = layout
@@ -110,11 +110,11 @@ final class FileFacts {
         return String(validating: bytes, as: UTF8.self)
     }
 
-    func source(at path: String) -> Source {
+    func references(in path: String) -> References {
         guard let info = info(of: path), info.mode & 0o111 != 0 || Imports.areRead(in: path) || path.hasSuffix(".sh")
-        else { return Source() }
+        else { return References() }
         if let (known, source) = sources[path], known == info { return source }
-        var source = Source()
+        var source = References()
         if let text = text(of: path) {
             let line = text.hasPrefix("#!") ? ScriptWords(String(text.dropFirst(2).prefix { !$0.isNewline })) : nil
             let runner = line?.calls.last?.program ?? ""
@@ -131,9 +131,9 @@ final class FileFacts {
     }
 
     /// Returns the files that patterns such as those of `sources` name.
-    func files(matching patterns: [String]) -> NamedSources {
+    func files(matching patterns: [String]) -> DeclaredSources {
         let key = patterns + [layout.directory]
-        var found = named.removeValue(forKey: key) ?? NamedSources()
+        var found = named.removeValue(forKey: key) ?? DeclaredSources()
         found.refresh(patterns, at: loop.now, self)
         named[key] = found
         return found

@@ -14,7 +14,7 @@ package final class FolderSync {
     private let program: String
     private let layout: Layout
     private let waiters: Waiters
-    private let mesh: MeshWatch
+    private let mesh: MeshTracker
     private var running: [ChildExitSource] = []
     /// The folders that the next ``begin()`` synchronises.
     private var waiting: [String] = []

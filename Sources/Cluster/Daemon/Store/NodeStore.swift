@@ -5,14 +5,14 @@ import Posix
 
 // The store keeps what outlasts processes: the nodes' folders, their ids and the state file.
 //
-//     DiskStore       is the store; tests put one in memory in its place
-//     Templates       loads the template, and renders it for a node
-//     NodeFolderMaker makes a node's folder from the template; FolderSync brings new folders to the disk
-//     NodeFolders     recognises our folders, copies changed files into them, and deletes them safely
-//     FileChanges     compares a folder with the template; ComparedFolders caches the results
-//     Journals        finds the unchanged files that a node's database depends on
-//     SavedSetups     keeps the files of the hook `setup` through a `down` that deletes only some nodes
-//     HandMadeClone   lets a folder run that the user has copied from their node-1
+//     DiskStore        is the store; tests put one in memory in its place
+//     Templates        loads the template, and renders it for a node
+//     NodeFolderMaker  makes a node's folder from the template; FolderSync brings new folders to the disk
+//     NodeFolders      recognises our folders, copies changed files into them, and deletes them safely
+//     FileChanges      compares a folder with the template; ComparedFolders caches the results
+//     Journals         finds the unchanged files that a node's database depends on
+//     SavedSetups      keeps the files of the hook `setup` through a `down` that deletes only some nodes
+//     HandMadeClone    lets a folder run that the user has copied from their node-1
 
 /// A node's specification, and the folder that was made for it.
 struct StoredNode {

@@ -50,7 +50,7 @@ package final class PageCache {
     /// Whether a node has opened a file for synchronous writes.
     private(set) var hasSynchronousFiles = false
     /// Reports the closes of all writers, which gives away those that are not intercepted.
-    private var closes: FileWatch?
+    private var closes: FileNotifications?
     private var started: Set<String> = []
     private lazy var timer = DeadlineTimer(loop) { [unowned self] in writeBackOldChanges() }
 
@@ -242,7 +242,7 @@ package final class PageCache {
     }
 
     private func watchCloses(at path: String) throws(SystemCallError) {
-        if closes == nil { closes = try FileWatch() }
+        if closes == nil { closes = try FileNotifications() }
         try closes?.addCloses(at: path)
     }
 

@@ -15,7 +15,7 @@ package final class LineChannel {
         case end
     }
 
-    private final class Source: EventSource {
+    private final class PipeEnd: EventSource {
         let descriptor: FileDescriptor
         var action: () -> Void = {}
 
@@ -32,8 +32,8 @@ package final class LineChannel {
 
     private let loop: EventLoop
     private let isSocket: Bool
-    private var reader: Source?
-    private var writer: Source?
+    private var reader: PipeEnd?
+    private var writer: PipeEnd?
     private var output: [UInt8] = []
     /// How many bytes at the beginning of the output are written.
     private var written = 0
@@ -57,7 +57,7 @@ package final class LineChannel {
     )
         throws(SystemCallError)
     {
-        let (reader, writer) = (Source(input), Source(output))
+        let (reader, writer) = (PipeEnd(input), PipeEnd(output))
         (self.loop, self.isSocket, self.reader, self.writer) = (loop, isSocket, reader, writer)
         reader.action = { [unowned self] in read() }
         writer.action = { [unowned self] in flush() }

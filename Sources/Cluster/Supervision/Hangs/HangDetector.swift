@@ -4,7 +4,7 @@ import Basics
 // from outside these look alike. So it is reported, and killed only if none of its threads can go on, or at a deadline
 // that the user has set.
 //
-//     HangWatch (in the daemon)   looks at a silent program once a second, and reports it
+//     HangInspector (in the daemon)   looks at a silent program once a second, and reports it
 //     HangDetector                adds up the time for which it was stuck
 //     NodeLifecycle               kills the program once that time reaches `health.timeout`
 

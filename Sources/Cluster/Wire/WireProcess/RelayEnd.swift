@@ -72,7 +72,7 @@ final class RelayEnd: EventSource {
     /// Whether a reset is on its way to the other program.
     private var hasPassedReset = false
     /// Nil until the link is slow or dead.
-    private var watch: TimeoutWatch?
+    private var watch: SocketTimeoutEmulator?
 
     init(_ side: MessageStream.Side, _ socket: consuming FileDescriptor, _ link: LinkDirection, _ wire: WireProcess) {
         stream = MessageStream(side)
@@ -393,8 +393,8 @@ final class RelayEnd: EventSource {
 
     // MARK: Timeouts
 
-    private func startWatch() -> TimeoutWatch {
-        let started = watch ?? TimeoutWatch(self, wire)
+    private func startWatch() -> SocketTimeoutEmulator {
+        let started = watch ?? SocketTimeoutEmulator(self, wire)
         watch = started
         return started
     }

@@ -8,15 +8,18 @@ import WireModel
 
 // The wire process is a proxy between nodes. The daemon sends it WireOrders and sockets, and gets WireReports back.
 //
-//     WireProcess         follows the orders, and hands everything that it holds to the next daemon
-//     RelayedConnection   one connection between two programs; cuts it when a fault demands
-//     RelayEnd            one socket of a connection: reads into a MessageStream, and writes each piece when it is due
-//     TimeoutWatch        applies keep-alive and TCP_USER_TIMEOUT to a program's socket, which ProgramSockets finds
-//     DatagramLink        the datagrams from one node to another: passes them to a DatagramQueue, and sends them later
-//     WireNetwork         gives links their distance, lets them take turns on the uplinks, and measures lateness
-//     Pipes/              the messages of nodes that speak Maelstrom's protocol; PipeCarrier has their map
-//     Publishing/         a PortForwarder listens on each port of `publish`, and joins two ForwardedEnds for each client
-//     KeptCalls           answers a node's intercepted calls, once it sends datagrams and while no daemon runs
+//     WireProcess            follows the orders, and hands everything that it holds to the next daemon
+//     RelayedConnection      one connection between two programs; cuts it when a fault demands
+//     RelayEnd               one socket of a connection: reads into a MessageStream, and writes each piece when it is
+//                            due
+//     SocketTimeoutEmulator  applies keep-alive and TCP_USER_TIMEOUT to a program's socket, which ProgramSockets finds
+//     DatagramLink           the datagrams from one node to another: passes them to a DatagramQueue, and sends them
+//                            later
+//     WireNetwork            gives links their distance, lets them take turns on the uplinks, and measures lateness
+//     Pipes/                 the messages of nodes that speak Maelstrom's protocol; PipeCarrier has their map
+//     Publishing/            a PortForwarder listens on each port of `publish`, and joins two ForwardedEnds for each
+//                            client
+//     KeptCalls              answers a node's intercepted calls, once it sends datagrams and while no daemon runs
 //
 // This target makes the system calls. WireModel decides about the bytes, and DaemonNetwork supplies the sockets.
 

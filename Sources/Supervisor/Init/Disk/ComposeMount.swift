@@ -47,7 +47,7 @@ struct ComposeMount {
         } else if !volume.isBound {
             content = .volume(outlastsDown: volume.name != nil)
         } else if let written = volume.source, !written.hasPrefix("~") {
-            let path = DraftSource.path(of: written, in: source.folder)
+            let path = DraftInput.path(of: written, in: source.folder)
             // `node-N` beside cluster.yaml belongs to the supervisor, so such a mount is the node's own folder.
             let isInNodeFolder = NodeName.number(ofName: String(source.rebased(path).prefix { $0 != "/" })) != nil
             content = isInNodeFolder ? .volume(outlastsDown: true) : .bound(path)
@@ -60,7 +60,7 @@ struct ComposeMount {
     }
 
     /// Guesses whether a bind mount is meant for data, and not for the user's code or settings.
-    private func isDataFolder(_ path: String, _ source: DraftSource) -> Bool {
+    private func isDataFolder(_ path: String, _ source: DraftInput) -> Bool {
         let isFolder = source.exists(path) ? source.isFolder(path) : !File.looksLikeFile(path)
         let isProject = source.clusterDirectory.isWithin(path) || source.folder.isWithin(path)
         let isOfSystem = !path.isWithin(source.folder) && Self.systemFolders.contains(where: path.isWithin)

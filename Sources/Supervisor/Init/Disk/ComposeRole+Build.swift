@@ -84,7 +84,7 @@ extension ComposeRole {
         guard let context = buildContext, dockerfile.hasBuildSteps, let root = disk.root else { return }
         let provided = source.copiedFiles(disk.entries(ofCopies: .fromContext) + exclusions)
         for word in programsOfCommand {
-            let path = DraftSource.path(of: word, in: workingDirectory)
+            let path = DraftInput.path(of: word, in: workingDirectory)
             let isBuiltAlready = disk.copies.contains { $0.kind != .fromContext && disk.holds($0, path) }
             guard path.isBelow(root), !word.hasPrefix("/") || disk.ownsRoot, disk.mount(around: path) == nil,
                 provided[disk.pathInNode(path)] == nil, !isBuiltAlready
@@ -137,11 +137,11 @@ extension ComposeRole {
     }
 
     private func dockerfilePath(in context: String) -> String {
-        DraftSource.path(of: file.text(service["build"]?.value["dockerfile"]) ?? "Dockerfile", in: context)
+        DraftInput.path(of: file.text(service["build"]?.value["dockerfile"]) ?? "Dockerfile", in: context)
     }
 
     private mutating func copyWholeContext(_ context: String, because problem: String, _ entry: YAMLEntry) {
-        let target = file.text(service["working_dir"]?.value).map { DraftSource.path(of: $0, in: "/") } ?? "/"
+        let target = file.text(service["working_dir"]?.value).map { DraftInput.path(of: $0, in: "/") } ?? "/"
         disk.copies = [ContainerDisk.Copy(source: context, target: target, entersFolder: true, kind: .fromContext)]
         addGap(entry, "\(problem), so build the program, and check `command` and `template`")
     }
@@ -149,13 +149,13 @@ extension ComposeRole {
     /// Returns where the files of a COPY are in the project; nil for the files of another stage that no node needs.
     private func copy(_ copy: Dockerfile.Copy, in context: String) -> ContainerDisk.Copy? {
         guard case .stage(let stage) = copy.origin else {
-            let path = DraftSource.path(of: "./\(copy.source)", in: context)
+            let path = DraftInput.path(of: "./\(copy.source)", in: context)
             // A missing source, such as target/app.jar, comes from a build that runs before Docker's.
             let isThere = source.exists(path) || path.contains(where: "*?[".contains)
             let kind: ContainerDisk.Copy.Kind = isThere ? .fromContext : .built
             return ContainerDisk.Copy(source: path, target: copy.target, entersFolder: copy.entersFolder, kind: kind)
         }
-        let path = DraftSource.path(of: copy.source, in: "/")
+        let path = DraftInput.path(of: copy.source, in: "/")
         let name = File.split(path).name
         // An activated virtual environment serves the nodes, wherever it is.
         if ["venv", ".venv"].contains(name) { return nil }
@@ -176,11 +176,11 @@ extension ComposeRole {
         -> String?
     {
         for copy in copies.reversed() where path.isWithin(copy.target) {
-            let folder = DraftSource.path(of: "./\(copy.source)", in: context)
+            let folder = DraftInput.path(of: "./\(copy.source)", in: context)
             guard case .context = copy.origin, source.isFolder(folder) else { continue }
-            return DraftSource.path(of: DraftSource.relativePath(below: copy.target, of: path), in: folder)
+            return DraftInput.path(of: DraftInput.relativePath(below: copy.target, of: path), in: folder)
         }
         guard let root, path.isWithin(root) else { return nil }
-        return DraftSource.path(of: DraftSource.relativePath(below: root, of: path), in: context)
+        return DraftInput.path(of: DraftInput.relativePath(below: root, of: path), in: context)
     }
 }

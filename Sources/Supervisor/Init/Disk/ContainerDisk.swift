@@ -43,7 +43,7 @@ struct ContainerDisk {
         case onMachine(String)
     }
 
-    let source: DraftSource
+    let source: DraftInput
     var root: String?
     /// Whether every path below the root is mapped to the node's folder. This is false for an unknown image, where such a
     /// path may be a program that the user has to install.
@@ -92,7 +92,7 @@ struct ContainerDisk {
     func isInRoot(_ path: String) -> Bool { root.map(path.isWithin) ?? false }
 
     func pathInNode(_ path: String) -> String {
-        if let root, path.isWithin(root) { return DraftSource.relativePath(below: root, of: path) }
+        if let root, path.isWithin(root) { return DraftInput.relativePath(below: root, of: path) }
         let name = String(path.dropFirst().prefix { $0 != "/" })
         // `/data` and `/app/data` are different folders in the container, and have to stay apart.
         return (hasInRoot(name) ? "mnt" : "") + path.dropFirst(hasInRoot(name) ? 0 : 1)

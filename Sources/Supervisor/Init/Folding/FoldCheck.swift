@@ -7,7 +7,7 @@ struct FoldCheck {
     /// The name of the new role.
     let role: String
     let services: [ComposeService]
-    let source: DraftSource
+    let source: DraftInput
 
     func compare(_ folded: Draft, with earlier: Draft) throws(FoldObstacle) {
         for shell in Draft.Shell.allCases {

@@ -149,7 +149,7 @@ enum BenchVerb {
                     + "for an empty start, write `directory: \"{{name}}\"` in cluster.yaml"
             )
         }
-        let signals = try reporting(SignalWatch([.interrupt, .terminate, .hangUp]))
+        let signals = try reporting(SignalReceiver([.interrupt, .terminate, .hangUp]))
         let wholes = try TemporaryMesh.wholePaths(invocation)
         let mesh = try TemporaryMesh(forCommand: plan.cluster, in: layout, copyingWhole: wholes, onFreePorts: false)
         for warning in mesh.warnings { invocation.console.note(warning) }

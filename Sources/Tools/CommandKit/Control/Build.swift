@@ -42,7 +42,7 @@ package struct Build {
     /// node that starts now counts as having that change.
     ///
     /// - Parameter watch: nil if the command does not watch for Ctrl-C yet.
-    package func run(in layout: Layout, _ console: Console, until deadline: Instant?, _ watch: SignalWatch? = nil)
+    package func run(in layout: Layout, _ console: Console, until deadline: Instant?, _ watch: SignalReceiver? = nil)
         throws(Failure)
     {
         for isLast in [false, true] {
@@ -72,7 +72,7 @@ package struct Build {
     }
 
     /// Only runs the command, for a caller that watches the sources itself.
-    package func runCommand(in layout: Layout, _ console: Console, until deadline: Instant?, _ watch: SignalWatch?)
+    package func runCommand(in layout: Layout, _ console: Console, until deadline: Instant?, _ watch: SignalReceiver?)
         throws(Failure)
     {
         guard CurrentProcess.environment()[Self.variable] != layout.directory else {
@@ -82,8 +82,8 @@ package struct Build {
                 advice: "Let the hook only build, as in: build: [make, server]"
             )
         }
-        let interruption = if let watch { watch } else { try reporting(SignalWatch(Self.signals)) }
-        defer { if watch == nil { SignalWatch.unblock(Self.signals) } }
+        let interruption = if let watch { watch } else { try reporting(SignalReceiver(Self.signals)) }
+        defer { if watch == nil { SignalReceiver.unblock(Self.signals) } }
         let directory = try reporting(File.open(layout.directory, .folder))
         try lock(directory, console, until: deadline ?? .distantFuture, interruption)
         console.note("building: \(text)")
@@ -113,7 +113,7 @@ package struct Build {
         _ directory: borrowing FileDescriptor,
         _ console: Console,
         until deadline: Instant,
-        _ interruption: SignalWatch
+        _ interruption: SignalReceiver
     )
         throws(Failure)
     {
@@ -174,7 +174,7 @@ package struct Build {
         for process: borrowing ProcessHandle,
         until deadline: Instant,
         _ console: Console,
-        _ interruption: SignalWatch
+        _ interruption: SignalReceiver
     )
         throws(Failure) -> ExitStatus?
     {

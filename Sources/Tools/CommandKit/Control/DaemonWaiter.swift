@@ -17,13 +17,14 @@ package final class DaemonWaiter {
     private let layout: Layout
     private let console: Console
     private let deadline: Instant
-    private let interruption: SignalWatch?
+    private let interruption: SignalReceiver?
     private var lastNote: String?
 
     /// - Parameters:
     ///   - deadline: nil for none.
     ///   - interruption: signals that end every wait with ``ExitCode/interrupted``; nil for the default action of signals.
-    package init(_ layout: Layout, _ console: Console, until deadline: Instant?, _ interruption: SignalWatch? = nil) {
+    package init(_ layout: Layout, _ console: Console, until deadline: Instant?, _ interruption: SignalReceiver? = nil)
+    {
         self.layout = layout
         self.console = console
         self.deadline = deadline ?? .distantFuture
@@ -95,7 +96,7 @@ package final class DaemonWaiter {
 
 extension DaemonWaiter {
     /// Uses the deadline of the command line.
-    package convenience init(_ invocation: Invocation, _ layout: Layout, _ interruption: SignalWatch? = nil) {
+    package convenience init(_ invocation: Invocation, _ layout: Layout, _ interruption: SignalReceiver? = nil) {
         self.init(layout, invocation.console, until: invocation.deadline, interruption)
     }
 }

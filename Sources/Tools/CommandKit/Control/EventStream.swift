@@ -146,7 +146,7 @@ package final class EventStream<Event: StreamedEvent> {
 }
 
 /// Waits for a condition of the cluster, checking its status after each event.
-package struct ClusterWatch {
+package struct StatusWaiter {
     /// How long nodes may still report their pools after the deadline, for the last look.
     private static let grace: Duration = .milliseconds(100)
 

@@ -136,7 +136,7 @@ extension NodeStatus {
 }
 
 /// Reports each crash that most nodes have in common once.
-package struct CrashWatch {
+package struct CommonCrashReporter {
     private let client: ControlClient
     private let events: EventStream<ClusterEvent>
     private let console: Console

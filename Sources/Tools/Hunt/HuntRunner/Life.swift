@@ -30,7 +30,7 @@ final class Life {
     private var warmUp: WarmUp?
     private(set) var start: WarmUp.Start?
     private var player: StoryPlayer?
-    private var watch: NeverWatch?
+    private var watch: ForbiddenLineScanner?
     /// The last message of earlier lives.
     private var messageCursor = 0
     private var origin = Instant.origin
@@ -137,7 +137,7 @@ final class Life {
 
     private func wasReset(_ reset: ResetResult) {
         messageCursor = reset.messageCursor
-        watch = cluster.plan.never.map { NeverWatch($0, in: cluster.mesh.layout, cluster.loop) }
+        watch = cluster.plan.never.map { ForbiddenLineScanner($0, in: cluster.mesh.layout, cluster.loop) }
         warmUp = WarmUp(cluster, settling.waits, habits: cluster.profile.habits) { [unowned self] in
             proceed(after: $0, to: wasWarmedUp)
         }

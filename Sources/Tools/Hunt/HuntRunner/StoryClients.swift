@@ -12,7 +12,7 @@ final class StoryClients {
     private let start: Instant
     private let answered: (ClientRequest) -> Void
     private var view: ClientView
-    private var transactions: TransactionSource
+    private var transactions: TransactionGenerator
     /// The timers of the attempts that are still to come, by their numbers.
     private var retries: [Int: DeadlineTimer] = [:]
     private var retryCount = 0
@@ -37,7 +37,7 @@ final class StoryClients {
     ) {
         (self.cluster, self.start, self.answered) = (cluster, start, answered)
         view = ClientView(after: warmUp, cluster.plan.keep.needs)
-        transactions = TransactionSource(for: story)
+        transactions = TransactionGenerator(for: story)
     }
 
     func ask(_ request: ClientRequest, _ roster: Roster) {

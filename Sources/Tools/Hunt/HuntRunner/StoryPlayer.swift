@@ -37,7 +37,7 @@ final class StoryPlayer {
     private let cluster: HuntedCluster
     private var done: Done?
     private lazy var timer = DeadlineTimer(cluster.loop) { [unowned self] in advance() }
-    private var agenda: Agenda
+    private var agenda: StorySchedule
     private let messages: () throws(Failure) -> [NodeMessage]
     /// The story's time at the latest step, and when that step was complete.
     private lazy var clock: (time: Milliseconds, since: Instant) = (0, start)
@@ -59,7 +59,7 @@ final class StoryPlayer {
     private var faults: FaultLedger
     private lazy var hookTimer = DeadlineTimer(cluster.loop) { [unowned self] in followHooks() }
     /// The joins and leaves that wait for an earlier one.
-    private var postponed: [Agenda.Step] = []
+    private var postponed: [StorySchedule.Step] = []
     private lazy var removalReader = RemovalReader(in: cluster, since: start) { [unowned self] in
         cluster.keys(of: story, clients.calls)
     }
@@ -86,7 +86,7 @@ final class StoryPlayer {
         self.warmUp = warmUp
         faults = FaultLedger(cluster.profile, startsOld: story.startsOld)
         script = self.story.faults
-        agenda = Agenda(story)
+        agenda = StorySchedule(story)
         // A power cut may take only what the story has written.
         if story.faults.contains(where: \.kind.losesWrites) { send(APICall(.writeBack)) }
         timer.set(to: start)
@@ -232,7 +232,7 @@ final class StoryPlayer {
     /// Takes a step that no time was planned for.
     ///
     /// - Parameter planned: a step that is no longer needed.
-    private func takeAtOnce(_ step: Agenda.Step, inPlaceOf planned: Agenda.Step?) {
+    private func takeAtOnce(_ step: StorySchedule.Step, inPlaceOf planned: StorySchedule.Step?) {
         // The awaited answer may depend on a message that is held.
         stopWaiting()
         let passed = unconfirmed > 0 ? 0 : Int((MonotonicClock.now() - clock.since) / .milliseconds(1))

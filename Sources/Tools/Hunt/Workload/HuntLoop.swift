@@ -13,7 +13,7 @@ package final class HuntLoop {
     }
 
     package let transport: Transport
-    package let signals: SignalWatch
+    package let signals: SignalReceiver
     private let interruption = Interruption()
     private let deadline: Instant
     private var mistakeOfClient: Failure?
@@ -21,7 +21,7 @@ package final class HuntLoop {
     package init(until deadline: Instant?) throws(Failure) {
         self.deadline = deadline ?? .distantFuture
         transport = Transport(loop: try reporting(EventLoop()))
-        signals = try reporting(SignalWatch([.interrupt, .terminate, .hangUp]))
+        signals = try reporting(SignalReceiver([.interrupt, .terminate, .hangUp]))
         try reporting(transport.loop.register(signals.rawValue, source: interruption, interest: .readable))
     }
 

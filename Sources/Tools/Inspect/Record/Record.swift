@@ -8,10 +8,10 @@ import Supervision
 
 // `record` collects a run in a SavedRun, and RunFile writes that into a page that opens without a server.
 //
-//     Record                collects what the daemon and the logs still have
-//     RunWatch              collects what happens from now on, for `--follow`
-//     SimulatedRun          makes the same documents from a simulation
-//     PublicConfiguration   adds cluster.yaml without its secrets
+//     Record               collects what the daemon and the logs still have
+//     RunRecorder          collects what happens from now on, for `--follow`
+//     SimulatedRun         makes the same documents from a simulation
+//     PublicConfiguration  adds cluster.yaml without its secrets
 
 extension Verb {
     package static let record = Verb(
@@ -58,9 +58,9 @@ package enum Record {
         let run: SavedRun
         let status: ClusterStatus
         if arguments.has(follow) {
-            let watch = try RunWatch(since: start, layout, invocation.console)
+            let watch = try RunRecorder(since: start, layout, invocation.console)
             // From now on a signal ends the recording, not the program.
-            let signals = try reporting(SignalWatch([.interrupt, .terminate]))
+            let signals = try reporting(SignalReceiver([.interrupt, .terminate]))
             invocation.console.note("recording to \(file.path); press Ctrl-C to stop")
             try watch.follow(until: invocation.endOfFollowing, or: signals)
             (run, status) = (watch.run, watch.status)

@@ -54,7 +54,7 @@ final class FullScreen {
     /// Lets a signal stop or end this process, with the terminal as it was; takes the window over again after a stop.
     func obey(_ signal: Signal) throws(Failure) {
         leave()
-        SignalWatch.obey(signal)
+        SignalReceiver.obey(signal)
         try enter()
     }
 

@@ -50,7 +50,7 @@ final class TerminalGuard {
     /// What the guard runs: waits until the other process says that it is done, or until that has ended.
     @Sendable static func run(_: Invocation) throws(Failure) {
         // Signals to the terminal's programs are not for the guard, and SIGTTOU would stop it.
-        _ = try reporting(SignalWatch([.hangUp, .interrupt, .quit, .terminate, .terminalStop, .backgroundOutput]))
+        _ = try reporting(SignalReceiver([.hangUp, .interrupt, .quit, .terminate, .terminalStop, .backgroundOutput]))
         try reporting(CurrentProcess.rename(processName))
         let group = Terminal.foregroundGroup(of: StandardStream.standardOutput.rawValue)
         let socket = FileDescriptor(owning: socketNumber)

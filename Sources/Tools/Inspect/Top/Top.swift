@@ -62,7 +62,7 @@ private final class TopSession {
     private let deadline: Instant
     private let feed: TopFeed
     private let log: ChosenLog
-    private let signals: SignalWatch
+    private let signals: SignalReceiver
     private let screen: FullScreen
     private var reader = KeyReader()
     private var state: TopState
@@ -80,7 +80,7 @@ private final class TopSession {
         feed = try TopFeed(layout, console)
         log = ChosenLog(layout)
         // SIGQUIT keeps its default effect, for a `top` that hangs; the guard restores the terminal then.
-        signals = try reporting(SignalWatch([.resize, .resume, .terminalStop, .interrupt, .terminate, .hangUp]))
+        signals = try reporting(SignalReceiver([.resize, .resume, .terminalStop, .interrupt, .terminate, .hangUp]))
         screen = try FullScreen()
     }
 

@@ -29,10 +29,10 @@ import Testing
     }
 }
 
-@Suite struct FileWatchTests {
+@Suite struct FileNotificationsTests {
     @Test func namesWhatHasChanged() throws {
         try withTemporaryFolder { folder in
-            let watch = try FileWatch()
+            let watch = try FileNotifications()
             try write("a", to: "\(folder)/file")
             try watch.addFolder(folder)
             try watch.addFile("\(folder)/file")
@@ -47,7 +47,7 @@ import Testing
 
     @Test func whatDoesNotExistIsNotWatched() throws {
         try withTemporaryFolder { folder in
-            let watch = try FileWatch()
+            let watch = try FileNotifications()
             try watch.addFile("\(folder)/none")
             try write("a", to: "\(folder)/none")
             #expect(try watch.changes() == [])
@@ -55,13 +55,13 @@ import Testing
     }
 }
 
-@Suite struct SignalWatchTests {
+@Suite struct SignalReceiverTests {
     /// The signal goes to this thread only, which is the one that looks.
     @Test func aSignalIsNoticedAndDoesNothingElse() throws {
         // A profiler starts the tests with this signal ignored.
         let before = signal(SIGUSR2, SIG_DFL)
         defer { signal(SIGUSR2, before) }
-        let watch = try SignalWatch([.user2])
+        let watch = try SignalReceiver([.user2])
         #expect(try !Readable.wait(for: [watch.rawValue], until: .origin))
         pthread_kill(pthread_self(), SIGUSR2)
         #expect(try Readable.wait(for: [watch.rawValue], until: .distantFuture))
@@ -82,7 +82,7 @@ import Testing
     @Test func whatIsIgnoredStaysIgnored() throws {
         let before = signal(SIGURG, SIG_IGN)
         defer { signal(SIGURG, before) }
-        let watch = try SignalWatch([Signal(rawValue: SIGURG)])
+        let watch = try SignalReceiver([Signal(rawValue: SIGURG)])
         pthread_kill(pthread_self(), SIGURG)
         #expect(try !Readable.wait(for: [watch.rawValue], until: .origin))
     }

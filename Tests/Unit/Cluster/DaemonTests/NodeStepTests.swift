@@ -35,10 +35,10 @@ import Testing
     }
 
     @Test func aStopWaitsForAStoreThatIsComingBackButForNoNodeThatKeepsRunning() {
-        var agenda = StepAgenda()
-        agenda.add(plan(.restart, for: [2]))
-        #expect(agenda.takeDueSteps(ending: [], returning: [1]) == [])
-        #expect(agenda.takeDueSteps(ending: [7]).map(\.node) == [2])
+        var pendingSteps = PendingSteps()
+        pendingSteps.add(plan(.restart, for: [2]))
+        #expect(pendingSteps.takeDueSteps(ending: [], returning: [1]) == [])
+        #expect(pendingSteps.takeDueSteps(ending: [7]).map(\.node) == [2])
     }
 
     @Test func anAppThatIsStillRestartingEndsBeforeTheStoreAndStartsAfterIt() {
@@ -50,17 +50,17 @@ import Testing
     }
 
     @Test func aLaterRequestChangesWhatFollowsButNotTheWait() {
-        var agenda = StepAgenda()
-        agenda.add(plan(.stop(.request), for: [1, 2]))
-        #expect(agenda.takeDueSteps(ending: []).map(\.node) == [2])
-        agenda.add([NodeStep(node: 1, action: .start)])
-        #expect(agenda.takeDueSteps(ending: [2]) == [])
-        #expect(agenda.takeDueSteps(ending: []).map(\.action) == [.restart])
+        var pendingSteps = PendingSteps()
+        pendingSteps.add(plan(.stop(.request), for: [1, 2]))
+        #expect(pendingSteps.takeDueSteps(ending: []).map(\.node) == [2])
+        pendingSteps.add([NodeStep(node: 1, action: .start)])
+        #expect(pendingSteps.takeDueSteps(ending: [2]) == [])
+        #expect(pendingSteps.takeDueSteps(ending: []).map(\.action) == [.restart])
     }
 
     @Test func nodesThatWaitForEachOtherStopTogether() {
-        var agenda = StepAgenda()
-        agenda.add([1, 2].map { NodeStep(node: $0, action: .restart, awaitedExits: [3 - $0]) })
-        #expect(agenda.takeDueSteps(ending: []).map(\.node) == [1, 2])
+        var pendingSteps = PendingSteps()
+        pendingSteps.add([1, 2].map { NodeStep(node: $0, action: .restart, awaitedExits: [3 - $0]) })
+        #expect(pendingSteps.takeDueSteps(ending: []).map(\.node) == [1, 2])
     }
 }

@@ -68,7 +68,7 @@ extension UpOperation {
 
     /// A node that waits for its turn to stop counts as stopping.
     private func state(of node: Node) -> NodeState {
-        nodes.agenda.action(for: node.number) == nil ? node.state : .stopping
+        nodes.pendingSteps.action(for: node.number) == nil ? node.state : .stopping
     }
 
     private func describeNodes(giving latest: LoadedConfiguration, to changeable: [Node]) -> [UpPlanner.Present] {

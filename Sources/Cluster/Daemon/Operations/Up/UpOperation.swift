@@ -18,11 +18,11 @@ final class UpOperation {
     let nodes: NodeRegistry
     private let layout: Layout
     private let network: Network
-    private let mode: Mode
+    private let activity: ClusterActivity
     private let events: EventLog
     private let waiters: Waiters
     private let hooks: Hooks
-    private let executor: Executor
+    private let executor: StepExecutor
     private let onceJobs: OnceJobs
     private let deleted: DeletedNodes
     /// Whether this daemon has got an `up` or an `add` yet.
@@ -31,11 +31,17 @@ final class UpOperation {
     private var store: any NodeStore { updater.store }
     private var saver: StateSaver { updater.saver }
 
-    init(_ parts: SharedParts, _ updater: NodeUpdater, _ hooks: Hooks, _ executor: Executor, _ deleted: DeletedNodes) {
+    init(
+        _ parts: SharedParts,
+        _ updater: NodeUpdater,
+        _ hooks: Hooks,
+        _ executor: StepExecutor,
+        _ deleted: DeletedNodes
+    ) {
         layout = parts.layout
         nodes = parts.nodes
         network = parts.network
-        mode = parts.mode
+        activity = parts.activity
         events = parts.events
         waiters = parts.waiters
         onceJobs = parts.onceJobs
@@ -46,21 +52,21 @@ final class UpOperation {
     }
 
     /// - Parameter done: gets the nodes that are being started. They are not ready yet.
-    func begin(_ request: AddNodes, _ startMode: StartMode, done: @escaping (Result<NodeNames, APIError>) -> Void) {
+    func begin(_ request: AddNodes, _ mode: StartMode, done: @escaping (Result<NodeNames, APIError>) -> Void) {
         hasHadRequest = true
         // A node whose folder was deleted is created anew, as soon as its old process has exited.
         deleted.removeIfFolderIsLost(nodes.all)
         guard deleted.haveAllExited else {
-            return waiters.once({ [deleted] in deleted.haveAllExited }) { self.begin(request, startMode, done: done) }
+            return waiters.once({ [deleted] in deleted.haveAllExited }) { self.begin(request, mode, done: done) }
         }
-        done(Result { () throws(APIError) in try perform(request, startMode) })
+        done(Result { () throws(APIError) in try perform(request, mode) })
     }
 
-    private func perform(_ request: AddNodes, _ startMode: StartMode) throws(APIError) -> NodeNames {
-        try mode.check(.addNodes)
+    private func perform(_ request: AddNodes, _ mode: StartMode) throws(APIError) -> NodeNames {
+        try activity.check(.addNodes)
         try network.requireForNodes()
-        if nodes.all.isEmpty, startMode == .plain { return try startNewCluster(request) }
-        return try startBesideExistingNodes(request, startMode)
+        if nodes.all.isEmpty, mode == .plain { return try startNewCluster(request) }
+        return try startBesideExistingNodes(request, mode)
     }
 
     /// The first `up`: reads cluster.yaml, decides on the nodes, makes their folders, and starts them.

@@ -7,12 +7,12 @@ import HuntStories
 // no order of the transactions explains the reads (Kingsbury and Alvaro, "Elle: Inferring Isolation Anomalies from
 // Experimental Observations", 2020; Adya, "Weak Consistency", 1999). The parts are in ../Transactions:
 //
-//     TransactionSource   makes the transactions of a life
-//     ListOrders          infers the order of each list, and finds the reads that are wrong by themselves
-//     IsolationGraph      has a cycle exactly if the dependencies have one that a level forbids
-//     UnreadAppends       tries the orders of the appends that nobody has read
-//     Dependency          says why one transaction came before another
-//     Anomaly             names a finding, and explains it
+//     TransactionGenerator  makes the transactions of a life
+//     ListOrders            infers the order of each list, and finds the reads that are wrong by themselves
+//     IsolationGraph        has a cycle exactly if the dependencies have one that a level forbids
+//     UnreadAppends         tries the orders of the appends that nobody has read
+//     Dependency            says why one transaction came before another
+//     Anomaly               names a finding, and explains it
 
 /// Checks an isolation level. A plain write counts as a transaction with one append, and a plain read as one with one read.
 struct ListAppendChecker: Checker {

@@ -22,7 +22,7 @@ package struct ForbiddenEvent: Equatable, Sendable {
 
 /// Checks that no node has logged a forbidden line, or has crashed if that is forbidden.
 ///
-/// Logs are too large for an observation, so `NeverWatch` searches them and puts only its find into the history.
+/// Logs are too large for an observation, so `ForbiddenLineScanner` searches them and puts only its find into the history.
 package struct NeverChecker: Checker {
     package let name = "never"
     package let promise: String

@@ -5,18 +5,19 @@ import Posix
 
 // `maelstrom test` runs clients and faults against a temporary cluster whose nodes speak Maelstrom's protocol.
 //
-//     TestSetup       reads Maelstrom's command line
-//     MaelstromTest   starts the nodes, lets TestClients ask and a StoryPlayer make the faults, and makes the final reads
-//     TestEnding      decides when those end, and gives the verdict
-//     NodeWatch       learns from the daemon when nodes are ready, crash or break the protocol
-//     TestResult      what has come of it; a TestReport prints it
-//     TestFolder      saves the logs, the history, a TestSummary, the ResultsFile, and the TestPage of a failure
+//     TestSetup        reads Maelstrom's command line
+//     MaelstromTest    starts the nodes, lets TestClients ask and a StoryPlayer make the faults, and makes the final
+//                      reads
+//     TestEnding       decides when those end, and gives the verdict
+//     TestNodeMonitor  learns from the daemon when nodes are ready, crash or break the protocol
+//     TestResult       what has come of it; a TestReport prints it
+//     TestFolder       saves the logs, the history, a TestSummary, the ResultsFile, and the TestPage of a failure
 //
 // `maelstrom serve` shows what tests have saved.
 //
-//     StoreServer     answers the browser
-//     StoredTest      reads the folder of one test, whichever release has written it
-//     StorePage       makes the HTML
+//     StoreServer  answers the browser
+//     StoredTest   reads the folder of one test, whichever release has written it
+//     StorePage    makes the HTML
 
 extension Verb {
     package static let maelstrom = Verb(
@@ -76,7 +77,7 @@ private func runTests(_ first: TestSetup) throws(Failure) {
             try MaelstromTest.run(setup)
         } catch {
             // The usual advice is about a cluster that stays, and this one is gone by now.
-            if error.exitCode == .noCluster { throw NodeWatch.daemonHasExited }
+            if error.exitCode == .noCluster { throw TestNodeMonitor.daemonHasExited }
             // Exit code 1 says that the program is wrong. Our own failures, such as a full disk, exit as unknown.
             throw error.exitCode == .failed && error != .silent(.failed) ? error.exiting(with: .unknown) : error
         }

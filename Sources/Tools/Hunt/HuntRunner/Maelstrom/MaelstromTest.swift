@@ -22,7 +22,7 @@ final class MaelstromTest {
     private let setup: TestSetup
     private let loop: HuntLoop
     private let cluster: HuntedCluster
-    private let watch: NodeWatch
+    private let watch: TestNodeMonitor
     private var result: TestResult
     private var clients: TestClients?
     private var origin = MonotonicClock.now()
@@ -49,7 +49,7 @@ final class MaelstromTest {
 
     private init(_ setup: TestSetup, _ cluster: HuntedCluster, _ loop: HuntLoop) throws(Failure) {
         (self.setup, self.cluster, self.loop, line) = (setup, cluster, loop, LiveLine(setup.invocation.console))
-        watch = try NodeWatch(cluster, setup)
+        watch = try TestNodeMonitor(cluster, setup)
         result = TestResult(
             record: TestRecord(setup.plan.makeWorkload(.plain, setup.workloadOptions), seed: setup.seed)
         )

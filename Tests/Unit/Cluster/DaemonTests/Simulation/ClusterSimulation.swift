@@ -22,8 +22,8 @@ final class ClusterSimulation {
     private var unanswered: [Int32: String] = [:]
     /// The nodes whose stop has been answered, with the pid of their last process.
     private var stopped: [Int: Int32?] = [:]
-    private var watch = WatchState(Layout(directory: "/nonexistent/cluster"))
-    private var saves: WatchState.Changes = [:]
+    private var watch = WatchModeState(Layout(directory: "/nonexistent/cluster"))
+    private var saves: WatchModeState.ChangedFiles = [:]
     private var story: [String] = []
     /// What has happened, for checking that the simulation gets everywhere.
     private(set) var reached: Set<String> = []
@@ -179,7 +179,7 @@ final class ClusterSimulation {
     }
 
     /// Whether the API would pass the request on to its operation.
-    private func allows(_ operation: Route.Operation) -> Bool { (try? cluster?.parts.mode.check(operation)) != nil }
+    private func allows(_ operation: Route.Operation) -> Bool { (try? cluster?.parts.activity.check(operation)) != nil }
 
     private func add(_ amount: AddNodes.Amount, updates: Bool = false) {
         let answer = ask(updates ? "update" : "add", "\(amount)")
@@ -188,7 +188,7 @@ final class ClusterSimulation {
             amount == .present && !nodes.contains { $0.number == stop.key && $0.state == .failed }
         }
         // A plain `up` gives the present settings to a node that waits for its stop, too.
-        if updates || cluster?.parts.nodes.agenda.hasSteps == true {
+        if updates || cluster?.parts.nodes.pendingSteps.hasSteps == true {
             machine.appliedSignals.insert(machine.plan.lifecycle.stop.signal)
         }
         let role = machine.plan.roleNames.randomElement(using: &random)
@@ -218,7 +218,7 @@ final class ClusterSimulation {
     private var undisturbed: [SimulatedMachine.Group] {
         groups.filter {
             $0.status == nil && !$0.wasAskedToStop && !$0.signals.contains(.kill)
-                && cluster?.parts.nodes.agenda.action(for: $0.settings.number) == nil
+                && cluster?.parts.nodes.pendingSteps.action(for: $0.settings.number) == nil
                 && $0.spawner?.node.membership == .member
         }
     }
@@ -248,7 +248,7 @@ final class ClusterSimulation {
                 answers[node.number]?(result.isSuccess)
                 guard result.isSuccess, operation == .stop else { return }
                 machine.require(!machine.runs(node.number), "the stop of \(node.name) is answered while it runs")
-                let isBinding = cluster?.parts.mode.current == .running
+                let isBinding = cluster?.parts.activity.current == .running
                 if isBinding { stopped[node.number] = .some(machine.groups[node.number]?.pid) }
             }
             expectOrder(among: before, named: chosen.map(\.name), restarting: operation == .restart)
@@ -287,7 +287,7 @@ final class ClusterSimulation {
         let answer = ask("down", keepingData ? "--keep" : "")
         // A removal is final once its hook has run, even if the node's stop still waits for a restarting store.
         let staying = nodes.filter { $0.lifecycle.record.intent != .removed }.map(\.number)
-            .filter { cluster?.parts.nodes.agenda.action(for: $0) != .remove }
+            .filter { cluster?.parts.nodes.pendingSteps.action(for: $0) != .remove }
         if keepingData {
             machine.toKeep.formUnion(staying)
         } else if !machine.isGoingDown {

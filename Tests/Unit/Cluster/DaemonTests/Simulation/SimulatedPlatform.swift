@@ -51,7 +51,7 @@ final class SimulatedPlatform: Platform {
 
 final class SimulatedSpawner: Spawner {
     unowned let node: Node
-    let hangWatch: HangWatch? = nil
+    let hangInspector: HangInspector? = nil
     private let machine: SimulatedMachine
     private var group: SimulatedMachine.Group?
     /// Whether the first process had exited before this daemon came.

@@ -111,7 +111,7 @@ import Testing
     }
 
     @Test func randomTransactionsRetireTheirKeysAndAvoidThoseOfTheStory() throws {
-        var source = TransactionSource(for: try Story(parsing: "nodes 1\n0ms write v9990 at node-1 key k3"))
+        var source = TransactionGenerator(for: try Story(parsing: "nodes 1\n0ms write v9990 at node-1 key k3"))
         let appends = (0..<500).flatMap { _ in source.next(.random(seed: 1)).steps(at: "") }.filter { !$0.isRead }
         #expect(appends.map(\.key).counted.values.max() == 16 && appends.allSatisfy { Notation.number(in: $0.key) > 3 })
         let values = appends.compactMap(\.value) + ["v9990", OwnWrite.warmUp.value(0)]

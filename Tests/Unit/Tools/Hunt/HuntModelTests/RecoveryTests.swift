@@ -83,7 +83,7 @@ private func probe(of count: Int) -> Story {
         #expect([Title.busiest, .quietest].map { $0.number(leader: 1, in: roster) } == [2, 3])
     }
 
-    private func steps(of agenda: Agenda) -> [(at: Milliseconds, step: Agenda.Step)] {
+    private func steps(of agenda: StorySchedule) -> [(at: Milliseconds, step: StorySchedule.Step)] {
         var agenda = agenda
         return Array(
             AnyIterator {
@@ -95,14 +95,14 @@ private func probe(of count: Int) -> Story {
 
     @Test func eachRoundBeginsByFindingTheBusiestNode() throws {
         let story = try Story(parsing: "nodes 3\nrounds 3\n0ms cut busiest for 20ms\n2ms write 50 values at quietest")
-        let planned = steps(of: Agenda(story))
+        let planned = steps(of: StorySchedule(story))
         let ranks = planned.indices.filter { planned[$0].step == .rank }
         #expect(ranks.map { planned[$0 + 1].step } == (0..<3).map { .begin($0, nil) })
         #expect(ranks.map { planned[$0].at } == story.unrolled.faults.map(\.at))
     }
 
     @Test func aStoryThatIsCutShortOnlyEndsItsFaults() throws {
-        var agenda = Agenda(try Story(parsing: "nodes 3\n50ms kill for 20ms\n60ms write v1 at node-1"))
+        var agenda = StorySchedule(try Story(parsing: "nodes 3\n50ms kill for 20ms\n60ms write v1 at node-1"))
         agenda.add(.end(7), at: 900)
         agenda.cutShort(at: 5)
         #expect(steps(of: agenda).map(\.step) == [.end(7)] && agenda.next?.at == 5)

@@ -5,7 +5,7 @@ import ControlAPI
 import Posix
 
 /// Collects what a running cluster reports, until somebody ends the watch or the cluster is taken down.
-final class RunWatch {
+final class RunRecorder {
     /// How long after an event to ask for the status, since one event seldom comes alone.
     private static let statusDelay: Duration = .milliseconds(100)
     /// How long to wait for messages that were sent before the end. Nodes report every 5 ms.
@@ -47,7 +47,7 @@ final class RunWatch {
     private var isOver: Bool { messages?.hasEnded == true || events.hasEnded }
 
     /// Watches until a signal arrives, the cluster is taken down, or time is up.
-    func follow(until end: Instant, or signals: SignalWatch) throws(Failure) {
+    func follow(until end: Instant, or signals: SignalReceiver) throws(Failure) {
         do throws(Failure) {
             let client = try ControlClient(layout, DaemonWaiter(layout, console, until: nil, signals))
             while !isOver, MonotonicClock.now() < end, try waitForNews(until: end, or: signals) {
@@ -72,7 +72,7 @@ final class RunWatch {
     }
 
     /// Returns false if a signal has arrived.
-    private func waitForNews(until end: Instant, or signals: SignalWatch) throws(Failure) -> Bool {
+    private func waitForNews(until end: Instant, or signals: SignalReceiver) throws(Failure) -> Bool {
         let sources = [messages?.stream.rawValue, events.stream.rawValue, signals.rawValue, logs.descriptor]
         let isBehind = messages?.isBehind == true || events.isBehind || logs.hasMore
         let deadline = isBehind ? .origin : min(end, nextPoll)

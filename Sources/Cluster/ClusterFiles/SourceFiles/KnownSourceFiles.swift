@@ -3,7 +3,7 @@ import Posix
 
 /// Finds out when each of the project's sources has last changed. A file tells that itself, unless it has been deleted. So
 /// the names are kept from one command to the next.
-package struct SourceRecord {
+package struct KnownSourceFiles {
     private struct Entry {
         var deletedAt: Int64?
     }

@@ -5,7 +5,7 @@ import ControlAPI
 import Posix
 
 /// Names the sources that have changed, and that no node is known to use. The daemon's guess may have missed them.
-struct OtherSources {
+struct UnexplainedEdits {
     let comparison: Comparison
     let layout: Layout
     /// Whether only the jobs with `job: true` are of interest, as for a plain `up`, which leaves running servers alone.
@@ -23,7 +23,7 @@ struct OtherSources {
         guard !guessedNodes.isEmpty, let start = comparison.nodes.compactMap(\.guessedSince).min() else {
             return (notesOnPatterns, nil)
         }
-        let (project, record) = (ProjectSources(around: layout.directory), SourceRecord(layout))
+        let (project, record) = (ProjectSources(around: layout.directory), KnownSourceFiles(layout))
         var doubt = record.exists ? nil : "cannot tell this time whether a source was deleted"
         if project.tree.isCut {
             doubt =

@@ -6,7 +6,7 @@ import Supervision
 /// Examines a program while it is silent, and reports it if the ``HangDetector`` finds no reason to kill it.
 ///
 /// A program that answers its health check is never examined. The built-in node is examined only while it starts.
-final class HangWatch {
+final class HangInspector {
     private struct Examination {
         /// The beginning of the silence, which tells it from the next one.
         let since: Instant

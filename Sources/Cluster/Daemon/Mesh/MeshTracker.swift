@@ -4,7 +4,7 @@ import EventLoop
 import Supervision
 
 /// Holds the ``Mesh``, gives it the time, and has the kernel's table read if no wire reports the links.
-final class MeshWatch {
+final class MeshTracker {
     private(set) var current: Mesh
     private let nodes: NodeRegistry
     private let network: Network

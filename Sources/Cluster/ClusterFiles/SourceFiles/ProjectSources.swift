@@ -4,13 +4,14 @@ import Posix
 
 // The files that a user edits, and what a change of each means.
 //
-//     FileKind         turns the evidence about a file into source, artefact, data or unknown; NameHint knows the names
-//     RecordedInputs   has what a process was started with
-//     WatchState       decides when a watch builds and updates
-//     ProjectSources   lists those of the whole project; it asks GitListing, or without git applies GitIgnore
-//     SourcePatterns   is the key `sources`, which names them outright
-//     SourceTree       holds the sizes and times of files at one moment
-//     SourceRecord     keeps the project's list from one command to the next, to notice deletions
+//     FileKind          turns the evidence about a file into source, artefact, data or unknown; NameHint knows the
+//                       names
+//     RecordedInputs    has what a process was started with
+//     WatchModeState    decides when a watch builds and updates
+//     ProjectSources    lists those of the whole project; it asks GitListing, or without git applies GitIgnore
+//     SourcePatterns    is the key `sources`, which names them outright
+//     SourceTree        holds the sizes and times of files at one moment
+//     KnownSourceFiles  keeps the project's list from one command to the next, to notice deletions
 
 /// Lists the project's source files: all files that git tracks, plus the untracked ones that are neither ignored by git
 /// nor classified as data by ``FileKind``.

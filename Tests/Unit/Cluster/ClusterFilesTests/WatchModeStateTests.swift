@@ -4,8 +4,8 @@ import Testing
 
 @testable import ClusterFiles
 
-@Suite final class WatchStateTests {
-    private var state = WatchState(Layout(directory: "/p"))
+@Suite final class WatchModeStateTests {
+    private var state = WatchModeState(Layout(directory: "/p"))
     private var comparison = Comparison(
         file: "cluster.yaml",
         configuredNodes: 1,
@@ -14,16 +14,18 @@ import Testing
         buildSeconds: 1
     )
 
-    private func change(_ name: String, to content: Int = 0, _ evidence: FileEvidence = []) -> WatchState.Changes {
+    private func change(_ name: String, to content: Int = 0, _ evidence: FileEvidence = [])
+        -> WatchModeState.ChangedFiles
+    {
         ["/p/\(name)": (evidence, Fingerprint(text: "\(content)"), false)]
     }
 
-    private func look(at changes: WatchState.Changes, gone: [String] = []) -> WatchState.Step {
+    private func look(at changes: WatchModeState.ChangedFiles, gone: [String] = []) -> WatchModeState.Step {
         state.looked(at: changes, comparison, gone: gone, hasMissedSaves: false)
     }
 
     /// Returns how many files call for another build.
-    private func build(changing changes: WatchState.Changes = [:], succeeds: Bool = true) -> Int {
+    private func build(changing changes: WatchModeState.ChangedFiles = [:], succeeds: Bool = true) -> Int {
         state.built(with: ["make"], succeeded: succeeds)
         return state.missedSaves(among: changes).count
     }

@@ -7,13 +7,13 @@ import Posix
 
 // How the verbs deal with edits. The daemon compares and applies; see its folder Changes.
 //
-//     ChangeNews    says what a verb has applied, and what is still out of date
-//     OtherSources  names the changed files that no node is known to use
-//     WatchMode     applies each save, for `up --watch`
-//     SourceWatch   notices changed files; WatchState, in ClusterFiles, decides what they call for
+//     ChangeNotes        says what a verb has applied, and what is still out of date
+//     UnexplainedEdits   names the changed files that no node is known to use
+//     WatchMode          applies each save, for `up --watch`
+//     SourceFileWatcher  notices changed files; WatchModeState, in ClusterFiles, decides what they call for
 
 /// The sentences about a comparison.
-struct ChangeNews {
+struct ChangeNotes {
     static let option = CommandOption("update", "apply what has changed in cluster.yaml, the template and the program")
 
     private typealias Group = (nodes: [Comparison.Node], items: [String])
@@ -115,7 +115,7 @@ struct ChangeNews {
     static func reportOldLists(_ client: ControlClient, _ console: Console) {
         guard (try? client.layout.loadPlan())?.lists.isEmpty != true else { return }
         do {
-            try client.compare(.nodesAndPeerLists).map(ChangeNews.init)?.oldLists.forEach(console.note)
+            try client.compare(.nodesAndPeerLists).map(ChangeNotes.init)?.oldLists.forEach(console.note)
         } catch {
             // The nodes have been added or removed, so a daemon that no longer answers must not fail the command.
             console.note("cannot tell whether the running nodes still list the earlier members: \(error.message)")

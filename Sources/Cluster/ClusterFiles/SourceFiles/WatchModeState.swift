@@ -7,9 +7,9 @@ import Posix
 ///
 /// The kernel does not say who has written a file. A file that changes during a build may be its output, or a save that
 /// the build has missed. If in doubt, the build runs again: an output then gets the same content, or is left alone.
-package struct WatchState {
+package struct WatchModeState {
     /// The changed files, by path.
-    package typealias Changes = [String: (evidence: FileEvidence, content: Fingerprint, isNew: Bool)]
+    package typealias ChangedFiles = [String: (evidence: FileEvidence, content: Fingerprint, isNew: Bool)]
 
     package enum Step { case wait, build, update }
 
@@ -68,7 +68,7 @@ package struct WatchState {
     /// Returns what to do about the changes outside of a build.
     ///
     /// - Parameter gone: the programs' files that do not exist.
-    package mutating func looked(at changes: Changes, _ latest: Comparison, gone: [String], hasMissedSaves: Bool)
+    package mutating func looked(at changes: ChangedFiles, _ latest: Comparison, gone: [String], hasMissedSaves: Bool)
         -> Step
     {
         takeBackEditedFiles(among: changes)
@@ -92,7 +92,7 @@ package struct WatchState {
 
     /// Stops ignoring a tracked file once it changes twice with no build or restart in between. A restarting node cannot
     /// have made the second change, so the user is probably editing the file.
-    private mutating func takeBackEditedFiles(among changes: Changes) {
+    private mutating func takeBackEditedFiles(among changes: ChangedFiles) {
         for path in setAside where changes[path]?.evidence.contains(.tracked) == true {
             if changedWhileSetAside.contains(path) {
                 setAside.remove(path)
@@ -104,7 +104,7 @@ package struct WatchState {
     }
 
     /// Returns whether the daemon's comparison calls for an update.
-    private func needsUpdate(accordingTo latest: Comparison, after changes: Changes) -> Bool {
+    private func needsUpdate(accordingTo latest: Comparison, after changes: ChangedFiles) -> Bool {
         // The update shows the error in cluster.yaml to the user.
         if latest.problem != nil, !changes.isEmpty { return true }
         let ignored = written.union(setAside).map(layout.name)
@@ -114,7 +114,7 @@ package struct WatchState {
     }
 
     /// Returns whether a file of a program has just been deleted, as by `make clean`. That calls for a build.
-    private func hasLostProgram(accordingTo latest: Comparison, after changes: Changes, gone: [String]) -> Bool {
+    private func hasLostProgram(accordingTo latest: Comparison, after changes: ChangedFiles, gone: [String]) -> Bool {
         // If the file was deleted during the last update, the previous comparison lists it already. Then only `changes`
         // shows that the deletion is new.
         let handled = comparison?.outOfDate.subtracting(changes.keys.map(layout.name)) ?? []
@@ -122,7 +122,7 @@ package struct WatchState {
     }
 
     /// Notes the changed files for the next update, and returns whether any of them may be a source.
-    private mutating func record(_ changes: Changes) -> Bool {
+    private mutating func record(_ changes: ChangedFiles) -> Bool {
         var hasSavedSources = false
         for (path, change) in changes {
             let (kind, reason) = classify(path, change.evidence)
@@ -148,7 +148,7 @@ package struct WatchState {
     }
 
     /// Takes the files that have changed during a build, and returns those that call for another.
-    package mutating func missedSaves(among changes: Changes) -> [String] {
+    package mutating func missedSaves(among changes: ChangedFiles) -> [String] {
         let earlier = exchange(&rebuilds, with: [:])
         let programs = Set(comparison?.paths ?? [])
         for (path, change) in changes {

@@ -7,15 +7,15 @@ import Supervision
 
 /// Notices when folders or files of the running cluster are deleted, so that nothing keeps a port without a folder, and
 /// commands can always reach the daemon.
-final class FolderWatch: EventSource {
+final class ClusterFolderMonitor: EventSource {
     /// How long to wait before recreating deleted files. An `rm -r` that is still running would fail on a new file.
     private static let repairDelay: Duration = .milliseconds(200)
 
     private let layout: Layout
     private let nodes: NodeRegistry
-    private let mode: Mode
+    private let activity: ClusterActivity
     private let repair: FileRepair
-    private let watch: FileWatch
+    private let watch: FileNotifications
     private let loop: EventLoop
     private lazy var repairTimer = DeadlineTimer(loop) { [unowned self] in repairFiles() }
     /// The state folder of this daemon. While it is open, no new folder can get its inode.
@@ -28,10 +28,10 @@ final class FolderWatch: EventSource {
     init(_ parts: SharedParts, _ repair: FileRepair) throws(SystemCallError) {
         layout = parts.layout
         nodes = parts.nodes
-        mode = parts.mode
+        activity = parts.activity
         loop = parts.loop
         self.repair = repair
-        watch = try FileWatch()
+        watch = try FileNotifications()
         stateFolder = try File.open(".supervisor", .folder)
         super.init()
         // Relative paths stay right when the directory is moved.
@@ -46,7 +46,7 @@ final class FolderWatch: EventSource {
 
     override func ready(_ readiness: Readiness) {
         DaemonLog.noting {
-            guard try !watch.changes().isEmpty, mode.current != .goingDown else { return }
+            guard try !watch.changes().isEmpty, activity.current != .goingDown else { return }
             try exitIfDisplaced()
             repairTimer.set(after: Self.repairDelay)
             foldersChanged()
@@ -54,7 +54,7 @@ final class FolderWatch: EventSource {
     }
 
     private func repairFiles() {
-        guard mode.current != .goingDown else { return }
+        guard activity.current != .goingDown else { return }
         DaemonLog.noting(exitIfDisplaced)
         do throws(APIError) {
             try repair.perform()

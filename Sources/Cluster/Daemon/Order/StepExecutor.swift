@@ -2,7 +2,7 @@ import Basics
 import EventLoop
 
 /// Carries out the steps of all requests, each when it is due.
-final class Executor {
+final class StepExecutor {
     private let nodes: NodeRegistry
     private let gate: StartGate
     private let loop: EventLoop
@@ -32,18 +32,18 @@ final class Executor {
 
     /// Carries out the steps that wait for nothing, and keeps the others for ``carryOutDueSteps()``.
     func begin(_ steps: [NodeStep]) {
-        nodes.agenda.add(steps)
+        nodes.pendingSteps.add(steps)
         gate.reconsider()
     }
 
     /// Called after each change of a node.
     func carryOutDueSteps() {
-        guard nodes.agenda.hasSteps else { return }
+        guard nodes.pendingSteps.hasSteps else { return }
         let ending = Set(nodes.all.lazy.filter(\.isEnding).map(\.number))
         let returning = nodes.all.filter { $0.returnDeadline != nil }
         let jobs = Set(nodes.all.lazy.filter(\.isRunningJob).map(\.number))
         timer.set(to: returning.compactMap(\.returnDeadline).min() ?? .distantFuture)
-        let steps = nodes.agenda.takeDueSteps(ending: ending, returning: Set(returning.map(\.number)), jobs: jobs)
+        let steps = nodes.pendingSteps.takeDueSteps(ending: ending, returning: Set(returning.map(\.number)), jobs: jobs)
         let due = steps.compactMap { step in
             nodes[number: step.node].map { (node: $0, action: step.action) }
         }
@@ -64,7 +64,7 @@ final class Executor {
 extension NodeRegistry {
     /// Returns what a node is doing. One whose stop is planned counts as stopping already.
     func activity(of node: Node) -> NodeStep.Subject.Activity {
-        if let action = agenda.action(for: node.number) { return action.startsProcess ? .restarting : .stopping }
+        if let action = pendingSteps.action(for: node.number) { return action.startsProcess ? .restarting : .stopping }
         if node.state == .stopping { return node.lifecycle.isRestarting ? .restarting : .stopping }
         return node.lifecycle.process == nil ? .idle : .running
     }

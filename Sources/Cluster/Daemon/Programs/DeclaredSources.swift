@@ -6,7 +6,7 @@ import Posix
 ///
 /// A save makes the daemon look three times within milliseconds: to compare, to update, and to start the nodes. So it lists
 /// the folders once, and then only checks the files that it has found.
-struct NamedSources {
+struct DeclaredSources {
     private static let maxAgeOfListing: Duration = .seconds(1)
     /// A folder that has changed this recently may change again without getting a new time.
     private static let clockGrainMilliseconds: Int64 = 20

@@ -11,7 +11,7 @@ import WireModel
 ///   packets only once the ``WireModel/Outage`` has reached its deadline.
 /// - On a slow link it sees a shut window until the wire has read a whole segment of 64 KiB, and blames the peer. So the
 ///   watch suspends TCP_USER_TIMEOUT while bytes wait for the link, and applies it to the real peer's window.
-final class TimeoutWatch {
+final class SocketTimeoutEmulator {
     private unowned let end: RelayEnd
     private unowned let wire: WireProcess
     private lazy var timer = DeadlineTimer(wire.loop) { [unowned self] in check() }

@@ -1,5 +1,5 @@
 /// The steps of a life that are still to come, in the order of their times.
-package struct Agenda: Sendable {
+package struct StorySchedule: Sendable {
     /// A step refers to a fault by its index in the story's faults.
     package enum Step: Equatable, Sendable {
         /// Counts recent messages, to decide which nodes the titles `busiest` and `quietest` mean.

@@ -1,17 +1,17 @@
 import ControlAPI
 
 /// What the cluster as a whole is doing, and which requests that rules out.
-final class Mode {
-    enum Activity {
+final class ClusterActivity {
+    enum State {
         case running, resetting
         /// The daemon was started to finish an interrupted `down`, perhaps without a valid configuration.
         case onlyStopping
         case goingDown
     }
 
-    var current: Activity
+    var current: State
 
-    init(_ current: Activity) {
+    init(_ current: State) {
         self.current = current
     }
 

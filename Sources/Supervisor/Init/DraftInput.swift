@@ -4,7 +4,7 @@ import Posix
 import YAML
 
 /// The file that `init --from` translates, and the files around it. Paths are absolute unless a name says otherwise.
-struct DraftSource {
+struct DraftInput {
     /// The most services or processes of a file.
     static let maxRoles = 100
 

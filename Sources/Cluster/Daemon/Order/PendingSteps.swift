@@ -1,5 +1,5 @@
 /// Holds the steps that are not due yet, and what the nodes' next processes wait for. Nodes are named by their numbers.
-struct StepAgenda {
+struct PendingSteps {
     private var steps: [Int: NodeStep] = [:]
     /// The keys of `steps`, in the order in which they were planned.
     private var order: [Int] = []

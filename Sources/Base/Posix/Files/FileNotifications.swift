@@ -5,7 +5,7 @@ import Glibc
 ///
 /// A user has only so many instances and watches (`fs.inotify.max_user_instances`, `max_user_watches`), and editors often
 /// take them all. Paths that get no watch are compared at intervals instead.
-package final class FileWatch {
+package final class FileNotifications {
     private static let interval = timespec(tv_sec: 0, tv_nsec: 200_000_000)
 
     /// An epoll instance, so that callers have one descriptor for the notifications and the timer.

@@ -2,7 +2,7 @@ import Basics
 import HuntStories
 
 /// Makes the transactions of a life. Their values are unique, and random ones use other keys than the story names.
-package struct TransactionSource: Sendable {
+package struct TransactionGenerator: Sendable {
     /// So few keys are in use at a time that transactions conflict.
     private static let keyCount = 4
     private static let lengths = 1...4

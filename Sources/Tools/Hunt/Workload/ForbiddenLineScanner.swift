@@ -9,7 +9,7 @@ import Posix
 ///
 /// It follows the logs while they grow, a portion in each turn of the loop. So a huge log neither takes memory nor
 /// delays the requests of other lives, and lines are read before a rotation deletes them.
-package final class NeverWatch {
+package final class ForbiddenLineScanner {
     /// The polling interval for idle logs. It limits how precisely the hunt can date a line.
     private static let pause: Duration = .milliseconds(10)
     /// How long the end of a life waits for unread lines. After that, the verdict is unknown.

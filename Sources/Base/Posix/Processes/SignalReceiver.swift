@@ -3,7 +3,7 @@ import CLinux
 import Glibc
 
 /// Receives signals in programs without an event loop, instead of their default effect.
-package final class SignalWatch {
+package final class SignalReceiver {
     private let descriptor: FileDescriptor
 
     /// Blocks and watches the signals; see ``FileDescriptor/receiving(_:)`` for the conditions.

@@ -25,7 +25,7 @@ extension Mishap {
 }
 
 /// Follows the events of a test's cluster: which nodes are ready, and whether one has had a ``Mishap``.
-final class NodeWatch: EventSource {
+final class TestNodeMonitor: EventSource {
     static let daemonHasExited = Failure(
         .unknown,
         "the daemon of the test has exited; nothing is known about the program"

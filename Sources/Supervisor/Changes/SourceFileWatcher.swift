@@ -9,7 +9,7 @@ import Posix
 ///
 /// Events of the kernel only make it look sooner. Each look watches the folders anew, and compares the files themselves, so
 /// a folder may be deleted and made again, and a file system may send no events.
-final class SourceWatch {
+final class SourceFileWatcher {
     private static let maxSourceBytes = 16 << 20
     /// The watch waits this long for further changes, because editors and git write several files in a row.
     private static let pause: Duration = .milliseconds(20)
@@ -18,7 +18,7 @@ final class SourceWatch {
     private static let interval: Duration = .seconds(1)
 
     private let layout: Layout
-    private let watch: FileWatch
+    private let watch: FileNotifications
     /// The latest comparison, whose `file`, `templates`, `sources` and `paths` say which files to watch.
     private var scope: Comparison
     private var sources = SourceTree()
@@ -29,7 +29,7 @@ final class SourceWatch {
     init(_ layout: Layout, _ scope: Comparison) throws(Failure) {
         self.layout = layout
         self.scope = scope
-        watch = try reporting(FileWatch())
+        watch = try reporting(FileNotifications())
         sources = try look()
     }
 
@@ -60,7 +60,7 @@ final class SourceWatch {
     }
 
     /// Returns what has changed since the last call.
-    func changes() throws(Failure) -> WatchState.Changes {
+    func changes() throws(Failure) -> WatchModeState.ChangedFiles {
         guard try takeEvents() || MonotonicClock.now() >= nextLook else { return [:] }
         var latest = try look()
         for _ in 0..<Self.maxPauses where latest.files != sources.files {
@@ -78,9 +78,9 @@ final class SourceWatch {
         try !reporting(watch.changes { FileKind($0) != .data }).isEmpty
     }
 
-    func changesDuringBuild() throws(Failure) -> WatchState.Changes { advance(to: try look()) }
+    func changesDuringBuild() throws(Failure) -> WatchModeState.ChangedFiles { advance(to: try look()) }
 
-    private func advance(to now: SourceTree) -> WatchState.Changes {
+    private func advance(to now: SourceTree) -> WatchModeState.ChangedFiles {
         let before = exchange(&sources, with: now)
         return now.changes(since: before).reduce(into: [:]) { changes, path in
             var evidence = (now.files[path] == nil ? before : now).evidence[path] ?? []

@@ -5,7 +5,7 @@ import ControlAPI
 import Inspect
 
 /// Tells of each node that crashes or is given up, and of each hook that fails, for `up --foreground` and `--watch`.
-struct CrashNews {
+struct CrashNotes {
     private let roles: RecordedLabels
     /// Nil once the daemon has exited.
     private var events: EventStream<ClusterEvent>?

@@ -1,7 +1,7 @@
 import Basics
 
 /// Checks the characters of a document before it is parsed.
-enum YAMLSource {
+enum YAMLCharacterCheck {
     /// Returns the document as valid UTF-8, without byte order mark, with LF as the only line end.
     ///
     /// - Throws: if the document is too long or malformed, or has a character that YAML does not allow unescaped (YAML

@@ -93,9 +93,25 @@ def test_the_table_of_processes_has_every_hidden_verb():
     assert len(re.findall(r"^\| `supervisor [a-z-]+` \|", ARCHITECTURE, re.MULTILINE)) == hidden
 
 
-def test_each_station_of_a_way_is_a_file():
-    ways = ARCHITECTURE.split("## Ways through the code")[1].split("```")[1]
-    assert set(re.findall(r"\b[A-Z][\w+]+", ways)) - {file.stem for file in files_with("")} == set()
+def test_a_link_to_a_source_file_has_the_name_of_that_file():
+    links = re.findall(r"\[([^]]+)\]\(\.\./\.\./(Sources/[^)]+\.swift)\)", ARCHITECTURE)
+    assert links
+    assert [(name, path) for name, path in links if name != Path(path).stem or not (ROOT / path).is_file()] == []
+
+
+def test_the_methods_that_the_walks_name_exist():
+    walks = ARCHITECTURE.split("## Folders")[0]
+    methods = re.findall(r"`[A-Z]\w+\.(\w+)`", walks)
+    assert methods
+    assert [method for method in methods if not files_with(rf"\bfunc {method}\(")] == []
+
+
+def test_the_changes_of_a_node_are_computed_from_values():
+    """These files may use neither a live node, nor the services that read the disk and the clock."""
+    daemon = ROOT / "Sources/Cluster/Daemon"
+    pure = ["Changes/Change", "Changes/NodeFacts", "Changes/NodeDiff", "Changes/NodeDiff+Jobs", "Programs/ProgramGuess"]
+    impure = r"^(?!\s*//).*\b(import Posix|Node|NodeRegistry|NodeStore|Platform|File|FileInfo|Directory|Timestamp|load)\b"
+    assert [name for name in pure if re.search(impure, (daemon / f"{name}.swift").read_text(), re.MULTILINE)] == []
 
 
 def test_a_name_belongs_to_one_type():

@@ -6,7 +6,7 @@ import Posix
 // RunningDaemon builds the parts that touch the system; Cluster builds the others, and routes the events of all.
 //
 //     API, Page        ControlServer answers commands at the control socket, and browsers at the PageListener
-//     Operations       the UpPlanner decides what `up` and `add` do; Reset and Shutdown are state machines
+//     Operations       one type for each kind of request: UpOperation, NodeRequests, Reset, Shutdown
 //     Order            plans the stops and starts of each request, and carries them out
 //     Changes          compares the nodes with the files, and brings them up to date; Programs finds a program's files
 //     Data             enforces `keep_data`, decides when a job runs again, and handles renamed roles
@@ -17,7 +17,8 @@ import Posix
 //     ReportingNodes   the driver of programs that report to the daemon, such as the built-in node
 //     ObservedNodes    the drivers of all other programs; OwnPrograms explains their exits
 //     Faults           faults of links, clocks and power; the target DaemonNetwork applies most of them
-//     Store, StateFiles, Logs    what the daemon writes
+//     Store            makes the nodes' folders from the template, and deletes them
+//     StateFiles, Logs the other files that the daemon writes
 //     Takeover         ends an earlier daemon, and migrates its state
 
 /// The long-lived process of a cluster: supervises its nodes and serves the control socket.

@@ -64,6 +64,6 @@ extension NodeDiff {
 
     /// Makes the job count as up to date. `up --watch` still needs to know its files.
     private mutating func dropAllButPaths() {
-        self = NodeDiff(wanted: wanted, program: ProgramFiles(paths: program.paths))
+        self = NodeDiff(wanted: wanted, program: ProgramGuess(paths: program.paths))
     }
 }

@@ -11,7 +11,7 @@ struct NodeDiff {
     var editsOfOnceJob: [Change] = []
     /// All differences between the folder and the template, including those that call for no restart.
     var folder = FileChanges()
-    var program = ProgramFiles()
+    var program = ProgramGuess()
     /// The inherited variables that a restart would change. The program may never read them, so they cause no restart.
     var otherShellVariables: [String] = []
 
@@ -24,7 +24,7 @@ extension NodeDiff {
     /// - Parameter layout: used only to shorten paths.
     init(_ facts: NodeFacts, in layout: Layout) {
         let settingChanges = Self.changedSettings(facts)
-        let (program, programChanges) = ProgramFiles.compare(facts.program, of: facts.wanted, in: layout)
+        let (program, programChanges) = ProgramGuess.compare(facts.program, of: facts.wanted, in: layout)
         var changes = settingChanges
         if !Self.isAnotherProgram(facts.wanted, after: settingChanges) { changes += programChanges }
         changes += facts.folder.changes

@@ -10,7 +10,8 @@ import Transport
 //
 //     LinuxPlatform  holds what the nodes share, and gives each a LinuxSpawner and a driver
 //     Launcher       spawns programs and hooks, with their NodeEnvironment
-//     LinuxSpawner   watches and signals one node's processes: a MainProcess, and the Orphans that it leaves
+//     LinuxSpawner   watches and signals one node's processes: a MainProcess, and the Orphans that an OrphanSearch
+//                    finds
 //     ProcessCensus  finds processes by their markers, and adds up their memory
 //     HangInspector  examines a program that is silent
 

@@ -7,7 +7,7 @@ import Posix
 // Linux cannot list the files that a program depends on. Unless cluster.yaml has `sources`, the daemon guesses them
 // from the node's command, the scripts that the command runs, and their imports.
 //
-//     ProgramFiles     has the one function that says which files belong to the program, and which of them have changed
+//     ProgramGuess     has the one function that says which files belong to the program, and which of them have changed
 //     ProgramScan      collects a node's ProgramInputs, each with its evidence; a CommandWalk follows the command
 //     DeclaredSources  has the files of `sources`
 //     MappedFiles      finds the libraries that a running node has loaded

@@ -2,7 +2,7 @@ import ClusterConfig
 import ClusterFiles
 
 /// The daemon's guess at which files make up a node's program.
-struct ProgramFiles {
+struct ProgramGuess {
     /// The files and folders that the program uses.
     var paths: [String] = []
     /// The files that the command names, but that a node has written. They are data, and not part of the program.
@@ -13,8 +13,8 @@ struct ProgramFiles {
     var unresolved: [String] = []
 
     /// Returns the files of a node's program, and those that have changed since its start. This reads no file.
-    static func compare(_ facts: ProgramFacts, of node: NodeSettings, in layout: Layout) -> (ProgramFiles, [Change]) {
-        var files = ProgramFiles(unresolved: Array(facts.now.unresolved))
+    static func compare(_ facts: ProgramFacts, of node: NodeSettings, in layout: Layout) -> (ProgramGuess, [Change]) {
+        var files = ProgramGuess(unresolved: Array(facts.now.unresolved))
         var now = facts.now
         var atStart = facts.atStart
         for (name, input) in facts.now.possibleOutputs {

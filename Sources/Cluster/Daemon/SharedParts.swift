@@ -58,15 +58,15 @@ struct SharedParts {
         syncs = Syncs(nodes, network, waiters)
         // `run` sees in the status whether this has worked.
         if copy?.enclosure.hasClient == true { DaemonLog.noting(network.admitClient) }
-        network.allowsSlowDisks = !hasLives
-        nodes.options.warnsOfKills = !hasLives
+        network.allowsSlowDisks = !isHuntCopy
+        nodes.options.warnsOfKills = !isHuntCopy
         followFiles(plan.allowsPowerCuts)
     }
 
     var plan: ClusterPlan { applied.current.plan }
 
     /// Whether the cluster is a temporary copy for `hunt` or `check`, which reset it again and again.
-    var hasLives: Bool { copy?.root.isForRun == false }
+    var isHuntCopy: Bool { copy?.root.isForRun == false }
 
     /// Forgets what the nodes have not synchronised, and decides whether to follow the files of new processes.
     func followFiles(_ follows: Bool) {

@@ -270,7 +270,7 @@ extension ClusterPlan {
     }
 
     /// Whether cluster.yaml has the node's role. A node outlives its role until the user removes it.
-    package func describes(_ node: NodeSettings) -> Bool {
+    package func hasRole(of node: NodeSettings) -> Bool {
         roles.isEmpty ? node.role == nil : roles.contains { $0.name == node.role?.name }
     }
 

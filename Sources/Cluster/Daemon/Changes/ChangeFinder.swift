@@ -31,7 +31,9 @@ struct ChangeFinder {
         return try chosen.map { node throws(APIError) in
             let wanted = latest.settings(for: node)
             // There is nothing to compare with if the node's role has left cluster.yaml.
-            guard latest.plan.describes(wanted) else { return ComparedNode(node: node, diff: NodeDiff(wanted: wanted)) }
+            guard latest.plan.hasRole(of: wanted) else {
+                return ComparedNode(node: node, diff: NodeDiff(wanted: wanted))
+            }
             let facts = try facts(of: node, wanted, in: latest, among: members, detail: detail)
             return ComparedNode(node: node, diff: NodeDiff(facts, in: layout))
         }

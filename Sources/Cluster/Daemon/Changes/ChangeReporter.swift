@@ -161,7 +161,7 @@ final class ChangeReporter {
 
     /// Returns the keys whose latest value is not in force in the whole cluster.
     private func unappliedKeys(of latest: LoadedConfiguration) -> [String] {
-        let described = nodes.all.filter { latest.plan.describes($0.wanted) }
+        let described = nodes.all.filter { latest.plan.hasRole(of: $0.wanted) }
         let groups = Dictionary(grouping: described) { ObjectIdentifier(configurationInUse(by: $0)) }.values
         var keys = Set(latest.keys(differingFrom: applied.current).filter { affects($0, anyOf: []) })
         for group in groups {

@@ -10,14 +10,14 @@ struct ConfigurationReader {
     private let nodes: NodeRegistry
     private let store: any NodeStore
     private let isCopy: Bool
-    private let hasLives: Bool
+    private let isHuntCopy: Bool
 
     init(_ parts: SharedParts, _ store: any NodeStore) {
         applied = parts.applied
         layout = parts.layout
         nodes = parts.nodes
         isCopy = parts.copy != nil
-        hasLives = parts.hasLives
+        isHuntCopy = parts.isHuntCopy
         self.store = store
     }
 
@@ -27,7 +27,7 @@ struct ConfigurationReader {
     func read(in shell: [String: String]? = nil, for mode: StartMode = .plain) throws(APIError) -> LoadedConfiguration {
         let current = applied.current
         // Every run of a hunt has to begin with the same cluster.
-        if hasLives { return current }
+        if isHuntCopy { return current }
         let environment = environment(in: shell, for: mode)
         var plan = try store.loadPlan(variables: environment)
         plan.hostBlock = current.plan.hostBlock

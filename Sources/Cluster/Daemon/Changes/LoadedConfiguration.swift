@@ -19,7 +19,7 @@ final class LoadedConfiguration {
         let present = node.wanted
         let role = present.role.map { NodeRole(renames.names[$0.name] ?? $0.name, index: $0.index) }
         var settings = plan.node(present.number, as: role, isPrivate: present.isPrivateByRequest)
-        guard plan.describes(settings) else { return present }
+        guard plan.hasRole(of: settings) else { return present }
         settings.id = present.id
         return settings
     }

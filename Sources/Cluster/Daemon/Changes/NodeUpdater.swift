@@ -81,7 +81,7 @@ struct NodeUpdater {
     /// Gives nodes that are about to start their settings from a configuration, and their files from the template.
     func prepare(_ starting: [ComparedNode], from latest: LoadedConfiguration, _ mode: StartMode) throws(APIError) {
         if starting.isEmpty { return }
-        let described = starting.filter { latest.plan.describes($0.diff.wanted) }
+        let described = starting.filter { latest.plan.hasRole(of: $0.diff.wanted) }
         try copyTemplate(to: described, among: nodes.all.map(latest.settings(for:)), in: latest.plan, mode)
         gate.awaitMoves(of: starting.filter(\.leavesItsPorts).map(\.node))
         for each in starting { each.node.setWanted(each.diff.wanted, from: latest) }
@@ -125,7 +125,7 @@ struct NodeUpdater {
             let node = each.node
             let selection = selection(for: node, mode, hasNewPorts: havePortsMoved || difference.hasOtherPort)
             let files = difference.only(selection)
-            if !node.hasProcesses {
+            if !node.hasAnyProcess {
                 try install(files, in: node)
             } else if selection != .nothing {
                 node.delayCopy(DelayedCopy(selection: selection, expected: files.paths))
@@ -171,8 +171,9 @@ struct NodeUpdater {
         }
     }
 
-    /// Says once which files stay in nodes that are not restarted, although the files have left the template.
-    func spareFiles(of compared: [ComparedNode]) throws(APIError) {
+    /// Warns of the files that have left the template, but that stay in these nodes because they may be data. The folder's
+    /// record forgets them, so the warning comes only once.
+    func reportSparedFiles(of compared: [ComparedNode]) throws(APIError) {
         for each in compared { try install(FileChanges(spared: each.diff.folder.spared), in: each.node) }
     }
 

@@ -23,7 +23,7 @@ struct JobRules {
     /// - Parameters:
     ///   - siblings: all nodes of the job's role.
     ///   - starting: the nodes that the request is known to start or restart.
-    func reason(toRun job: UpPlanner.Present, among siblings: [UpPlanner.Present], starting: [NodeSettings])
+    func reason(toRun job: UpPlanner.ExistingNode, among siblings: [UpPlanner.ExistingNode], starting: [NodeSettings])
         -> JobReason?
     {
         if job.settings.runsOnRequest || job.state == .paused { return nil }
@@ -52,7 +52,7 @@ struct JobRules {
         }
     }
 
-    private func reason(toRunOnce job: UpPlanner.Present, among siblings: [UpPlanner.Present]) -> JobReason? {
+    private func reason(toRunOnce job: UpPlanner.ExistingNode, among siblings: [UpPlanner.ExistingNode]) -> JobReason? {
         guard once.obstacle(to: job.settings) == nil else { return nil }
         if let store = once.newStore(of: job.settings) { return .newStore(store) }
         if request == .add || job.activity == .running || job.activity == .restarting { return nil }
@@ -61,7 +61,7 @@ struct JobRules {
         return .unfinished
     }
 
-    private func reason(toRunAlways job: UpPlanner.Present, starting: [NodeSettings]) -> JobReason? {
+    private func reason(toRunAlways job: UpPlanner.ExistingNode, starting: [NodeSettings]) -> JobReason? {
         if job.activity == .restarting { return nil }
         if request == .up { return .always }
         if let store = roles.stores(after: job.settings.prerequisites).intersection(fresh).min() {
@@ -72,7 +72,7 @@ struct JobRules {
         return job.changes.isEmpty ? nil : .changed(job.changes.names)
     }
 
-    private func reason(toRunWhenChanged job: UpPlanner.Present) -> JobReason? {
+    private func reason(toRunWhenChanged job: UpPlanner.ExistingNode) -> JobReason? {
         if let store = newStore(of: job.settings, earlier: job.lastPrerequisites) { return .newStore(store) }
         if job.activity == .restarting { return nil }
         if !job.changes.isEmpty { return .changed(job.changes.names) }

@@ -17,7 +17,7 @@ struct RoleRenames {
 
     /// - Parameter hasData: whether a node's program has stored anything in its working directory.
     init(of nodes: [Node], in plan: ClusterPlan, _ layout: Layout, hasData: (Node) -> Bool) {
-        let orphans = nodes.filter { $0.role != nil && !plan.describes($0.wanted) }
+        let orphans = nodes.filter { $0.role != nil && !plan.hasRole(of: $0.wanted) }
         for name in orphans.compactMap(\.role).distinct {
             let members = orphans.filter { $0.role == name }
             let (old, earlier) = (members[0].wanted, members[0].configuration.plan)

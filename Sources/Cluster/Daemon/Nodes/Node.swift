@@ -118,9 +118,9 @@ final class Node {
     var process: LatestProcess? { spawner.process }
     var loop: EventLoop { services.loop }
     /// Whether any process is left, even if the first has exited.
-    var hasProcesses: Bool { hasProcess || spawner.record != nil }
+    var hasAnyProcess: Bool { hasProcess || spawner.record != nil }
     /// Whether its processes are being stopped or cleared away.
-    var isEnding: Bool { state == .stopping || state == .backoff && hasProcesses }
+    var isEnding: Bool { state == .stopping || state == .backoff && hasAnyProcess }
     var isRunningJob: Bool { settings.isJob && state == .starting && hasProcess }
     /// The record of the latest start. A node that has never run counts as started with what it has now.
     var lastStart: StartRecord { knownStart ?? StartRecord(settings: settings, configuration: configuration) }
@@ -234,7 +234,7 @@ final class Node {
     /// Takes the value of `keep_data` from cluster.yaml. Only an explicit `false` removes the mark.
     func takeMark(from latest: LoadedConfiguration) {
         let new = latest.settings(for: self)
-        if latest.plan.describes(new) {
+        if latest.plan.hasRole(of: new) {
             isMarked = new.keepsData ?? isMarked
         } else if latest.plan.keepsData == true {
             isMarked = true
@@ -266,12 +266,12 @@ final class Node {
 
     /// Sets what the next process is started with.
     func setWanted(_ new: NodeSettings, from configuration: LoadedConfiguration) {
-        guard configuration.plan.describes(new) else { return }
+        guard configuration.plan.hasRole(of: new) else { return }
         wanted = new
         setID(new.id)
         self.configuration = configuration
         environment = configuration.environment
-        if !hasProcesses { return use(new) }
+        if !hasAnyProcess { return switchSettings(to: new) }
         // A user who has raised `stop.timeout` wants that for this stop, unless it is meant for another program.
         guard new.worker.command == settings.worker.command else { return }
         var policy = lifecycle.policy
@@ -281,7 +281,7 @@ final class Node {
 
     /// Applies settings that differ only in keys that need no new process, such as `health`.
     func applyWithoutRestart(_ new: NodeSettings, from configuration: LoadedConfiguration) {
-        guard configuration.plan.describes(new) else { return }
+        guard configuration.plan.hasRole(of: new) else { return }
         // The program may read variables that cluster.yaml does not name, and needs them again after a crash.
         let inherited = environment
         setWanted(new, from: configuration)
@@ -305,7 +305,7 @@ final class Node {
     }
 
     /// Changes the ``settings``. The node must have no process.
-    private func use(_ specification: NodeSettings) {
+    private func switchSettings(to specification: NodeSettings) {
         var new = specification
         new.id = wanted.id
         // The network applies a new region or NAT at once. A built-in node learns only at its start whether it is public.
@@ -383,7 +383,9 @@ final class Node {
 
     // MARK: From an exit to the next process
     //
-    // A crash passes through the next three methods in order. `NodeLifecycle` decides each step, and `carryOut` does it.
+    // A crash passes through the next three methods. Each tells the `NodeLifecycle` what has happened, and `carryOut`
+    // does what the lifecycle returns. The action `.verifyGroupEmpty` leads to step 2. The action `.spawn` asks the
+    // `StartGate` for a process, which leads to step 3.
 
     /// Step 1: the main process has exited. The lifecycle decides whether and when the node restarts, and has the
     /// remaining processes killed.
@@ -405,15 +407,16 @@ final class Node {
         handle { $0.exited(id, status: status, at: loop.now, using: &random) }
     }
 
-    /// Step 2: waits until the remaining processes have exited too. The lifecycle then asks for a new process, either
-    /// at once or after its backoff, and the ``StartGate`` grants it.
+    /// Step 2: checks whether the remaining processes have exited too. If not, it is called again later. If so, the
+    /// lifecycle asks for a new process, either at once or after its backoff.
     func checkRemainingProcesses(of id: SpawnID) {
         guard spawner.releaseIfAllExited() else {
             handle { $0.groupNotEmpty(id, at: loop.now) }
             return
         }
+        // An update that has been waiting takes effect here: first its files, then its settings.
         report(.vacated)
-        use(wanted)
+        switchSettings(to: wanted)
         handle { $0.groupEmptied(id, at: loop.now) }
     }
 
@@ -452,10 +455,10 @@ final class Node {
     ///
     /// - Parameter restartsLost: false leaves the node stopped if its process has exited meanwhile.
     func adopt(_ recorded: NodeRecord, in record: ClusterRecord, restartsLost: Bool) throws(SystemCallError) -> Bool {
-        if let knownStart, recorded.process != nil { use(knownStart.settings) }
+        if let knownStart, recorded.process != nil { switchSettings(to: knownStart.settings) }
         let survivor = try spawner.adopt(recorded, in: record)
         // The record tells nothing of a process that is newer than it.
-        if survivor == nil || survivor?.kind == .unrecorded { use(wanted) }
+        if survivor == nil || survivor?.kind == .unrecorded { switchSettings(to: wanted) }
         guard let survivor else { return false }
         hasRun = restartsLost || process != nil
         isDone = false

@@ -51,7 +51,7 @@ final class Handovers {
         network = parts.network
         events = parts.events
         waiters = parts.waiters
-        isNeeded = !parts.hasLives
+        isNeeded = !parts.isHuntCopy
     }
 
     /// Call this before the removal stops the node.

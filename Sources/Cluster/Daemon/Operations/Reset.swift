@@ -56,7 +56,7 @@ struct Reset: Operation {
         try store.requireOwnFolders(of: nodes.map(\.stored))
         try store.reloadTemplates(of: plan, for: parts.copy == nil ? nil : .edits)
         parts.activity.current = .resetting
-        if parts.hasLives { parts.nodes.options = .hunt }
+        if parts.isHuntCopy { parts.nodes.options = .hunt }
         saver.followsChanges = parts.nodes.options.savesEachChange
         parts.network.allowsSlowDisks = request.allowsSlowDisks
         run(from: isInitialising ? .initialising : stop(), parts.waiters)
@@ -135,7 +135,7 @@ struct Reset: Operation {
             parts.network.disk(of: node.name)?.reset()
             node.stop(for: .reset)
             // In a copy, TemporaryCopy turns the stop signal into a kill unless the node needs it.
-            if !parts.hasLives { node.handle { $0.killRequested(at: node.loop.now) } }
+            if !parts.isHuntCopy { node.handle { $0.killRequested(at: node.loop.now) } }
         }
         return .stopping
     }

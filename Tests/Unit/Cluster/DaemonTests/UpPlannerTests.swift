@@ -32,7 +32,7 @@ import Testing
         return planner.plan(for: request, with: try planner.additions(for: request))
     }
 
-    private func present(_ node: NodeSettings, _ state: NodeState, _ membership: Membership) -> UpPlanner.Present {
+    private func present(_ node: NodeSettings, _ state: NodeState, _ membership: Membership) -> UpPlanner.ExistingNode {
         let activity: NodeStep.Subject.Activity = state == .ready ? .running : state == .stopping ? .stopping : .idle
         return .init(settings: node, earlier: node, state: state, activity: activity, membership: membership)
     }

@@ -13,8 +13,6 @@ struct UpNotes {
         configuration.renames.names.map { "the nodes of \($0) now have the role \($1), and keep their data" }.sorted()
     }
 
-    var onLinkedData: [String] { GrowthNotes.onLinkedData(of: new.map(\.wanted), among: nodes.wanted, in: layout) }
-
     var onTwins: [String] {
         GrowthNotes.onTwins(
             new.map(\.wanted),

@@ -4,9 +4,10 @@ import ClusterFiles
 import ControlAPI
 import Supervision
 
-/// `up`, `up --update` and `add` in a cluster that already has nodes, some of which may be out of date.
+/// Every `up --update`, and `up` and `add` in a cluster that already has nodes.
 extension UpOperation {
-    func startBesideExistingNodes(_ request: AddNodes, _ mode: StartMode) throws(APIError) -> NodeNames {
+    /// Creates the missing nodes, and starts the stopped ones. An update also restarts those that are out of date.
+    func reconcile(_ request: AddNodes, _ mode: StartMode) throws(APIError) -> NodeNames {
         let changeable = nodes.all.filter { mayChangeSettings(of: $0, request, mode) }
         let latest: LoadedConfiguration
         do {
@@ -20,18 +21,29 @@ extension UpOperation {
         try updater.data.check(latest, for: changeable, among: nodes.all)
 
         // Decide. Nothing is written yet, and no node is started or stopped.
-        var planner = try makePlanner(for: latest, existing: describeNodes(giving: latest, to: changeable))
+        var planner = try readFoldersAndMakePlanner(
+            for: latest,
+            existing: describeNodes(giving: latest, to: changeable)
+        )
         let additions = try planner.additions(for: request)
         let compared = try compare(changeable, with: latest, besides: additions, mode)
         planner.noteChanges(reasonsToRestart(among: compared, mode))
-        let plan = try makePlan(for: request, by: planner, adding: additions, latest, comparedCount: compared.count)
+        let reachesAllNodes = changeable.count == nodes.all.count
+        let decision = try planAndCheck(
+            request,
+            by: planner,
+            adding: additions,
+            latest,
+            reachesAllNodes: reachesAllNodes
+        )
 
         // Act.
-        let starting = nodes.all.filter { plan.starts($0.number) }
-        let earlier = nodes.all.first?.knownStart?.configuration.plan
-        let new = try createNodes(of: plan, from: latest)
-        try prepare(starting, and: new, compared, plan, latest, mode)
-        return start(plan, of: request, new: new, existing: starting, latest, after: earlier)
+        let new = try createNodes(decision)
+        let notStarting = compared.filter { !decision.plan.starts($0.node.number) }
+        if mode == .update { try updater.reportSparedFiles(of: notStarting.filter { !$0.diff.isOutOfDate }) }
+        try prepareNextProcesses(of: compared, and: new, decision, mode)
+        applyToRestOfCluster(notStarting, decision, mode)
+        return start(decision, new: new)
     }
 
     /// A plain `up` starts the stopped nodes even if cluster.yaml cannot be applied, but it creates none.
@@ -39,18 +51,16 @@ extension UpOperation {
     {
         let current = updater.applied.current
         try updater.data.check(current, for: [], among: nodes.all)
-        let planner = try makePlanner(for: current, existing: describeNodes(giving: current, to: []))
+        let planner = try readFoldersAndMakePlanner(for: current, existing: describeNodes(giving: current, to: []))
         let additions = try planner.additions(for: request)
         // Nodes that have failed would only fail again with their old settings.
         guard additions.create.isEmpty, !nodes.all.allSatisfy({ $0.state == .failed }) else { throw problem }
-        let plan = try makePlan(for: request, by: planner, adding: additions, current)
+        let decision = try planAndCheck(request, by: planner, adding: additions, current, reachesAllNodes: false)
 
-        let starting = nodes.all.filter { plan.starts($0.number) }
-        let earlier = nodes.all.first?.knownStart?.configuration.plan
-        let new = try createNodes(of: plan, from: current)
-        for node in starting { node.recordAppliedChanges(AppliedChanges()) }
-        try updater.prepareWithPresentSettings(starting)
-        return start(plan, of: request, new: new, existing: starting, current, after: earlier)
+        let new = try createNodes(decision)
+        for node in decision.existingToStart { node.recordAppliedChanges(AppliedChanges()) }
+        try updater.prepareWithPresentSettings(decision.existingToStart)
+        return start(decision, new: new)
     }
 
     // MARK: Deciding
@@ -71,10 +81,10 @@ extension UpOperation {
         nodes.pendingSteps.action(for: node.number) == nil ? node.state : .stopping
     }
 
-    private func describeNodes(giving latest: LoadedConfiguration, to changeable: [Node]) -> [UpPlanner.Present] {
+    private func describeNodes(giving latest: LoadedConfiguration, to changeable: [Node]) -> [UpPlanner.ExistingNode] {
         let numbers = Set(changeable.map(\.number))
         return nodes.all.map { node in
-            UpPlanner.Present(
+            UpPlanner.ExistingNode(
                 settings: numbers.contains(node.number) ? latest.settings(for: node) : node.wanted,
                 earlier: node.settings,
                 state: state(of: node),
@@ -124,31 +134,38 @@ extension UpOperation {
 
     // MARK: Acting
 
-    /// Gives the nodes the settings and the files for their next processes.
-    private func prepare(
-        _ starting: [Node],
+    /// Gives the nodes that start their new settings and files.
+    ///
+    /// A node that is out of date and stays stopped gets them too, so that it is up to date whenever it starts.
+    private func prepareNextProcesses(
+        of compared: [ComparedNode],
         and new: [Node],
-        _ compared: [ComparedNode],
-        _ plan: UpPlan,
-        _ latest: LoadedConfiguration,
+        _ decision: UpDecision,
         _ mode: StartMode
     ) throws(APIError) {
-        // An outdated node that stays stopped is prepared too, so that it is up to date whenever it starts.
-        let updated = compared.filter { plan.starts($0.node.number) || ($0.diff.isOutOfDate && !$0.node.isDone) }
-        let notStarting = compared.filter { !plan.starts($0.node.number) }
-        for node in starting + updated.map(\.node) { node.recordAppliedChanges(AppliedChanges()) }
-        if mode == .update { try updater.spareFiles(of: notStarting.filter { !$0.diff.isOutOfDate }) }
-        try updater.prepare(updated + withEarlierFolders(among: new, plan), from: latest, mode)
-        updater.applyWithoutRestart(latest, to: notStarting.filter(\.node.isJob))
+        let updated = compared.filter { each in
+            if decision.plan.starts(each.node.number) { return true }
+            return each.diff.isOutOfDate && !each.node.isDone
+        }
+        for node in decision.existingToStart + updated.map(\.node) { node.recordAppliedChanges(AppliedChanges()) }
+        let reused = withEarlierFolders(among: new, decision.plan)
+        try updater.prepare(updated + reused, from: decision.configuration, mode)
+    }
 
-        // Without --update, nothing may change for a running node. So the new configuration comes into force only if
-        // it reaches all nodes, or if it differs in nothing but the number of nodes.
+    /// Gives the configuration to the nodes that do not start, and to the cluster as a whole, as far as the request may.
+    private func applyToRestOfCluster(_ notStarting: [ComparedNode], _ decision: UpDecision, _ mode: StartMode) {
+        let latest = decision.configuration
         let current = updater.applied.current
-        let reachesAllNodes = compared.count + new.count == nodes.all.count
-        guard mode == .update || reachesAllNodes || latest.keys(differingFrom: current).isEmpty else { return }
+        // Without --update, nothing may change for a running node. The configuration is still safe to apply if the
+        // request reaches all nodes, or if only the number of nodes has changed.
+        let isSafe = decision.reachesAllNodes || latest.keys(differingFrom: current).isEmpty
+        guard mode == .update || isSafe else {
+            return updater.applyWithoutRestart(latest, to: notStarting.filter(\.node.isJob))
+        }
         updater.applyWithoutRestart(latest, to: notStarting)
         // An update that had nothing to do must not give later nodes the variables of its shell.
-        let wasNeedless = mode == .update && starting.isEmpty && new.isEmpty && latest.plan == current.plan
-        if !wasNeedless { updater.putInForce(latest) }
+        let startsNothing = decision.existingToStart.isEmpty && decision.plan.create.isEmpty
+        if mode == .update, startsNothing, latest.plan == current.plan { return }
+        updater.putInForce(latest)
     }
 }

@@ -9,8 +9,8 @@ import Supervision
 // This folder has the daemon's side of `supervisor up` and `supervisor add`.
 //
 // `UpOperation` carries out the request. It has `UpPlanner` decide which nodes to create and to start, which gives an
-// `UpPlan`. A cluster that already has nodes takes the longer way in UpOperation+ExistingNodes.swift. `UpNotes` collects
-// the remarks for the user, from `JobNotes` and `GrowthNotes`.
+// `UpPlan`. An update, and any request in a cluster that has nodes, takes the longer way in
+// UpOperation+ExistingNodes.swift. `UpNotes`, `JobNotes` and `GrowthNotes` have the remarks for the user.
 
 /// Carries out `up` and `add`: creates the missing nodes, and starts those that do not run.
 final class UpOperation {
@@ -66,7 +66,7 @@ final class UpOperation {
         try activity.check(.addNodes)
         try network.requireForNodes()
         if nodes.all.isEmpty, mode == .plain { return try startNewCluster(request) }
-        return try startBesideExistingNodes(request, mode)
+        return try reconcile(request, mode)
     }
 
     /// The first `up`: reads cluster.yaml, decides on the nodes, makes their folders, and starts them.
@@ -74,20 +74,22 @@ final class UpOperation {
         let configuration = try updater.reader.read(in: request.environment)
         try updater.reader.checkCanApply(configuration, to: [])
 
-        let planner = try makePlanner(for: configuration, existing: [])
-        let plan = try makePlan(for: request, by: planner, adding: planner.additions(for: request), configuration)
+        let planner = try readFoldersAndMakePlanner(for: configuration, existing: [])
+        let additions = try planner.additions(for: request)
+        let decision = try planAndCheck(request, by: planner, adding: additions, configuration, reachesAllNodes: true)
 
-        let new = try createNodes(of: plan, from: configuration)
-        try updater.prepare(withEarlierFolders(among: new, plan), from: configuration, .plain)
+        let new = try createNodes(decision)
+        try updater.prepare(withEarlierFolders(among: new, decision.plan), from: configuration, .plain)
         updater.putInForce(configuration)
 
-        return start(plan, of: request, new: new, configuration)
+        return start(decision, new: new)
     }
 
     // MARK: Deciding
 
     /// Reads the templates, and looks which folders in the cluster's directory already have the name of a node.
-    func makePlanner(for configuration: LoadedConfiguration, existing: [UpPlanner.Present]) throws(APIError)
+    func readFoldersAndMakePlanner(for configuration: LoadedConfiguration, existing: [UpPlanner.ExistingNode])
+        throws(APIError)
         -> UpPlanner
     {
         UpPlanner(
@@ -103,15 +105,15 @@ final class UpOperation {
     /// Decides what starts, and checks that the programs exist and that the ports are free. Nothing is changed yet.
     ///
     /// - Parameters:
-    ///   - additions: the nodes to create.
-    ///   - comparedCount: how many existing nodes the request may give new settings.
-    func makePlan(
-        for request: AddNodes,
+    ///   - additions: a plan that so far has only the nodes to create.
+    ///   - reachesAllNodes: whether the request may give every existing node the settings of the configuration.
+    func planAndCheck(
+        _ request: AddNodes,
         by planner: UpPlanner,
         adding additions: UpPlan,
         _ configuration: LoadedConfiguration,
-        comparedCount: Int = 0
-    ) throws(APIError) -> UpPlan {
+        reachesAllNodes: Bool
+    ) throws(APIError) -> UpDecision {
         var planner = planner
         planner.withData = Set(additions.create.map(\.settings).filter(updater.data.isInDirectory).map(\.number))
         if configuration.plan.roles.contains(where: { $0.job == .once }) {
@@ -121,17 +123,26 @@ final class UpOperation {
         var plan = planner.plan(for: request, with: additions)
         // The page moves only when all nodes get the new configuration. A node may then take its old port.
         let pagePort = updater.applied.current.plan.pagePort
-        if let pagePort, pagePort != configuration.plan.pagePort, comparedCount == nodes.all.count {
+        if let pagePort, pagePort != configuration.plan.pagePort, reachesAllNodes {
             plan.vacated.insert(pagePort)
         }
         try updater.platform.check(plan, in: configuration, isInUse: nodes.hasRunNodes)
-        return plan
+        return UpDecision(
+            request: request,
+            configuration: configuration,
+            plan: plan,
+            reachesAllNodes: reachesAllNodes,
+            existingToStart: nodes.all.filter { plan.starts($0.number) },
+            earlierPlan: nodes.all.first?.knownStart?.configuration.plan
+        )
     }
 
     // MARK: Acting
 
     /// Makes the folders of the new nodes, and adds the nodes to the cluster: all of them, or none.
-    func createNodes(of plan: UpPlan, from configuration: LoadedConfiguration) throws(APIError) -> [Node] {
+    func createNodes(_ decision: UpDecision) throws(APIError) -> [Node] {
+        let plan = decision.plan
+        let configuration = decision.configuration
         try onceJobs.keepOnly(plan.dueJobs, renames: configuration.renames)
         if plan.create.isEmpty { return [] }
         var new: [Node] = []
@@ -166,45 +177,64 @@ final class UpOperation {
         zip(new, plan.create).filter { $1.folder != .fromTemplate }.map { node, _ in ComparedNode(unchanged: node) }
     }
 
-    /// Begins the starts and restarts of a plan, and returns the answer for the command.
-    ///
-    /// - Parameter earlier: the cluster.yaml with which the existing nodes were started.
-    func start(
-        _ plan: UpPlan,
-        of request: AddNodes,
-        new: [Node],
-        existing: [Node] = [],
-        _ configuration: LoadedConfiguration,
-        after earlier: ClusterPlan? = nil
-    ) -> NodeNames {
+    /// Begins the starts and restarts, and returns the answer for the command.
+    func start(_ decision: UpDecision, new: [Node]) -> NodeNames {
+        let notes = prepareJobsAndHooks(decision, new: new)
+        executor.begin(decision.plan.steps)
+        // Marking a skipped job as done releases the roles that wait for it. That comes after the steps have begun, so
+        // that those roles still wait for the jobs that do run.
+        for job in skippedJobs(of: decision.plan) where !job.isDone { job.assumeDone() }
+        hooks.retry()
+        saver.saveChanges()
+        return answer(to: decision, new: new, notesOnJobsAndHooks: notes)
+    }
+
+    /// Marks the jobs that the user has asked for, and the hooks that must not run again. Returns notes about both.
+    private func prepareJobsAndHooks(_ decision: UpDecision, new: [Node]) -> [String] {
+        let plan = decision.plan
         for job in nodes.all where job.jobKind == .once {
             if let reason = plan.jobs[job.number] { job.setRequestedByName(reason == .requested) }
         }
-        let remarks = UpNotes(configuration: configuration, new: new, nodes: nodes, layout: layout)
-        var notes = remarks.onRenames
-        notes += JobNotes(nodes: nodes, events: events, plan: plan).announce()
-        notes += hooks.skipHooksOverKeptData(for: new, plan, in: configuration.plan)
+        var notes = JobNotes(nodes: nodes, events: events, plan: plan).announce()
+        notes += hooks.skipHooksOverKeptData(for: new, plan, in: decision.configuration.plan)
         // `add` promises an empty node, so it warns of old files. The other requests warn of missing files.
-        notes += request.isAdd ? remarks.onLinkedData : hooks.notesOnMissingSetup(in: new)
+        if decision.request.isAdd {
+            notes += GrowthNotes.onLinkedData(of: new.map(\.wanted), among: nodes.wanted, in: layout)
+        } else {
+            notes += hooks.notesOnMissingSetup(in: new)
+        }
+        return notes
+    }
 
-        executor.begin(plan.steps)
-        // Marking a skipped job as done releases the roles that wait for it. That comes after the steps have begun, so
-        // that those roles still wait for the jobs that do run.
-        let skippedJobs = nodes.all.filter { plan.skippedJobs[$0.number] != nil }
-        for job in skippedJobs where !job.isDone { job.assumeDone() }
-        hooks.retry()
-        saver.saveChanges()
+    private func skippedJobs(of plan: UpPlan) -> [Node] { nodes.all.filter { plan.skippedJobs[$0.number] != nil } }
 
+    private func answer(to decision: UpDecision, new: [Node], notesOnJobsAndHooks: [String]) -> NodeNames {
+        let plan = decision.plan
         var answer = NodeNames(
-            (existing + new.filter { !$0.isDone }).map(\.name),
+            (decision.existingToStart + new.filter { !$0.isDone }).map(\.name),
             skipped: plan.skipped.map { layout.nodePath(NodeName.name(of: $0)) },
             takenBack: plan.takenBack.map(\.name),
             restarted: plan.restart.sorted().map(NodeName.name)
         )
-        answer.skippedJobs = skippedJobs.compactMap(\.role).distinct
-        answer.notes = notes + remarks.onOrderOfRoles(after: earlier) + remarks.onTwins
+        answer.skippedJobs = skippedJobs(of: plan).compactMap(\.role).distinct
+        let notes = UpNotes(configuration: decision.configuration, new: new, nodes: nodes, layout: layout)
+        answer.notes = notes.onRenames + notesOnJobsAndHooks
+        answer.notes += notes.onOrderOfRoles(after: decision.earlierPlan) + notes.onTwins
         return answer
     }
+}
+
+/// A request that has passed all checks, and what the daemon is going to do for it.
+struct UpDecision {
+    let request: AddNodes
+    let configuration: LoadedConfiguration
+    let plan: UpPlan
+    /// Whether the request may give every existing node the settings of the configuration.
+    let reachesAllNodes: Bool
+    /// The existing nodes that are started or restarted.
+    let existingToStart: [Node]
+    /// The cluster.yaml with which the existing nodes were started; nil if there are none.
+    let earlierPlan: ClusterPlan?
 }
 
 extension AddNodes {

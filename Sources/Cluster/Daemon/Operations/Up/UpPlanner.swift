@@ -7,7 +7,7 @@ import Supervision
 /// Decides which nodes `up`, `add` and an update create, start and restart. It works on values, and reads no file.
 struct UpPlanner {
     /// A node that exists before the request.
-    struct Present {
+    struct ExistingNode {
         /// The settings that the node is to run with.
         let settings: NodeSettings
         /// The settings that it has run with so far.
@@ -33,7 +33,7 @@ struct UpPlanner {
     /// For the paths in messages.
     let layout: Layout
     /// Ordered by number.
-    var nodes: [Present]
+    var nodes: [ExistingNode]
     let folders: FolderSurvey
     /// The nodes whose folders were deleted, and that a bare `up` makes again.
     var deleted: [Seat] = []
@@ -86,6 +86,7 @@ struct UpPlanner {
         case .more:
             chooseJobs(&plan, for: .add)
         case .present:
+            // `up --watch` asks for the present nodes when the user saves a file.
             chooseServers(&plan, startsStopped: false)
             chooseJobs(&plan, for: .save)
         case .configured, .upTo:
@@ -200,22 +201,23 @@ struct UpPlanner {
 
     /// Chooses the existing servers to start and to restart.
     private func chooseServers(_ plan: inout UpPlan, startsStopped: Bool) {
-        plan.existing = nodes.map(\.settings).filter(cluster.describes)
-        for present in nodes where cluster.describes(present.settings) && !present.settings.isJob {
-            let (node, state) = (present.settings, present.state)
-            let earlier = present.changes.isEmpty ? nil : present.earlier
-            switch state {
+        plan.existing = nodes.map(\.settings).filter(cluster.hasRole(of:))
+        for node in nodes where cluster.hasRole(of: node.settings) && !node.settings.isJob {
+            let number = node.settings.number
+            let isOutOfDate = !node.changes.isEmpty
+            switch node.state {
             case .starting, .ready, .unready:
                 // A node that has not spawned yet will start with the new settings anyway.
-                if let earlier, present.activity != .idle { plan.replace([(earlier, node)]) }
+                if isOutOfDate, node.activity != .idle { plan.replace([(old: node.earlier, new: node.settings)]) }
             case .stopping:
-                if startsStopped { plan.start.insert(node.number) }
-                if let earlier { plan.vacated.formUnion(earlier.listeningPorts) }
+                if startsStopped { plan.start.insert(number) }
+                if isOutOfDate { plan.vacated.formUnion(node.earlier.listeningPorts) }
             case .created, .stopped, .failed, .backoff:
-                let wasStopped = state == .stopped && !present.hasFinished
-                guard startsStopped || !wasStopped && earlier != nil else { continue }
-                plan.idle.append(node)
-                plan.start.insert(node.number)
+                // A save gives a crashed node another chance, but leaves a node alone that the user has stopped.
+                let wasStoppedByUser = node.state == .stopped && !node.hasFinished
+                guard startsStopped || (isOutOfDate && !wasStoppedByUser) else { continue }
+                plan.idle.append(node.settings)
+                plan.start.insert(number)
             case .paused: continue
             }
         }
@@ -230,7 +232,7 @@ struct UpPlanner {
             if plan.jobs[job.number] == nil { noteSkipped(job, isDone: isDone, in: &plan) }
         }
         // The later jobs come first, because a job with `job: always` runs if one of them does.
-        let jobs = nodes.filter { $0.settings.isJob && cluster.describes($0.settings) }
+        let jobs = nodes.filter { $0.settings.isJob && cluster.hasRole(of: $0.settings) }
         for job in jobs.sorted(on: { -$0.settings.prerequisites.count }) {
             let number = job.settings.number
             let siblings = jobs.filter { $0.settings.role?.name == job.settings.role?.name }

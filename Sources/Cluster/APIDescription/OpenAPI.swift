@@ -95,5 +95,5 @@ package enum OpenAPI {
 
     static func json(_ schema: JSONValue) -> JSONValue { ["application/json": ["schema": schema]] }
 
-    static func reference(_ schema: String) -> JSONValue { ["$ref": .string("#/components/schemas/\(schema)")] }
+    static func reference(_ schema: String) -> JSONValue { JSONSchema.reference(schema) }
 }

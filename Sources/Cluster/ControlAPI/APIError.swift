@@ -1,5 +1,3 @@
-import JSON
-
 /// An error response of the control API: `{"error":{"code":"node_not_found","message":"…"}}`.
 package struct APIError: Error, Equatable, Sendable, CustomStringConvertible {
     package enum Code: String, CaseIterable, Sendable {
@@ -71,26 +69,37 @@ package struct APIError: Error, Equatable, Sendable, CustomStringConvertible {
         "this cluster has no client; give it one with: supervisor run --client-faults -- COMMAND\n"
         + "In pytest, write: client_faults=True"
 
-    package init(parsing bytes: some Sequence<UInt8>) throws(DocumentError) {
-        try self.init(try FieldReader(parsing: bytes))
-    }
-
-    init(_ document: FieldReader) throws(DocumentError) {
-        let error = try document.object("error")
-        code = Code(rawValue: try error.string("code")) ?? .internalError
-        reason = try error.optional("reason", error.string).flatMap(Reason.init)
-        message = try error.string("message")
-        mayBeStored = try error.optional("may_be_stored", error.bool) ?? false
-    }
-
-    package var json: JSONValue {
-        var error: JSONObject = ["code": .string(code.rawValue), "message": .string(message)]
-        if let reason { error["reason"] = .string(reason.rawValue) }
-        if mayBeStored { error["may_be_stored"] = true }
-        return ["error": .object(error)]
-    }
-
     package var description: String { message }
+}
+
+extension APIError: APIDocument {
+    package static var blank: Self { APIError(.internalError, "") }
+
+    package mutating func declareFields(_ fields: inout FieldCoder) {
+        var details = Details(error: self)
+        fields.required("error", &details, .object())
+        self = details.error
+    }
+
+    /// The object in the field `error`.
+    private struct Details: APIDocument {
+        var error: APIError
+
+        static var blank: Self { Details(error: .blank) }
+
+        mutating func declareFields(_ fields: inout FieldCoder) {
+            fields.required("code", &error.code, .errorCode)
+            fields.required("message", &error.message, .text)
+            fields.optional("reason", &error.reason, .wordIfKnown(), default: nil)
+            fields.optional("may_be_stored", &error.mayBeStored, .flag, default: false)
+        }
+    }
+}
+
+extension FieldFormat<APIError.Code> {
+    /// A code that only a later release knows is read as an internal error.
+    fileprivate static let errorCode: Self = FieldFormat<APIError.Code?>.wordIfKnown()
+        .converted(read: { $0 ?? .internalError }, write: { $0 })
 }
 
 /// Returns the result of `work`, or throws its error as an ``APIError`` with the message "`problem`: error".

@@ -182,6 +182,13 @@ package struct FieldReader {
         }
     }
 
+    /// Returns lists of two nodes each.
+    func pairs(_ name: String) throws(DocumentError) -> [[String]] {
+        let pairs = try lists(name)
+        guard pairs.allSatisfy({ $0.count == 2 }) else { throw bad(name, "pairs of nodes") }
+        return pairs
+    }
+
     /// - Parameter read: returns nil for an element that is not of this kind.
     private func array<Item>(
         _ name: String,

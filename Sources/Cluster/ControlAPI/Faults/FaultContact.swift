@@ -1,5 +1,3 @@
-import JSON
-
 /// Something that a fault has done to the traffic from one node to another: an element of `met` in the answer to
 /// `PUT /v1/faults`.
 package struct FaultContact: Hashable, Sendable {
@@ -16,9 +14,9 @@ package struct FaultContact: Hashable, Sendable {
         case reorder
     }
 
-    package let from: String
-    package let to: String
-    package let effect: Effect
+    package private(set) var from: String
+    package private(set) var to: String
+    package private(set) var effect: Effect
 
     package init(from: String, to: String, effect: Effect) {
         self.from = from
@@ -33,17 +31,18 @@ package struct FaultContact: Hashable, Sendable {
 
     /// Returns the member `met`; empty if it is missing.
     package static func list(in document: FieldReader) throws(DocumentError) -> [FaultContact] {
-        var contacts: [FaultContact] = []
-        for fields in try document.optional("met", document.objects) ?? [] {
-            guard let effect = Effect(rawValue: try fields.string("effect")) else {
-                throw fields.bad("effect", "a known effect")
-            }
-            contacts.append(FaultContact(from: try fields.string("from"), to: try fields.string("to"), effect: effect))
-        }
-        return contacts
+        document.has("met") ? try document.objects("met").map(FaultContact.init) : []
     }
+}
 
-    package var json: JSONValue { ["from": .string(from), "to": .string(to), "effect": .string(effect.rawValue)] }
+extension FaultContact: APIDocument {
+    package static var blank: Self { FaultContact(from: "", to: "", effect: .cut) }
+
+    package mutating func declareFields(_ fields: inout FieldCoder) {
+        fields.required("from", &from, .text)
+        fields.required("to", &to, .text)
+        fields.required("effect", &effect, .word(expected: "a known effect"))
+    }
 }
 
 extension FaultContact: Comparable {

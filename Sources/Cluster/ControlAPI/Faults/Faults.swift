@@ -177,7 +177,7 @@ package struct LinkImpairment: Hashable, Sendable {
     /// The most bytes that pass in a second; nil for no limit.
     package var bytesPerSecond: Int?
     /// The types of messages that are dropped, ordered by name, each of them once.
-    package private(set) var drops: [MessageDrop]
+    package internal(set) var drops: [MessageDrop]
 
     package init(
         delayMilliseconds: Int = 0,

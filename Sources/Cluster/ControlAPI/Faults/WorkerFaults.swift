@@ -61,10 +61,11 @@ extension WorkerFaults.Peer {
     }
 
     var json: JSONValue {
-        impairment.json(with: [
+        let peer: JSONObject = [
             "name": .string(name), "address": .optional(address, JSONValue.string), "cut": .bool(isCut),
             "silent": .bool(cut == .silent),
-        ])
+        ]
+        return .object(JSONObject(uniqueMembers: peer.members + impairment.jsonMembers))
     }
 }
 

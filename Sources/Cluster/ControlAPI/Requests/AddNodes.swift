@@ -14,7 +14,6 @@ package struct AddNodes: Equatable, Sendable {
     }
 
     package static let maxCount = 1000
-    private static let words: [String: Amount] = ["configured": .configured, "present": .present]
 
     package var amount: Amount
     /// The role of the nodes that ``Amount/more(_:)`` adds. Nil means the only role with several nodes.
@@ -29,171 +28,60 @@ package struct AddNodes: Equatable, Sendable {
         self.amount = amount
         self.isPublic = isPublic
     }
+}
 
-    package init(parsing bytes: some Sequence<UInt8>) throws(DocumentError) {
-        try self.init(try FieldReader(parsing: bytes))
+extension AddNodes: APIDocument {
+    package static var blank: Self { AddNodes(.more(1)) }
+    package static var unknownFields: UnknownFields { .checked }
+
+    package mutating func declareFields(_ fields: inout FieldCoder) {
+        declareAmount(&fields)
+        fields.optional("role", &role, .text)
+        fields.defaulted("public", &isPublic, .flag, default: true)
+        fields.optional("environment", &environment, .environment)
     }
 
-    package init(_ fields: FieldReader) throws(DocumentError) {
-        try fields.expect(["count", "up_to", "role", "public", "environment"])
-        if fields.has("up_to") {
-            if let other = ["count", "role"].first(where: fields.has) {
-                throw .senseless(path: "up_to", problem: "cannot be combined with \(other)")
-            }
-            if let named = fields.json("up_to")?.string.flatMap({ Self.words[$0] }) {
-                amount = named
-            } else {
-                amount = .upTo(try fields.integer("up_to", in: 1...Self.maxCount))
-            }
+    /// Declares `count` and `up_to`, of which a request has at most one.
+    private mutating func declareAmount(_ fields: inout FieldCoder) {
+        if fields.has("up_to"), let other = ["count", "role"].first(where: fields.has) {
+            fields.refuse(.senseless(path: "up_to", problem: "cannot be combined with \(other)"))
+        }
+        var count: Int?
+        var total: Amount?
+        if case .more(let newNodes) = amount {
+            count = newNodes
         } else {
-            amount = .more(try fields.optionalInteger("count", in: 1...Self.maxCount) ?? 1)
+            total = amount
         }
-        role = try fields.optional("role", fields.string)
-        isPublic = try fields.optional("public", fields.bool) ?? true
-        environment = try ShellVariables(fields).environment
+        fields.optional("count", &count, .nodeCount)
+        fields.optional("up_to", &total, .total)
+        amount = total ?? .more(count ?? 1)
     }
+}
 
-    package var json: JSONValue {
-        var members: JSONObject =
-            switch amount {
-            case .more(let count): ["count": .integer(count)]
-            case .upTo(let total): ["up_to": .integer(total)]
-            case .configured: ["up_to": "configured"]
-            case .present: ["up_to": "present"]
+extension FieldFormat<Int> {
+    fileprivate static let nodeCount = count(in: 1...AddNodes.maxCount)
+        .described(as: JSONSchema.integer(in: 1...AddNodes.maxCount))
+}
+
+extension FieldFormat<AddNodes.Amount> {
+    /// A number of nodes, `configured` or `present`.
+    fileprivate static let total = FieldFormat(
+        read: { reader, name throws(DocumentError) in
+            switch reader.json(name)?.string {
+            case "configured": .configured
+            case "present": .present
+            default: .upTo(try FieldFormat<Int>.nodeCount.read(reader, name))
             }
-        members["role"] = role.map(JSONValue.string)
-        members["public"] = .bool(isPublic)
-        members["environment"] = environment.map(JSONValue.variables)
-        return .object(members)
-    }
-}
-
-/// The response to requests about several nodes: the names of the affected ones.
-package struct NodeNames: Equatable, Sendable {
-    package var names: [String]
-    /// Paths with a node's name that were skipped because they are no part of the cluster.
-    package var skipped: [String]
-    /// The nodes that run again in folders that `remove --keep` has left.
-    package var takenBack: [String]
-    /// The nodes whose running processes an update replaces.
-    package var restarted: [String]
-    package var keptPools: [KeptPool]
-    /// Sentences for the user: which jobs run and why, and which nodes wait for them.
-    package var notes: [String] = []
-    /// The roles with `job: once` that do not run, because their stores may have data.
-    package var skippedJobs: [String] = []
-
-    package init(
-        _ names: [String],
-        skipped: [String] = [],
-        takenBack: [String] = [],
-        restarted: [String] = [],
-        keptPools: [KeptPool] = []
-    ) {
-        self.keptPools = keptPools
-        self.restarted = restarted
-        self.names = names
-        self.skipped = skipped
-        self.takenBack = takenBack
-    }
-
-    package init(parsing bytes: some Sequence<UInt8>) throws(DocumentError) {
-        let fields = try FieldReader(parsing: bytes)
-        names = try fields.strings("nodes")
-        skipped = try fields.optional("skipped", fields.strings) ?? []
-        takenBack = try fields.optional("taken_back", fields.strings) ?? []
-        restarted = try fields.optional("restarted", fields.strings) ?? []
-        keptPools = try fields.keptPools()
-        notes = try fields.optional("notes", fields.strings) ?? []
-        skippedJobs = try fields.optional("skipped_jobs", fields.strings) ?? []
-    }
-
-    package var json: JSONValue {
-        var document: JSONObject = [
-            "nodes": .array(names.map(JSONValue.string)), "skipped": .array(skipped.map(JSONValue.string)),
-        ]
-        if !takenBack.isEmpty { document["taken_back"] = .array(takenBack.map(JSONValue.string)) }
-        if !notes.isEmpty { document["notes"] = .strings(notes) }
-        if !skippedJobs.isEmpty { document["skipped_jobs"] = .strings(skippedJobs) }
-        if !restarted.isEmpty { document["restarted"] = .strings(restarted) }
-        if !keptPools.isEmpty { document["kept_pools"] = .array(keptPools.map(\.json)) }
-        return .object(document)
-    }
-}
-
-/// The response to a request that names a list of nodes.
-package struct ListAnswer: Sendable {
-    /// For each node of the list, why the request has failed; nil if it has succeeded.
-    package let errors: [APIError?]
-    package let keptPools: [KeptPool]
-
-    package init(parsing bytes: [UInt8]) throws(DocumentError) {
-        let answers = try FieldReader(parsing: bytes).objects("nodes")
-        keptPools = Array(try answers.map { answer throws(DocumentError) in try answer.keptPools() }.joined())
-        errors = try answers.map { answer throws(DocumentError) in
-            answer.has("error") ? try APIError(answer) : nil
-        }
-    }
-}
-
-/// The body of `POST /v1/down` and of `DELETE /v1/nodes/{name}`.
-package struct DownRequest: Equatable, Sendable {
-    /// Whether to keep folders and data for the next `up`.
-    package var keep: Bool
-
-    package init(keep: Bool) {
-        self.keep = keep
-    }
-
-    package init(parsing bytes: some Sequence<UInt8>) throws(DocumentError) {
-        let fields = try FieldReader(parsing: bytes, isStrict: true)
-        try fields.expect(["keep"])
-        // Refuse `null` instead of using the default: a script's unset variable must not delete the data.
-        keep = fields.json("keep") == nil ? false : try fields.bool("keep")
-    }
-
-    package var json: JSONValue { ["keep": .bool(keep)] }
-}
-
-/// The response to ``DownRequest``, sent when everything is stopped.
-package struct DownResult: Equatable, Sendable {
-    /// The names of the stopped nodes.
-    package var stopped: [String]
-    /// Paths that stay because the supervisor did not make them or was told to keep them, each with the reason.
-    package var left: [String]
-    /// Paths that could not be deleted, each with the reason. Their nodes are still recorded, so that the next `down`
-    /// retries.
-    package var failed: [String]
-    /// The nodes that were killed, because they had not exited after `stop.timeout`.
-    package var killed: [String] = []
-    /// The nodes that have crashed while they were stopping.
-    package var crashed: [String] = []
-    /// The nodes that stay because of `keep_data`.
-    package var kept: [String] = []
-
-    package init(stopped: [String], left: [String], failed: [String] = []) {
-        self.stopped = stopped
-        self.left = left
-        self.failed = failed
-    }
-
-    package init(parsing bytes: some Sequence<UInt8>) throws(DocumentError) {
-        let fields = try FieldReader(parsing: bytes)
-        stopped = try fields.strings("stopped")
-        left = try fields.strings("left")
-        failed = try fields.optional("failed", fields.strings) ?? []
-        killed = try fields.optional("killed", fields.strings) ?? []
-        kept = try fields.optional("kept", fields.strings) ?? []
-        crashed = try fields.optional("crashed", fields.strings) ?? []
-    }
-
-    package var json: JSONValue {
-        var members: JSONObject = [
-            "stopped": .strings(stopped), "left": .strings(left), "failed": .strings(failed),
-            "killed": .strings(killed),
-            "crashed": .strings(crashed),
-        ]
-        if !kept.isEmpty { members["kept"] = .strings(kept) }
-        return .object(members)
-    }
+        },
+        write: { amount in
+            switch amount {
+            case .upTo(let total): .integer(total)
+            case .configured: "configured"
+            case .present: "present"
+            case .more: preconditionFailure("a number of new nodes is not a total")
+            }
+        },
+        schema: { ["anyOf": [FieldFormat<Int>.nodeCount.schema(), JSONSchema.words(["configured", "present"])]] }
+    )
 }

@@ -1,25 +1,4 @@
-import JSON
 import Supervision
-
-/// The body of the requests that read cluster.yaml, apart from ``AddNodes``.
-package struct ShellVariables: Equatable, Sendable {
-    /// The variables of the user's shell; nil for those that the cluster has.
-    package var environment: [String: String]?
-
-    package init(environment: [String: String]?) {
-        self.environment = environment
-    }
-
-    package init(_ fields: FieldReader) throws(DocumentError) {
-        environment = try fields.optional("environment", fields.object)?.variables()
-        // A process could not be given these.
-        if environment?.contains(where: { $0.contains("=") || ($0 + $1).utf8.contains(0) }) == true {
-            throw fields.bad("environment", "names without '=', and no NUL")
-        }
-    }
-
-    package var json: JSONValue { ["environment": .optional(environment, JSONValue.variables)] }
-}
 
 /// The response to `POST /v1/compare`: how the running cluster differs from its files.
 package struct Comparison: Equatable, Sendable {
@@ -56,9 +35,9 @@ package struct Comparison: Equatable, Sendable {
     }
 
     package struct Role: Equatable, Sendable {
-        package let name: String
-        package let nodes: Int
-        package let template: String
+        package private(set) var name: String
+        package private(set) var nodes: Int
+        package private(set) var template: String
 
         package init(name: String, nodes: Int, template: String) {
             self.name = name
@@ -104,79 +83,79 @@ package struct Comparison: Equatable, Sendable {
         self.build = build
         self.buildSeconds = buildSeconds
     }
+}
 
-    package init(parsing bytes: [UInt8]) throws(DocumentError) {
-        let fields = try FieldReader(parsing: bytes)
-        file = try fields.string("file")
-        problem = try fields.optional("problem", fields.string)
-        settings = try fields.strings("settings")
-        configuredNodes = try fields.integer("configured_nodes")
-        template = try fields.string("template")
-        build = try fields.optional("build", fields.strings)
-        buildSeconds = try fields.double("build_seconds")
-        paths = try fields.strings("paths")
-        written = try fields.optional("written", fields.strings) ?? []
-        linked = try fields.optional("linked", fields.strings) ?? []
-        outputs = try fields.optional("outputs", fields.strings) ?? []
-        unresolved = try fields.optional("unresolved", fields.strings) ?? []
-        sources = try (fields.optional("sources", fields.objects) ?? []).map { key throws(DocumentError) in
-            try key.strings("patterns")
-        }
-        guessesSources = try fields.optional("guesses_sources", fields.bool) ?? (build != nil)
-        roles = try (fields.optional("roles", fields.objects) ?? []).map { role throws(DocumentError) in
-            Role(name: try role.string("name"), nodes: try role.integer("nodes"), template: try role.string("template"))
-        }
-        nodes = try fields.objects("nodes").map { node throws(DocumentError) in
-            var compared = Node(name: try node.string("name"))
-            compared.role = try node.optional("role", node.string)
-            compared.outOfDate = try node.strings("out_of_date")
-            compared.changed = try node.strings("changed")
-            compared.kept = try node.strings("kept")
-            compared.oldLists = try node.optional("old_lists", node.strings) ?? []
-            compared.variables = try node.optional("variables", node.strings) ?? []
-            compared.changedVariables = try node.optional("changed_variables", node.strings) ?? []
-            compared.areVariablesKnown = try node.optional("variables_known", node.bool) ?? true
-            compared.keepsData = try node.optional("keep_data", node.bool) ?? false
-            compared.isJob = try node.optional("job", node.bool) ?? false
-            compared.jobKind = try node.optional("job_kind", node.string).flatMap(JobKind.init)
-            compared.comesWithSupervisor = try node.optional("built_in", node.bool) ?? false
-            compared.guessedSince = try node.optionalInteger("guessed_since_ms", in: 0...Int.max)
-            return compared
-        }
+extension Comparison: APIDocument {
+    package static var blank: Self {
+        Comparison(file: "", configuredNodes: 0, template: "", build: nil, buildSeconds: 0)
     }
 
-    package var json: JSONValue {
-        let nodes = nodes.map { node -> JSONValue in
-            var members: JSONObject = [
-                "name": .string(node.name), "out_of_date": .strings(node.outOfDate), "changed": .strings(node.changed),
-                "kept": .strings(node.kept),
-            ]
-            if !node.oldLists.isEmpty { members["old_lists"] = .strings(node.oldLists) }
-            if !node.variables.isEmpty { members["variables"] = .strings(node.variables) }
-            if !node.changedVariables.isEmpty { members["changed_variables"] = .strings(node.changedVariables) }
-            if !node.areVariablesKnown { members["variables_known"] = false }
-            if node.keepsData { members["keep_data"] = true }
-            if node.isJob { members["job"] = true }
-            members["job_kind"] = node.jobKind.map { .string($0.rawValue) }
-            if node.comesWithSupervisor { members["built_in"] = true }
-            members["guessed_since_ms"] = node.guessedSince.map(JSONValue.integer)
-            members["role"] = node.role.map(JSONValue.string)
-            return .object(members)
-        }
-        var members: JSONObject = [
-            "file": .string(file), "problem": .optional(problem, JSONValue.string), "settings": .strings(settings),
-            "configured_nodes": .integer(configuredNodes), "template": .string(template),
-            "build": .optional(build, JSONValue.strings), "build_seconds": .seconds(buildSeconds),
-            "nodes": .array(nodes), "paths": .strings(paths),
-            "outputs": .strings(outputs), "unresolved": .strings(unresolved),
-            "written": .strings(written), "linked": .strings(linked), "guesses_sources": .bool(guessesSources),
-            "sources": .array(sources.map { ["patterns": .strings($0)] }),
-        ]
-        if !roles.isEmpty {
-            members["roles"] = .array(
-                roles.map { ["name": .string($0.name), "nodes": .integer($0.nodes), "template": .string($0.template)] }
-            )
-        }
-        return .object(members)
+    package mutating func declareFields(_ fields: inout FieldCoder) {
+        fields.required("file", &file, .text)
+        fields.nullable("problem", &problem, .text)
+        fields.required("settings", &settings, .texts)
+        fields.required("configured_nodes", &configuredNodes, .count)
+        fields.required("template", &template, .text)
+        fields.nullable("build", &build, .texts)
+        fields.required("build_seconds", &buildSeconds, .seconds)
+        fields.required("nodes", &nodes, .objects())
+        fields.required("paths", &paths, .texts)
+        fields.defaulted("outputs", &outputs, .texts, default: [])
+        fields.defaulted("unresolved", &unresolved, .texts, default: [])
+        fields.required("written", &written, .texts, fallback: [])
+        fields.defaulted("linked", &linked, .texts, default: [])
+        fields.required("guesses_sources", &guessesSources, .flag, fallback: build != nil)
+        fields.required("sources", &sources, .sourcePatterns, fallback: [])
+        fields.optional("roles", &roles, .objects(), default: [])
     }
+}
+
+extension Comparison.Node: APIDocument {
+    package static var blank: Self { Self(name: "") }
+
+    package mutating func declareFields(_ fields: inout FieldCoder) {
+        fields.required("name", &name, .text)
+        fields.required("out_of_date", &outOfDate, .texts)
+        fields.required("changed", &changed, .texts)
+        fields.required("kept", &kept, .texts)
+        fields.optional("old_lists", &oldLists, .texts, default: [])
+        fields.optional("variables", &variables, .texts, default: [])
+        fields.optional("changed_variables", &changedVariables, .texts, default: [])
+        fields.optional("variables_known", &areVariablesKnown, .flag, default: true)
+        fields.optional("keep_data", &keepsData, .flag, default: false)
+        fields.optional("job", &isJob, .flag, default: false)
+        fields.optional("job_kind", &jobKind, .wordIfKnown(), default: nil)
+        fields.optional("built_in", &comesWithSupervisor, .flag, default: false)
+        fields.optional("guessed_since_ms", &guessedSince, .largeCount)
+        fields.optional("role", &role, .text)
+    }
+}
+
+extension Comparison.Role: APIDocument {
+    package static var blank: Self { Self(name: "", nodes: 0, template: "") }
+
+    package mutating func declareFields(_ fields: inout FieldCoder) {
+        fields.required("name", &name, .text)
+        fields.required("nodes", &nodes, .count)
+        fields.required("template", &template, .text)
+    }
+}
+
+/// The value of one key `sources` in cluster.yaml.
+private struct SourcesEntry: APIDocument {
+    var patterns: [String] = []
+
+    static var blank: Self { SourcesEntry() }
+
+    mutating func declareFields(_ fields: inout FieldCoder) {
+        fields.required("patterns", &patterns, .texts)
+    }
+}
+
+extension FieldFormat<[[String]]> {
+    /// An array such as `[{"patterns": ["*.py"]}]`.
+    fileprivate static let sourcePatterns: Self = FieldFormat<[SourcesEntry]>.objects().converted(
+        read: { entries in entries.map(\.patterns) },
+        write: { lists in lists.map { SourcesEntry(patterns: $0) } }
+    )
 }

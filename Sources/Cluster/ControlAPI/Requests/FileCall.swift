@@ -1,5 +1,3 @@
-import JSON
-
 /// A call with which a node changes one of its files, or waits for the disk.
 package struct FileCall: Hashable, Sendable {
     package enum Operation: String, CaseIterable, Sendable {
@@ -57,21 +55,32 @@ package struct FileCall: Hashable, Sendable {
 
 /// How often the nodes have made a ``FileCall/generalised`` call.
 package struct FileCallCount: Equatable, Sendable {
-    package let call: FileCall
+    package private(set) var call: FileCall
     package var count: Int
     /// The time of the first, in microseconds since 1970.
-    package let first: Int64
+    package private(set) var first: Int64
 
     package init(_ call: FileCall, count: Int, first: Int64) {
         self.call = call
         self.count = count
         self.first = first
     }
+}
 
-    package var json: JSONValue {
-        [
-            "call": .string(call.operation.rawValue), "file": .string(call.file), "count": .integer(count),
-            "first": .integer(first),
-        ]
+extension FileCallCount: APIDocument {
+    package static var blank: Self { FileCallCount(FileCall(.create, of: ""), count: 0, first: 0) }
+
+    package mutating func declareFields(_ fields: inout FieldCoder) {
+        var operation = call.operation
+        var file = call.file
+        fields.required("call", &operation, .fileOperation)
+        fields.required("file", &file, .text)
+        fields.required("count", &count, .largeCount)
+        fields.required("first", &first, .microseconds)
+        call = FileCall(operation, of: file)
     }
+}
+
+extension FieldFormat<FileCall.Operation> {
+    static let fileOperation = word(expected: "a call on files").described(as: JSONSchema.text)
 }

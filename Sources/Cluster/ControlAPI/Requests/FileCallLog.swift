@@ -1,40 +1,18 @@
-import JSON
-
 /// Lists the nodes' calls on files in their order, with the real names.
 ///
 /// A busy node makes thousands of calls a second, and they must not crowd out a rare one. So the log keeps only the first
 /// few calls on each file, and only the first few files whose names have the same layout.
 package struct FileCallLog: Sendable {
     package struct Entry: Equatable, Sendable {
-        package let node: String
-        package let call: FileCall
+        package private(set) var node: String
+        package private(set) var call: FileCall
         /// In microseconds since 1970.
-        package let time: Int64
+        package private(set) var time: Int64
 
         package init(_ call: FileCall, of node: String, at time: Int64) {
             self.node = node
             self.call = call
             self.time = time
-        }
-
-        package init(_ fields: FieldReader) throws(DocumentError) {
-            guard let operation = FileCall.Operation(rawValue: try fields.string("call")) else {
-                throw fields.bad("call", "a call on files")
-            }
-            node = try fields.string("node")
-            call = FileCall(
-                operation,
-                of: try fields.string("file"),
-                to: try fields.optional("new_file", fields.string)
-            )
-            time = Int64(try fields.integer("time", in: 0...Int.max))
-        }
-
-        package var json: JSONValue {
-            [
-                "node": .string(node), "call": .string(call.operation.rawValue), "file": .string(call.file),
-                "new_file": .optional(call.newFile, JSONValue.string), "time": .integer(time),
-            ]
         }
     }
 
@@ -82,5 +60,21 @@ package struct FileCallLog: Sendable {
         }
         counts[group, default: [:]][file] = count + 1
         return true
+    }
+}
+
+extension FileCallLog.Entry: APIDocument {
+    package static var blank: Self { Self(FileCall(.create, of: ""), of: "", at: 0) }
+
+    package mutating func declareFields(_ fields: inout FieldCoder) {
+        var operation = call.operation
+        var file = call.file
+        var newFile = call.newFile
+        fields.required("node", &node, .text)
+        fields.required("call", &operation, .fileOperation)
+        fields.required("file", &file, .text)
+        fields.nullable("new_file", &newFile, .text)
+        fields.required("time", &time, .microseconds)
+        call = FileCall(operation, of: file, to: newFile)
     }
 }

@@ -1,13 +1,11 @@
-import JSON
-
 /// How far the hooks of a joining or leaving node have come.
 package struct HookProgress: Equatable, Sendable {
-    package let isComplete: Bool
+    package private(set) var isComplete: Bool
     /// Whether the node has had a process.
-    package let hasStarted: Bool
-    package let isHookRunning: Bool
+    package private(set) var hasStarted: Bool
+    package private(set) var isHookRunning: Bool
     /// The failure of a hook since the previous request. The daemon now runs that hook again.
-    package let failure: String?
+    package private(set) var failure: String?
 
     package init(isComplete: Bool, hasStarted: Bool, isHookRunning: Bool, failure: String?) {
         self.isComplete = isComplete
@@ -15,19 +13,17 @@ package struct HookProgress: Equatable, Sendable {
         self.isHookRunning = isHookRunning
         self.failure = failure
     }
+}
 
-    package init(parsing bytes: [UInt8]) throws(DocumentError) {
-        let fields = try FieldReader(parsing: bytes)
-        isComplete = try fields.bool("complete")
-        hasStarted = try fields.bool("started")
-        isHookRunning = try fields.bool("hook_running")
-        failure = try fields.optional("failure", fields.string)
+extension HookProgress: APIDocument {
+    package static var blank: Self {
+        HookProgress(isComplete: false, hasStarted: false, isHookRunning: false, failure: nil)
     }
 
-    package var json: JSONValue {
-        [
-            "complete": .bool(isComplete), "started": .bool(hasStarted), "hook_running": .bool(isHookRunning),
-            "failure": .optional(failure, JSONValue.string),
-        ]
+    package mutating func declareFields(_ fields: inout FieldCoder) {
+        fields.required("complete", &isComplete, .flag)
+        fields.required("started", &hasStarted, .flag)
+        fields.required("hook_running", &isHookRunning, .flag)
+        fields.nullable("failure", &failure, .text)
     }
 }

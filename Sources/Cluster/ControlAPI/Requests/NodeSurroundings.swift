@@ -1,5 +1,3 @@
-import JSON
-
 /// The response to `GET /v1/nodes/{name}/environment`: where a node's program runs, and with which variables.
 package struct NodeSurroundings: Equatable, Sendable {
     package var directory: String
@@ -9,12 +7,13 @@ package struct NodeSurroundings: Equatable, Sendable {
         self.directory = directory
         self.variables = variables
     }
+}
 
-    package init(parsing bytes: some Sequence<UInt8>) throws(DocumentError) {
-        let fields = try FieldReader(parsing: bytes)
-        directory = try fields.string("directory")
-        variables = try fields.object("variables").variables()
+extension NodeSurroundings: APIDocument {
+    package static var blank: Self { NodeSurroundings(directory: "", variables: [:]) }
+
+    package mutating func declareFields(_ fields: inout FieldCoder) {
+        fields.required("directory", &directory, .text)
+        fields.required("variables", &variables, .variables)
     }
-
-    package var json: JSONValue { ["directory": .string(directory), "variables": .variables(variables)] }
 }

@@ -1,5 +1,3 @@
-import JSON
-
 /// The answer to `GET /v1/ui`: where a browser finds the page that shows the mesh.
 package struct PageAddress: Equatable, Sendable {
     /// The address with its key, such as `http://localhost:4000/#6kq…`; nil if there is no page.
@@ -14,18 +12,14 @@ package struct PageAddress: Equatable, Sendable {
         self.note = note
         self.advice = advice
     }
+}
 
-    package init(parsing bytes: some Sequence<UInt8>) throws(DocumentError) {
-        let fields = try FieldReader(parsing: bytes)
-        url = try fields.optional("url", fields.string)
-        note = try fields.optional("note", fields.string)
-        advice = try fields.optional("advice", fields.string)
-    }
+extension PageAddress: APIDocument {
+    package static var blank: Self { PageAddress(url: nil, note: nil) }
 
-    package var json: JSONValue {
-        [
-            "url": .optional(url, JSONValue.string), "note": .optional(note, JSONValue.string),
-            "advice": .optional(advice, JSONValue.string),
-        ]
+    package mutating func declareFields(_ fields: inout FieldCoder) {
+        fields.nullable("url", &url, .text)
+        fields.nullable("note", &note, .text)
+        fields.nullable("advice", &advice, .text)
     }
 }

@@ -11,29 +11,26 @@ package struct PowerCutResult: Equatable, Sendable {
     package init(nodes: [String]) {
         self.nodes = nodes
     }
+}
 
-    package init(parsing bytes: some Sequence<UInt8>) throws(DocumentError) {
-        let fields = try FieldReader(parsing: bytes)
-        (nodes, notes) = (try fields.strings("nodes"), try fields.strings("notes"))
-        losses = try fields.objects("lost").map(FileLoss.init)
-    }
+extension PowerCutResult: APIDocument {
+    package static var blank: Self { PowerCutResult(nodes: []) }
 
-    package var json: JSONValue {
-        [
-            "nodes": .array(nodes.map(JSONValue.string)), "lost": .array(losses.map(\.json)),
-            "notes": .array(notes.map(JSONValue.string)),
-        ]
+    package mutating func declareFields(_ fields: inout FieldCoder) {
+        fields.required("nodes", &nodes, .texts)
+        fields.required("lost", &losses, .objects())
+        fields.required("notes", &notes, .texts)
     }
 }
 
 /// Describes how the nodes use their files. `POST /v1/power/writeback` includes these members in its response.
 package struct FileUse: Equatable, Sendable {
     /// Whether a node has changed a file since it was ready for the first time.
-    package let hasChanges: Bool
+    package private(set) var hasChanges: Bool
     /// Whether a node has opened a file for synchronous writes.
-    package let hasSynchronousFiles: Bool
+    package private(set) var hasSynchronousFiles: Bool
     /// A sentence for each file that the nodes have added to, and that lies where no power cut reaches.
-    package let notes: [String]
+    package private(set) var notes: [String]
 
     package init(hasChanges: Bool, hasSynchronousFiles: Bool, notes: [String]) {
         self.hasChanges = hasChanges
@@ -41,16 +38,18 @@ package struct FileUse: Equatable, Sendable {
         self.notes = notes
     }
 
-    package init(parsing bytes: some Sequence<UInt8>) throws(DocumentError) {
-        let fields = try FieldReader(parsing: bytes)
-        hasChanges = try fields.bool("changed")
-        hasSynchronousFiles = try fields.bool("synchronous")
-        notes = try fields.strings("notes")
-    }
-
     package func json(addedTo answer: JSONValue) -> JSONValue {
-        answer.adding("changed", .bool(hasChanges)).adding("synchronous", .bool(hasSynchronousFiles))
-            .adding("notes", .strings(notes))
+        jsonMembers.reduce(answer) { $0.adding($1.key, $1.value) }
+    }
+}
+
+extension FileUse: APIDocument {
+    package static var blank: Self { FileUse(hasChanges: false, hasSynchronousFiles: false, notes: []) }
+
+    package mutating func declareFields(_ fields: inout FieldCoder) {
+        fields.required("changed", &hasChanges, .flag)
+        fields.required("synchronous", &hasSynchronousFiles, .flag)
+        fields.required("notes", &notes, .texts)
     }
 }
 
@@ -58,8 +57,8 @@ package struct FileUse: Equatable, Sendable {
 package struct FileLoss: Equatable, Sendable {
     /// How many sectors were changed in place, and how many of them have stayed.
     package struct Sectors: Equatable, Sendable {
-        package let changed: Int
-        package let kept: Int
+        package private(set) var changed: Int
+        package private(set) var kept: Int
 
         package init(changed: Int, kept: Int) {
             self.changed = changed
@@ -67,45 +66,28 @@ package struct FileLoss: Equatable, Sendable {
         }
     }
 
-    package let node: String
+    package private(set) var node: String
     /// Relative to the cluster's directory.
-    package let file: String
+    package private(set) var file: String
     /// The first byte that was lost, and how many were from there on. They need not be contiguous.
-    package let offset: Int
-    package let bytes: Int
+    package private(set) var offset: Int
+    package private(set) var bytes: Int
     /// Whether the file has kept the beginning of an unsynchronised append.
-    package let isTorn: Bool
+    package private(set) var isTorn: Bool
     /// The first of the lost bytes; nil unless they are text.
-    package let text: String?
+    package private(set) var text: String?
     /// Whether the lost change is a truncation, so that the bytes are back.
     package var isTruncation = false
     /// Nil unless some of the sectors that were changed in place have stayed.
     package var sectors: Sectors?
 
     package init(node: String, file: String, offset: Int, bytes: Int, isTorn: Bool, text: String?) {
-        (self.node, self.file, self.offset, self.bytes, self.isTorn, self.text) = (
-            node, file, offset, bytes, isTorn, text
-        )
-    }
-
-    init(_ fields: FieldReader) throws(DocumentError) {
-        (node, file) = (try fields.string("node"), try fields.string("file"))
-        (offset, bytes) = (try fields.integer("offset", in: 0...Int.max), try fields.integer("bytes", in: 0...Int.max))
-        (isTorn, text) = (try fields.bool("torn"), try fields.optional("text", fields.string))
-        isTruncation = try fields.optional("truncation", fields.bool) ?? false
-        if let counts = try fields.optional("sectors", fields.object) {
-            sectors = Sectors(changed: try counts.integer("changed"), kept: try counts.integer("kept"))
-        }
-    }
-
-    package var json: JSONValue {
-        var loss: JSONObject = [
-            "node": .string(node), "file": .string(file), "offset": .integer(offset), "bytes": .integer(bytes),
-            "torn": .bool(isTorn), "text": .optional(text, JSONValue.string),
-        ]
-        if isTruncation { loss["truncation"] = true }
-        loss["sectors"] = sectors.map { ["changed": .integer($0.changed), "kept": .integer($0.kept)] }
-        return .object(loss)
+        self.node = node
+        self.file = file
+        self.offset = offset
+        self.bytes = bytes
+        self.isTorn = isTorn
+        self.text = text
     }
 
     package var isTornInsideSector: Bool { isTorn && !offset.isMultiple(of: FileTear.sectorBytes) }
@@ -132,5 +114,29 @@ package struct FileLoss: Equatable, Sendable {
         return ReadableText.onOneLine(
             "\(file) \(isTorn ? "is torn, and " : "")loses \(amount)\(quote ?? ", from offset \(offset) on")"
         )
+    }
+}
+
+extension FileLoss: APIDocument {
+    package static var blank: Self { FileLoss(node: "", file: "", offset: 0, bytes: 0, isTorn: false, text: nil) }
+
+    package mutating func declareFields(_ fields: inout FieldCoder) {
+        fields.required("node", &node, .text)
+        fields.required("file", &file, .text)
+        fields.required("offset", &offset, .largeCount)
+        fields.required("bytes", &bytes, .largeCount)
+        fields.required("torn", &isTorn, .flag)
+        fields.nullable("text", &text, .text)
+        fields.optional("truncation", &isTruncation, .flag, default: false)
+        fields.optional("sectors", &sectors, .object())
+    }
+}
+
+extension FileLoss.Sectors: APIDocument {
+    package static var blank: Self { Self(changed: 0, kept: 0) }
+
+    package mutating func declareFields(_ fields: inout FieldCoder) {
+        fields.required("changed", &changed, .count)
+        fields.required("kept", &kept, .count)
     }
 }

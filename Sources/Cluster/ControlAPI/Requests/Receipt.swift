@@ -2,12 +2,12 @@ import JSON
 
 /// The response to `POST /v1/transactions`: a transaction, and the node that has it.
 package struct Receipt: Equatable, Sendable {
-    package let id: String
-    package let node: String
+    package private(set) var id: String
+    package private(set) var node: String
     /// Whether the node has said that it had the transaction before.
-    package let isDuplicate: Bool
+    package private(set) var isDuplicate: Bool
     /// The body of the node's reply, if it was sent a request of Maelstrom's protocol.
-    package let reply: JSONValue?
+    package private(set) var reply: JSONValue?
 
     package init(id: String, node: String, isDuplicate: Bool = false, reply: JSONValue? = nil) {
         self.id = id
@@ -15,19 +15,16 @@ package struct Receipt: Equatable, Sendable {
         self.isDuplicate = isDuplicate
         self.reply = reply
     }
+}
 
-    package init(_ fields: FieldReader) throws(DocumentError) {
-        id = try fields.string("id")
-        node = try fields.string("node")
-        isDuplicate = try fields.has("duplicate") ? fields.bool("duplicate") : false
-        reply = fields.json("reply")
-    }
+extension Receipt: APIDocument {
+    package static var blank: Self { Receipt(id: "", node: "") }
 
-    package var json: JSONValue {
-        var members: JSONObject = ["id": .string(id), "node": .string(node)]
-        if isDuplicate { members["duplicate"] = true }
-        members["reply"] = reply
-        return .object(members)
+    package mutating func declareFields(_ fields: inout FieldCoder) {
+        fields.required("id", &id, .text)
+        fields.required("node", &node, .text)
+        fields.optional("duplicate", &isDuplicate, .flag, default: false)
+        fields.verbatim("reply", &reply)
     }
 }
 
@@ -36,25 +33,37 @@ package struct BatchReceipt: Equatable, Sendable {
     /// The most lines of a request. The daemon passes them all on in one turn of its loop.
     package static let maxLines = 1_024
 
-    package let results: [Result<Receipt, APIError>]
+    package private(set) var results: [Result<Receipt, APIError>]
 
     package init(_ results: [Result<Receipt, APIError>]) {
         self.results = results
     }
+}
 
-    package init(parsing bytes: some Sequence<UInt8>) throws(DocumentError) {
-        results = try FieldReader(parsing: bytes).objects("results").map { result throws(DocumentError) in
-            result.has("error") ? .failure(try APIError(result)) : .success(try Receipt(result))
-        }
+extension BatchReceipt: APIDocument {
+    package static var blank: Self { BatchReceipt([]) }
+
+    package mutating func declareFields(_ fields: inout FieldCoder) {
+        fields.required("results", &results, .receiptsOrErrors)
     }
+}
 
-    package var json: JSONValue {
-        let documents = results.map { result in
-            switch result {
-            case .success(let receipt): receipt.json
-            case .failure(let error): error.json
+extension FieldFormat<[Result<Receipt, APIError>]> {
+    fileprivate static let receiptsOrErrors = FieldFormat(
+        read: { reader, name throws(DocumentError) in
+            try reader.objects(name).map { result throws(DocumentError) in
+                result.has("error") ? .failure(try APIError(result)) : .success(try Receipt(result))
             }
-        }
-        return ["results": .array(documents)]
-    }
+        },
+        write: { results in
+            let documents = results.map { result in
+                switch result {
+                case .success(let receipt): receipt.json
+                case .failure(let error): error.json
+                }
+            }
+            return .array(documents)
+        },
+        schema: { JSONSchema.list(["anyOf": [JSONSchema.reference("Submitted"), JSONSchema.reference("Error")]]) }
+    )
 }

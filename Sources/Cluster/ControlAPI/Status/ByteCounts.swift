@@ -2,20 +2,12 @@ import JSON
 
 /// The bytes that a node has sent and received. A lost message counts as sent, and not as received.
 package struct ByteCounts: Equatable, Sendable {
-    /// The highest count that is read. JavaScript can represent it, and sums of a thousand cannot overflow.
-    private static let maxCount = 1 << 53
-
     package var sent: Int
     package var received: Int
 
     package init(sent: Int = 0, received: Int = 0) {
         self.sent = sent
         self.received = received
-    }
-
-    fileprivate init(_ fields: FieldReader) throws(DocumentError) {
-        sent = try fields.integer("bytes_sent", in: 0...Self.maxCount)
-        received = try fields.integer("bytes_received", in: 0...Self.maxCount)
     }
 
     package mutating func add(_ other: ByteCounts) {
@@ -30,11 +22,6 @@ package struct PeerTraffic: Equatable, Sendable {
 
     package init() {}
 
-    /// Reads the member `traffic`.
-    package init(in fields: FieldReader) throws(DocumentError) {
-        for link in try fields.objects("traffic") { counts[try link.string("peer")] = try ByteCounts(link) }
-    }
-
     package subscript(peer: String) -> ByteCounts {
         get { counts[peer] ?? ByteCounts() }
         set { counts[peer] = newValue == ByteCounts() ? nil : newValue }
@@ -46,11 +33,41 @@ package struct PeerTraffic: Equatable, Sendable {
     package var peers: [String] { counts.keys.sorted(by: NodePair.isBefore) }
 
     package var total: ByteCounts { counts.values.reduce(into: ByteCounts()) { $0.add($1) } }
+}
 
-    package var json: JSONValue { .array(peers.map(json(of:))) }
+extension PeerTraffic {
+    fileprivate struct Entry: APIDocument {
+        /// JavaScript can represent the highest count that is read, and sums of a thousand cannot overflow.
+        private static let byteCount = FieldFormat.count(in: 0...(1 << 53))
 
-    private func json(of peer: String) -> JSONValue {
-        let bytes = self[peer]
-        return ["peer": .string(peer), "bytes_sent": .integer(bytes.sent), "bytes_received": .integer(bytes.received)]
+        var peer = ""
+        var bytes = ByteCounts()
+
+        static var blank: Self { Entry() }
+
+        mutating func declareFields(_ fields: inout FieldCoder) {
+            fields.required("peer", &peer, .text)
+            fields.required("bytes_sent", &bytes.sent, Self.byteCount)
+            fields.required("bytes_received", &bytes.received, Self.byteCount)
+        }
     }
+
+    /// Reads the member `traffic`.
+    package init(in fields: FieldReader) throws(DocumentError) {
+        self = try FieldFormat.peerTraffic.read(fields, "traffic")
+    }
+
+    package var json: JSONValue { FieldFormat.peerTraffic.write(self) }
+
+    fileprivate init(_ entries: [Entry]) {
+        for entry in entries { counts[entry.peer] = entry.bytes }
+    }
+
+    fileprivate var entries: [Entry] { peers.map { Entry(peer: $0, bytes: self[$0]) } }
+}
+
+extension FieldFormat<PeerTraffic> {
+    /// An array with an object for each peer.
+    static let peerTraffic: Self = FieldFormat<[PeerTraffic.Entry]>.objects()
+        .converted(read: { PeerTraffic($0) }, write: { $0.entries })
 }

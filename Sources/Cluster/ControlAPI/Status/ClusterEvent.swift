@@ -65,9 +65,9 @@ package struct ClusterEvent: Equatable, Sendable {
 
     package struct Exit: Equatable, Sendable {
         /// The exit code; nil if a signal has killed the process, or if its exit status is unknown.
-        package let code: Int?
+        package private(set) var code: Int?
         /// Whether ``ClusterEvent/crash`` says more than the exit status.
-        package let isExplained: Bool
+        package private(set) var isExplained: Bool
 
         package init(code: Int?, isExplained: Bool) {
             self.code = code
@@ -77,11 +77,12 @@ package struct ClusterEvent: Equatable, Sendable {
 
     package struct Mistake: Equatable, Sendable {
         /// A sentence without its subject, which is the node.
-        package let problem: String
-        package let advice: String
+        package private(set) var problem: String
+        package private(set) var advice: String
 
         package init(_ problem: String, advice: String) {
-            (self.problem, self.advice) = (problem, advice)
+            self.problem = problem
+            self.advice = advice
         }
     }
 
@@ -117,55 +118,53 @@ package struct ClusterEvent: Equatable, Sendable {
         self.wave = wave
     }
 
-    package init(parsing bytes: some Sequence<UInt8>) throws(DocumentError) {
-        let fields = try FieldReader(parsing: bytes)
-        cursor = try fields.integer("cursor", in: 0...Int.max)
-        time = try fields.string("time")
-        guard let kind = Kind(rawValue: try fields.string("event")) else { throw fields.bad("event", "a known event") }
-        self.kind = kind
-        code = try fields.optional("code", fields.string).flatMap(Code.init)
-        node = try fields.optional("node", fields.string)
-        message = try fields.string("message")
-        state = try fields.optional("state", fields.string).flatMap(NodeState.init)
-        mesh = fields.has("mesh") ? try MeshProgress(try fields.object("mesh")) : nil
-        partition = try fields.optional("partition", fields.lists)
-        isDone = try fields.optional("done", fields.bool) ?? false
-        crash = try fields.optional("crash", fields.string)
-        if let found = try fields.optional("exit", fields.object) {
-            exit = Exit(code: try found.optionalInteger("code"), isExplained: try found.bool("explained"))
-        }
-        wave = try fields.optional("wave", fields.object).map(Wave.init)
-        if let found = try fields.optional("mistake", fields.object) {
-            mistake = Mistake(try found.string("problem"), advice: try found.string("advice"))
-        }
-    }
-
-    package var json: JSONValue {
-        var members: JSONObject = [
-            "cursor": .integer(cursor), "time": .string(time), "event": .string(kind.rawValue),
-            "message": .string(message),
-        ]
-        if let code { members["code"] = .string(code.rawValue) }
-        if let node { members["node"] = .string(node) }
-        if let state { members["state"] = .string(state.rawValue) }
-        if let mesh { members["mesh"] = mesh.json }
-        if let partition { members["partition"] = .array(partition.map { .array($0.map(JSONValue.string)) }) }
-        if isDone { members["done"] = true }
-        if let crash { members["crash"] = .string(crash) }
-        if let exit {
-            members["exit"] = ["code": .optional(exit.code, JSONValue.integer), "explained": .bool(exit.isExplained)]
-        }
-        if let wave { members["wave"] = wave.json }
-        if let mistake {
-            members["mistake"] = ["problem": .string(mistake.problem), "advice": .string(mistake.advice)]
-        }
-        return .object(members)
-    }
-
     /// The event in the format of server-sent events, with the cursor as its id.
     package var serverSentText: String {
         "id: \(cursor)\nevent: \(kind.rawValue)\ndata: \(json.text(.compact))\n\n"
     }
+}
+
+extension ClusterEvent: APIDocument {
+    package static var blank: Self { ClusterEvent(cursor: 0, time: "", kind: .supervisor, message: "") }
+
+    package mutating func declareFields(_ fields: inout FieldCoder) {
+        fields.required("cursor", &cursor, .largeCount)
+        fields.required("time", &time, .time)
+        fields.required("event", &kind, .word(expected: "a known event"))
+        fields.required("message", &message, .text)
+        fields.optional("code", &code, .wordIfKnown(), default: nil)
+        fields.optional("node", &node, .text)
+        fields.optional("state", &state, .stateIfKnown, default: nil)
+        fields.optional("mesh", &mesh, .object(named: "MeshProgress"))
+        fields.optional("partition", &partition, .textLists)
+        fields.optional("done", &isDone, .flag, default: false)
+        fields.optional("crash", &crash, .text)
+        fields.optional("exit", &exit, .object())
+        fields.optional("wave", &wave, .object(named: "Wave"))
+        fields.optional("mistake", &mistake, .object())
+    }
+}
+
+extension ClusterEvent.Exit: APIDocument {
+    package static var blank: Self { Self(code: nil, isExplained: false) }
+
+    package mutating func declareFields(_ fields: inout FieldCoder) {
+        fields.nullable("code", &code, .count)
+        fields.required("explained", &isExplained, .flag)
+    }
+}
+
+extension ClusterEvent.Mistake: APIDocument {
+    package static var blank: Self { Self("", advice: "") }
+
+    package mutating func declareFields(_ fields: inout FieldCoder) {
+        fields.required("problem", &problem, .text)
+        fields.required("advice", &advice, .text)
+    }
+}
+
+extension FieldFormat<NodeState?> {
+    fileprivate static let stateIfKnown = wordIfKnown().described(as: JSONSchema.reference("NodeState"))
 }
 
 /// The progress of a forming mesh.
@@ -188,27 +187,17 @@ package struct MeshProgress: Equatable, Sendable {
 
     /// Whether several nodes are ready, but no links are expected.
     package var isLinkless: Bool { ready > 1 && mesh.links == 0 && mesh.linksExpected == 0 }
+}
 
-    init(_ fields: FieldReader) throws(DocumentError) {
-        ready = try fields.integer("ready")
-        nodes = try fields.integer("nodes")
-        mesh = try MeshStatus(fields)
-    }
+extension MeshProgress: APIDocument {
+    package static var blank: Self { MeshProgress(ready: 0, nodes: 0, mesh: .blank) }
 
-    var json: JSONValue {
-        var document: JSONObject = [
-            "ready": .integer(ready), "nodes": .integer(nodes), "links": .integer(mesh.links),
-            "links_expected": .integer(mesh.linksExpected), "links_cut": .integer(mesh.linksCut),
-            "formed": .bool(mesh.isFormed), "converged": .optional(mesh.isConverged, JSONValue.bool),
-        ]
-        document["degree"] = mesh.degree.map(JSONValue.integer)
-        if mesh.isSparse { document["sparse"] = true }
-        if mesh.idle > 0 { document["idle"] = .integer(mesh.idle) }
-        document["lost_links"] = mesh.lostLinksAsJSON
-        if mesh.blocked > 0 { document["blocked"] = .integer(mesh.blocked) }
-        document["hook"] = mesh.hook.map(JSONValue.string)
-        document["crash_loops"] = mesh.crashLoops.json
-        return .object(document)
+    package mutating func declareFields(_ fields: inout FieldCoder) {
+        fields.required("ready", &ready, .count)
+        fields.required("nodes", &nodes, .count)
+        mesh.declareLinks(&fields)
+        mesh.declareState(&fields)
+        mesh.declareDetails(&fields)
     }
 }
 

@@ -3,9 +3,9 @@ import JSON
 
 /// The latest crashes of a node that gets ready each time, and whose present process has not yet outlasted them.
 package struct CrashLoop: Equatable, Sendable {
-    package let crashes: Int
+    package private(set) var crashes: Int
     /// How long the last process has run.
-    package let uptime: Duration
+    package private(set) var uptime: Duration
 
     package init(crashes: Int, uptime: Duration) {
         self.crashes = crashes
@@ -16,24 +16,33 @@ package struct CrashLoop: Equatable, Sendable {
     package var text: String { "crashed \(ReadableText.count(crashes, "time")) after getting ready" }
 }
 
-extension [String: CrashLoop] {
-    init(_ fields: FieldReader) throws(DocumentError) {
-        self = [:]
-        for node in fields.names {
-            let loop = try fields.object(node)
-            self[node] = CrashLoop(
-                crashes: try loop.integer("crashes"),
-                uptime: .seconds(try loop.double("uptime_seconds", in: 0...3600))
-            )
-        }
-    }
+extension CrashLoop: APIDocument {
+    package static var blank: Self { CrashLoop(crashes: 0, uptime: .zero) }
 
-    /// Nil if no node is in a loop.
-    var json: JSONValue? {
-        var members = JSONObject()
-        for (node, loop) in sorted(on: \.key) {
-            members[node] = ["crashes": .integer(loop.crashes), "uptime_seconds": .seconds(loop.uptime.seconds)]
-        }
-        return isEmpty ? nil : .object(members)
+    package mutating func declareFields(_ fields: inout FieldCoder) {
+        fields.required("crashes", &crashes, .count)
+        fields.required("uptime_seconds", &uptime, .duration(.seconds(in: 0...3600)))
     }
+}
+
+extension FieldFormat<[String: CrashLoop]> {
+    /// An object with a field for each node, ordered by name.
+    static let crashLoops = FieldFormat(
+        read: { reader, name throws(DocumentError) in
+            let object = try reader.object(name)
+            var loops: [String: CrashLoop] = [:]
+            for node in object.names {
+                loops[node] = try CrashLoop(try object.object(node))
+            }
+            return loops
+        },
+        write: { loops in
+            var object = JSONObject()
+            for (node, loop) in loops.sorted(on: \.key) {
+                object[node] = loop.json
+            }
+            return .object(object)
+        },
+        schema: { JSONSchema.dictionary(CrashLoop.schema) }
+    )
 }

@@ -48,14 +48,14 @@ package struct Lateness: Equatable, Sendable {
         return "this machine did not keep up with the network: \(late * 100 / messages) % of the messages came late, "
             + "by about \(ReadableText.span(total / late)); use fewer nodes, less traffic or an idle machine"
     }
+}
 
-    package init(_ fields: FieldReader) throws(DocumentError) {
-        messages = try fields.integer("messages", in: 0...Int.max)
-        late = try fields.integer("late", in: 0...messages)
-        total = .seconds(try fields.double("late_seconds"))
-    }
+extension Lateness: APIDocument {
+    package static var blank: Self { Lateness() }
 
-    package var json: JSONValue {
-        ["messages": .integer(messages), "late": .integer(late), "late_seconds": .seconds(total.seconds)]
+    package mutating func declareFields(_ fields: inout FieldCoder) {
+        fields.required("messages", &messages, .largeCount)
+        fields.required("late", &late, .count(in: 0...messages))
+        fields.required("late_seconds", &total, .duration(.seconds).described(as: JSONSchema.number))
     }
 }

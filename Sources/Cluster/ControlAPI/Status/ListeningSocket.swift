@@ -3,12 +3,12 @@ import JSON
 /// A socket on which a node listens, or takes datagrams.
 package struct ListeningSocket: Equatable, Sendable {
     /// `tcp` or `udp`.
-    package let transport: String
+    package private(set) var transport: String
     /// Where other nodes find it: an address such as `127.0.0.1` or `[::1]`, or a wildcard.
-    package let host: String
-    package let port: Int
+    package private(set) var host: String
+    package private(set) var port: Int
     /// Where programs outside the cluster find it, such as `127.77.4.1:61080`; nil if that is the same place.
-    package let actual: String?
+    package private(set) var actual: String?
 
     package init(transport: String, host: String, port: Int, actual: String? = nil) {
         self.transport = transport
@@ -16,17 +16,15 @@ package struct ListeningSocket: Equatable, Sendable {
         self.port = port
         self.actual = actual
     }
+}
 
-    init(_ fields: FieldReader) throws(DocumentError) {
-        transport = try fields.string("protocol")
-        host = try fields.string("host")
-        port = try fields.integer("port", in: 0...65535)
-        actual = try fields.optional("actual", fields.string)
-    }
+extension ListeningSocket: APIDocument {
+    package static var blank: Self { ListeningSocket(transport: "", host: "", port: 0) }
 
-    var json: JSONValue {
-        var document: JSONObject = ["protocol": .string(transport), "host": .string(host), "port": .integer(port)]
-        document["actual"] = actual.map(JSONValue.string)
-        return .object(document)
+    package mutating func declareFields(_ fields: inout FieldCoder) {
+        fields.required("protocol", &transport, .text.described(as: JSONSchema.words(["tcp", "udp"])))
+        fields.required("host", &host, .text)
+        fields.required("port", &port, .port)
+        fields.optional("actual", &actual, .text)
     }
 }

@@ -105,175 +105,119 @@ package struct NodeStatus: Equatable, Sendable {
     package var nameWithRole: String { name + (role.map { " (\($0))" } ?? "") }
     package var canBeDialled: Bool { isPublic && nat == nil }
     package var speaksWebSocket: Bool { address?.hasPrefix("http://") != true }
+}
 
-    init(_ fields: FieldReader) throws(DocumentError) {
-        name = try fields.string("name")
-        number = try fields.integer("number")
-        role = try fields.optional("role", fields.string)
-        index = try fields.optionalInteger("index")
-        label = try fields.optional("label", fields.string)
-        isJob = try fields.optional("job", fields.bool) ?? false
-        jobKind = try fields.optional("job_kind", fields.string).flatMap(JobKind.init)
-        isPending = try fields.optional("pending", fields.bool) ?? false
-        edited = try fields.optional("edited", fields.strings) ?? []
-        keepsData = try fields.optional("keep_data", fields.bool) ?? false
-        runsOnRequest = try fields.optional("on_request", fields.bool) ?? false
-        isDone = try fields.optional("done", fields.bool) ?? false
-        published = try fields.publishedPorts()
-        waitsFor = try fields.optional("waits_for", fields.strings) ?? []
-        id = try fields.optional("id", fields.string)
-        protocolID = try fields.optional("maelstrom_id", fields.string)
-        guard let state = NodeState(rawValue: try fields.string("state")) else {
-            throw fields.bad("state", "one of \(NodeState.allCases.map(\.rawValue).joined(separator: ", "))")
-        }
-        self.state = state
-        pid = try fields.optionalInteger("pid")
-        port = try fields.integer("port", in: 0...65535)
-        host = try fields.optional("host", fields.string) ?? host
-        if fields.has("listens") { listens = try fields.objects("listens").map(ListeningSocket.init) }
-        if fields.has("ports") {
-            let named = try fields.object("ports")
-            for name in named.names { ports[name] = try named.integer(name, in: 0...65535) }
-        }
-        address = try fields.optional("address", fields.string)
-        isPublic = try fields.bool("public")
-        nat = try fields.optionalCase("nat")
-        gateway = try fields.optional("gateway", fields.string)
-        region = try fields.optionalCase("region")
-        uplinkBytesPerSecond = try fields.optionalInteger("uplink_bytes_per_second", in: NetworkPlace.rates)
-        downlinkBytesPerSecond = try fields.optionalInteger("downlink_bytes_per_second", in: NetworkPlace.rates)
-        peers = try fields.optional("peers", fields.strings)
-        transactions = try fields.optionalInteger("transactions")
-        catchingUpTo = try fields.optionalInteger("catching_up_to")
-        problems = try fields.optional("problems", fields.strings) ?? []
-        isSlowToStart = try fields.optional("slow_start", fields.bool) ?? false
-        hasStoredNothing = try fields.optional("stored_nothing", fields.bool) ?? false
-        guardedPID = try fields.optionalInteger("guarded_pid")
-        restarts = try fields.integer("restarts")
-        lastExit = fields.has("last_exit") ? try LastExit(try fields.object("last_exit")) : nil
-        reason = try fields.optional("reason", fields.string)
-        updated = try fields.optional("updated", fields.strings) ?? []
-        outdated = try fields.optional("outdated", fields.strings) ?? []
-        outOfDate = try fields.optional("out_of_date", fields.strings) ?? []
-        nextRestartSeconds = try fields.optional("next_restart_seconds", fields.double)
-        uptimeSeconds = try fields.optional("uptime_seconds", fields.double)
-        cpuSeconds = try fields.optional("cpu_seconds", fields.double)
-        memoryBytes = try fields.optionalInteger("memory_bytes", in: 0...Int.max)
-        if fields.has("traffic") { traffic = try PeerTraffic(in: fields) }
-        directory = try fields.string("directory")
+extension NodeStatus: APIDocument {
+    package static var blank: Self {
+        NodeStatus(name: "", number: 0, state: .created, port: 0, isPublic: false, directory: "")
     }
 
-    package var json: JSONValue {
-        var members: JSONObject = [
-            "name": .string(name), "number": .integer(number), "state": .string(state.rawValue),
-            "pid": .optional(pid, JSONValue.integer), "host": .string(host), "port": .integer(port),
-            "listens": .optional(listens) { .array($0.map(\.json)) },
-            "ports": .object(
-                ports.sorted { $0.value < $1.value }.reduce(into: [:]) { $0[$1.key] = .integer($1.value) }
-            ),
-            "address": .optional(address, JSONValue.string), "public": .bool(isPublic),
-            "peers": .optional(peers) { .array($0.map(JSONValue.string)) },
-            "transactions": .optional(transactions, JSONValue.integer), "restarts": .integer(restarts),
-            "stored_nothing": .bool(hasStoredNothing), "guarded_pid": .optional(guardedPID, JSONValue.integer),
-            "last_exit": .optional(lastExit, \.json), "reason": .optional(reason, JSONValue.string),
-            "updated": .strings(updated), "outdated": .strings(outdated), "out_of_date": .strings(outOfDate),
-            "next_restart_seconds": .optional(nextRestartSeconds, JSONValue.seconds),
-            "uptime_seconds": .optional(uptimeSeconds, JSONValue.seconds),
-            "cpu_seconds": .optional(cpuSeconds, JSONValue.seconds),
-            "memory_bytes": .optional(memoryBytes, JSONValue.integer), "directory": .string(directory),
-        ]
-        let total = traffic?.total
-        members["id"] = JSONValue.optional(id, JSONValue.string)
-        members["bytes_sent"] = JSONValue.optional(total?.sent, JSONValue.integer)
-        members["bytes_received"] = JSONValue.optional(total?.received, JSONValue.integer)
-        members["traffic"] = JSONValue.optional(traffic, \.json)
-        members["role"] = role.map(JSONValue.string)
-        members["index"] = index.map(JSONValue.integer)
-        members["label"] = label.map(JSONValue.string)
-        if keepsData { members["keep_data"] = true }
-        if runsOnRequest { members["on_request"] = true }
-        members["job"] = isJob ? .bool(true) : .none
-        members["done"] = isJob ? .bool(isDone) : .none
-        members["job_kind"] = jobKind.map { .string($0.rawValue) }
-        if isPending { members["pending"] = true }
-        if !edited.isEmpty { members["edited"] = .strings(edited) }
-        if !published.isEmpty { members["published"] = .publishedPorts(published) }
-        if !waitsFor.isEmpty { members["waits_for"] = .strings(waitsFor) }
-        members["catching_up_to"] = catchingUpTo.map(JSONValue.integer)
-        if !problems.isEmpty { members["problems"] = .strings(problems) }
-        if isSlowToStart { members["slow_start"] = .bool(true) }
-        members["nat"] = nat.map { .string($0.rawValue) }
-        members["gateway"] = gateway.map(JSONValue.string)
-        members["region"] = region.map { .string($0.rawValue) }
-        members["uplink_bytes_per_second"] = uplinkBytesPerSecond.map(JSONValue.integer)
-        members["downlink_bytes_per_second"] = downlinkBytesPerSecond.map(JSONValue.integer)
-        members["maelstrom_id"] = protocolID.map(JSONValue.string)
-        return .object(members)
+    package mutating func declareFields(_ fields: inout FieldCoder) {
+        fields.required("name", &name, .text)
+        fields.required("number", &number, .count)
+        fields.required("state", &state, .nodeState)
+        fields.nullable("pid", &pid, .count)
+        fields.required("host", &host, .text, fallback: "localhost")
+        fields.required("port", &port, .nodePort)
+        fields.nullable("listens", &listens, .objects())
+        fields.required("ports", &ports, .namedPorts, fallback: [:])
+        fields.nullable("address", &address, .text)
+        fields.required("public", &isPublic, .flag)
+        fields.nullable("peers", &peers, .texts)
+        fields.nullable("transactions", &transactions, .count)
+        fields.required("restarts", &restarts, .count)
+        fields.required("stored_nothing", &hasStoredNothing, .flag, fallback: false)
+        fields.nullable("guarded_pid", &guardedPID, .count)
+        fields.nullable("last_exit", &lastExit, .object(named: "LastExit"))
+        fields.nullable("reason", &reason, .text)
+        fields.required("updated", &updated, .texts, fallback: [])
+        fields.required("outdated", &outdated, .texts, fallback: [])
+        fields.required("out_of_date", &outOfDate, .texts, fallback: [])
+        fields.nullable("next_restart_seconds", &nextRestartSeconds, .seconds)
+        fields.nullable("uptime_seconds", &uptimeSeconds, .seconds)
+        fields.nullable("cpu_seconds", &cpuSeconds, .seconds)
+        fields.nullable("memory_bytes", &memoryBytes, .largeCount)
+        fields.required("directory", &directory, .text)
+        fields.nullable("id", &id, .text)
+        declareTraffic(&fields)
+        fields.optional("role", &role, .text)
+        fields.optional("index", &index, .count)
+        fields.optional("label", &label, .text)
+        fields.optional("keep_data", &keepsData, .flag, default: false)
+        fields.optional("on_request", &runsOnRequest, .flag, default: false)
+        fields.optional("job", &isJob, .flag, default: false)
+        declareDone(&fields)
+        fields.optional("job_kind", &jobKind, .wordIfKnown(), default: nil)
+        fields.optional("pending", &isPending, .flag, default: false)
+        fields.optional("edited", &edited, .texts, default: [])
+        fields.optional("published", &published, .publishedPorts, default: [:])
+        fields.optional("waits_for", &waitsFor, .texts, default: [])
+        fields.optional("catching_up_to", &catchingUpTo, .count)
+        fields.optional("problems", &problems, .texts, default: [])
+        fields.optional("slow_start", &isSlowToStart, .flag, default: false)
+        fields.optional("nat", &nat, .nat)
+        fields.optional("gateway", &gateway, .text)
+        fields.optional("region", &region, .region)
+        fields.optional("uplink_bytes_per_second", &uplinkBytesPerSecond, .rate)
+        fields.optional("downlink_bytes_per_second", &downlinkBytesPerSecond, .rate)
+        fields.optional("maelstrom_id", &protocolID, .text)
+    }
+
+    private mutating func declareTraffic(_ fields: inout FieldCoder) {
+        // The totals are sums over `traffic`, so the reader does not need them.
+        if !fields.isReading {
+            let total = traffic?.total
+            var sent = total?.sent
+            var received = total?.received
+            fields.nullable("bytes_sent", &sent, .largeCount)
+            fields.nullable("bytes_received", &received, .largeCount)
+        }
+        fields.nullable("traffic", &traffic, .peerTraffic)
+    }
+
+    /// Declares `done`, which every job has even while it is false, and which a server does not have.
+    private mutating func declareDone(_ fields: inout FieldCoder) {
+        var done = isJob ? isDone : nil
+        fields.optional("done", &done, .flag)
+        isDone = done ?? false
     }
 }
 
-/// How a node's latest process exited.
-package struct LastExit: Equatable, Sendable {
-    package enum Cause: Equatable, Sendable {
-        /// The exit code.
-        case code(Int)
-        /// The signal that killed the process, without SIG.
-        case signal(String)
-        /// The process exited while no daemon was running.
-        case unknown
-    }
+extension FieldFormat<NodeState> {
+    fileprivate static let nodeState = word().described(as: JSONSchema.reference("NodeState"))
+}
 
-    /// Why a program of the user's own has ended, for people.
-    package struct Explanation: Hashable, Sendable {
-        /// One line, such as `Error: Cannot find module 'ws' (index.js:2)`.
-        package let summary: String
-        /// What to do about it.
-        package let advice: String?
+extension FieldFormat<NATKind> {
+    fileprivate static let nat = word().described(as: JSONSchema.text)
+}
 
-        package init(_ summary: String, advice: String?) {
-            self.summary = summary
-            self.advice = advice
-        }
-    }
+extension FieldFormat<Region> {
+    fileprivate static let region = word().described(as: JSONSchema.text)
+}
 
-    package var cause: Cause
-    package var explanation: Explanation?
-    /// RFC 3339.
-    package var at: String
-    /// What the process was doing, if it was killed for being silent.
-    package var hung: String?
+extension FieldFormat<Int> {
+    fileprivate static let nodePort = port.described(as: JSONSchema.integer(in: 1...65_535))
+    fileprivate static let rate = count(in: NetworkPlace.rates)
+}
 
-    package init(_ cause: Cause, at: String, hung: String? = nil) {
-        self.cause = cause
-        self.at = at
-        self.hung = hung
-    }
-
-    init(_ fields: FieldReader) throws(DocumentError) {
-        at = try fields.string("at")
-        if fields.has("code") {
-            cause = .code(try fields.integer("code"))
-        } else if fields.has("signal") {
-            cause = .signal(try fields.string("signal"))
-        } else {
-            cause = .unknown
-        }
-        hung = try fields.optional("hung", fields.string)
-        if let summary = try fields.optional("summary", fields.string) {
-            explanation = Explanation(summary, advice: try fields.optional("advice", fields.string))
-        }
-    }
-
-    package var json: JSONValue {
-        var members: JSONObject =
-            switch cause {
-            case .code(let code): ["code": .integer(code), "at": .string(at)]
-            case .signal(let name): ["signal": .string(name), "at": .string(at)]
-            case .unknown: ["unknown": true, "at": .string(at)]
+extension FieldFormat<[String: Int]> {
+    /// An object such as `{"http": 8001, "admin": 9001}`, ordered by port.
+    fileprivate static let namedPorts = FieldFormat(
+        read: { reader, name throws(DocumentError) in
+            let object = try reader.object(name)
+            var ports: [String: Int] = [:]
+            for portName in object.names {
+                ports[portName] = try object.integer(portName, in: 0...65_535)
             }
-        if let hung { members["hung"] = .string(hung) }
-        if let summary = explanation?.summary { members["summary"] = .string(summary) }
-        if let advice = explanation?.advice { members["advice"] = .string(advice) }
-        return .object(members)
-    }
+            return ports
+        },
+        write: { ports in
+            var object = JSONObject()
+            for (name, port) in ports.sorted(by: { $0.value < $1.value }) {
+                object[name] = .integer(port)
+            }
+            return .object(object)
+        },
+        schema: { JSONSchema.dictionary(JSONSchema.count) }
+    )
 }

@@ -1,5 +1,3 @@
-import JSON
-
 /// A place outside the ready nodes that may have transactions which those lack.
 package struct OtherPool: Equatable, Sendable {
     package enum Place: String, CaseIterable, Sendable {
@@ -11,15 +9,15 @@ package struct OtherPool: Equatable, Sendable {
         case keptFile = "kept_file"
     }
 
-    package let place: Place
+    package private(set) var place: Place
     /// The node whose pool it is, or was.
-    package let node: String
+    package private(set) var node: String
     /// How many transactions the node was last seen with; nil if that is unknown.
-    package let transactions: Int?
+    package private(set) var transactions: Int?
     /// The path of a kept file.
-    package let path: String?
+    package private(set) var path: String?
     /// What this means and what to do, for people.
-    package let note: String
+    package private(set) var note: String
 
     package init(_ place: Place, of node: String, transactions: Int? = nil, path: String? = nil, note: String) {
         self.place = place
@@ -28,22 +26,16 @@ package struct OtherPool: Equatable, Sendable {
         self.path = path
         self.note = note
     }
+}
 
-    init(_ fields: FieldReader) throws(DocumentError) {
-        guard let place = Place(rawValue: try fields.string("place")) else {
-            throw fields.bad("place", "one of \(Place.allCases.map(\.rawValue).joined(separator: ", "))")
-        }
-        self.place = place
-        node = try fields.string("node")
-        transactions = try fields.optionalInteger("transactions")
-        path = try fields.optional("path", fields.string)
-        note = try fields.string("note")
-    }
+extension OtherPool: APIDocument {
+    package static var blank: Self { OtherPool(.handover, of: "", note: "") }
 
-    package var json: JSONValue {
-        var members: JSONObject = ["place": .string(place.rawValue), "node": .string(node), "note": .string(note)]
-        members["transactions"] = transactions.map(JSONValue.integer)
-        members["path"] = path.map(JSONValue.string)
-        return .object(members)
+    package mutating func declareFields(_ fields: inout FieldCoder) {
+        fields.required("place", &place, .word())
+        fields.required("node", &node, .text)
+        fields.required("note", &note, .text)
+        fields.optional("transactions", &transactions, .count)
+        fields.optional("path", &path, .text)
     }
 }

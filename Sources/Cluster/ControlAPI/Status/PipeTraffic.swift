@@ -1,27 +1,25 @@
-import JSON
-
 /// What nodes that speak Maelstrom's protocol have sent: the member `maelstrom` of the status.
 package struct PipeTraffic: Equatable, Sendable {
     /// The messages that have a client at neither end, lost ones included.
-    package let messages: Int
+    package private(set) var messages: Int
     /// The answers of seq-kv that its newest state would not have given.
-    package let staleAnswers: Int
+    package private(set) var staleAnswers: Int
     /// The requests that have changed the state of seq-kv.
-    package let changes: Int
+    package private(set) var changes: Int
 
     package init(messages: Int = 0, staleAnswers: Int = 0, changes: Int = 0) {
-        (self.messages, self.staleAnswers, self.changes) = (messages, staleAnswers, changes)
+        self.messages = messages
+        self.staleAnswers = staleAnswers
+        self.changes = changes
     }
+}
 
-    package init(_ fields: FieldReader) throws(DocumentError) {
-        self.init(
-            messages: try fields.integer("messages"),
-            staleAnswers: try fields.integer("stale_answers"),
-            changes: try fields.integer("changes")
-        )
-    }
+extension PipeTraffic: APIDocument {
+    package static var blank: Self { PipeTraffic() }
 
-    package var json: JSONValue {
-        ["messages": .integer(messages), "stale_answers": .integer(staleAnswers), "changes": .integer(changes)]
+    package mutating func declareFields(_ fields: inout FieldCoder) {
+        fields.required("messages", &messages, .count)
+        fields.required("stale_answers", &staleAnswers, .count)
+        fields.required("changes", &changes, .count)
     }
 }

@@ -7,9 +7,9 @@ import JSON
 /// what is new since its previous report.
 package struct Wave: Equatable, Sendable {
     package struct Sighting: Equatable, Sendable {
-        package let node: String
+        package private(set) var node: String
         /// The time from the start of the write to the end of the first read that showed the value.
-        package let afterSeconds: Double
+        package private(set) var afterSeconds: Double
 
         package init(at node: String, afterSeconds: Double) {
             self.node = node
@@ -20,11 +20,11 @@ package struct Wave: Equatable, Sendable {
     /// A longer value is cut, because each event repeats it.
     private static let maxValueLength = 80
 
-    package let value: String
+    package private(set) var value: String
     /// The node that has taken the write.
-    package let origin: String
+    package private(set) var origin: String
     /// When the write began, in milliseconds since 1970.
-    package let sentMilliseconds: Int
+    package private(set) var sentMilliseconds: Int
     package var seen: [Sighting] = []
 
     package init(of value: String, from origin: String, sentMilliseconds: Int) {
@@ -33,26 +33,32 @@ package struct Wave: Equatable, Sendable {
         self.sentMilliseconds = sentMilliseconds
     }
 
-    package init(_ fields: FieldReader) throws(DocumentError) {
-        try fields.expect(["value", "origin", "sent_ms", "seen"])
-        let sent = try fields.integer("sent_ms", in: 0...Int.max)
-        self.init(of: try fields.string("value"), from: try fields.string("origin"), sentMilliseconds: sent)
-        for one in try fields.objects("seen") {
-            let seconds = try one.double("after_seconds", in: 0...Double(APICall.maxSeconds))
-            seen.append(Sighting(at: try one.string("node"), afterSeconds: seconds))
-        }
-        if seen.count > AddNodes.maxCount { throw fields.bad("seen", "at most \(AddNodes.maxCount) nodes") }
-    }
-
-    package var json: JSONValue {
-        [
-            "value": .string(value), "origin": .string(origin), "sent_ms": .integer(sentMilliseconds),
-            "seen": .array(seen.map { ["node": .string($0.node), "after_seconds": .seconds($0.afterSeconds)] }),
-        ]
-    }
-
     package var sentence: String {
         let news = seen.isEmpty ? "written to \(origin)" : "seen on \(ReadableText.few(seen.map(\.node)))"
         return ReadableText.onOneLine("\(value): \(news)")
+    }
+}
+
+extension Wave: APIDocument {
+    package static var blank: Self { Wave(of: "", from: "", sentMilliseconds: 0) }
+    package static var unknownFields: UnknownFields { .checked }
+
+    package mutating func declareFields(_ fields: inout FieldCoder) {
+        fields.required("value", &value, .text)
+        fields.required("origin", &origin, .text)
+        fields.required("sent_ms", &sentMilliseconds, .largeCount)
+        fields.required("seen", &seen, .objects())
+        fields.check(seen.count <= AddNodes.maxCount, "seen", expected: "at most \(AddNodes.maxCount) nodes")
+        value = String(value.prefix(Self.maxValueLength))
+    }
+}
+
+extension Wave.Sighting: APIDocument {
+    package static var blank: Self { Self(at: "", afterSeconds: 0) }
+
+    package mutating func declareFields(_ fields: inout FieldCoder) {
+        let seconds = FieldFormat.seconds(in: 0...Double(APICall.maxSeconds)).described(as: JSONSchema.number)
+        fields.required("node", &node, .text)
+        fields.required("after_seconds", &afterSeconds, seconds)
     }
 }

@@ -1,5 +1,5 @@
 /// When a job runs. The raw values are those of the key `job` in cluster.yaml.
-package enum JobKind: String, Sendable {
+package enum JobKind: String, CaseIterable, Sendable {
     /// The job runs when its store has been created empty, and each `up` retries it until it succeeds. After that, it
     /// runs only when the user asks for it by name.
     case once

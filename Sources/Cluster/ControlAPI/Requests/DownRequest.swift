@@ -1,0 +1,58 @@
+import JSON
+
+/// The body of `POST /v1/down` and of `DELETE /v1/nodes/{name}`.
+package struct DownRequest: Equatable, Sendable {
+    /// Whether to keep folders and data for the next `up`.
+    package var keep: Bool
+
+    package init(keep: Bool) {
+        self.keep = keep
+    }
+}
+
+extension DownRequest: APIDocument {
+    package static var blank: Self { DownRequest(keep: false) }
+    package static var unknownFields: UnknownFields { .refused }
+
+    package mutating func declareFields(_ fields: inout FieldCoder) {
+        fields.defaulted("keep", &keep, .flag, default: false)
+        // Refuse `null` instead of using the default: a script's unset variable must not delete the data.
+        fields.check(fields.reader?.json("keep") != .null, "keep", expected: "true or false")
+    }
+}
+
+/// The response to ``DownRequest``, sent when everything is stopped.
+package struct DownResult: Equatable, Sendable {
+    /// The names of the stopped nodes.
+    package var stopped: [String]
+    /// Paths that stay because the supervisor did not make them or was told to keep them, each with the reason.
+    package var left: [String]
+    /// Paths that could not be deleted, each with the reason. Their nodes are still recorded, so that the next `down`
+    /// retries.
+    package var failed: [String]
+    /// The nodes that were killed, because they had not exited after `stop.timeout`.
+    package var killed: [String] = []
+    /// The nodes that have crashed while they were stopping.
+    package var crashed: [String] = []
+    /// The nodes that stay because of `keep_data`.
+    package var kept: [String] = []
+
+    package init(stopped: [String], left: [String], failed: [String] = []) {
+        self.stopped = stopped
+        self.left = left
+        self.failed = failed
+    }
+}
+
+extension DownResult: APIDocument {
+    package static var blank: Self { DownResult(stopped: [], left: []) }
+
+    package mutating func declareFields(_ fields: inout FieldCoder) {
+        fields.required("stopped", &stopped, .texts)
+        fields.required("left", &left, .texts)
+        fields.defaulted("failed", &failed, .texts, default: [])
+        fields.defaulted("killed", &killed, .texts, default: [])
+        fields.defaulted("crashed", &crashed, .texts, default: [])
+        fields.optional("kept", &kept, .texts, default: [])
+    }
+}

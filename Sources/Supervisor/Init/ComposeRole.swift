@@ -16,7 +16,6 @@ struct ComposeRole {
         var searches: Set<[String]> = []
     }
 
-    private static let maxNodes = 1000
     private static let conditions = ["service_started", "service_healthy", "service_completed_successfully"]
     private static let stopSignals = ["TERM", "INT", "HUP", "QUIT", "USR1", "USR2", "KILL"]
 
@@ -75,20 +74,22 @@ struct ComposeRole {
 
     private mutating func translateCount() {
         if let entry = service.replicas {
-            let room = Self.maxNodes - claims.nodeCount
+            let room = ConfigLimits.nodes - claims.nodeCount
             if let count = file.text(entry.value).flatMap({ Int($0) }), (0...room).contains(count) {
                 nodeCount = count
             } else {
-                addGap(entry, "set `nodes` to a number; a cluster may have \(Self.maxNodes)")
+                addGap(entry, "set `nodes` to a number; a cluster may have \(ConfigLimits.nodes)")
             }
         }
         if let entry = service["profiles"], file.isOptional(service) {
             addComment(entry, "start it with `supervisor add \(service.role)`, or set `nodes: \(max(nodeCount, 1))`")
             nodeCount = 0
         }
-        if claims.nodeCount + nodeCount > Self.maxNodes {
+        if claims.nodeCount + nodeCount > ConfigLimits.nodes {
             nodeCount = 0
-            section.addGap("the earlier roles have all \(Self.maxNodes) nodes that a cluster may have: change `nodes`")
+            section.addGap(
+                "the earlier roles have all \(ConfigLimits.nodes) nodes that a cluster may have: change `nodes`"
+            )
         }
         if nodeCount != 1 { section.set("nodes", "\(nodeCount)") }
         if isJob { translateJob() }

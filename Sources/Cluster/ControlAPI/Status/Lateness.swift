@@ -56,6 +56,6 @@ extension Lateness: APIDocument {
     package mutating func declareFields(_ fields: inout FieldCoder) {
         fields.required("messages", &messages, .largeCount)
         fields.required("late", &late, .count(in: 0...messages))
-        fields.required("late_seconds", &total, .duration(.seconds).described(as: JSONSchema.number))
+        fields.required("late_seconds", &total, .duration(.seconds(in: 0...1e15)).described(as: JSONSchema.number))
     }
 }

@@ -95,7 +95,15 @@ final class DiskStore: NodeStore {
         throws(APIError)
     {
         compared.forgetDetails()
-        let new = try maker.makeFolders(for: plan, by: cluster, clones: clones, record: record)
+        // After `add`, the earlier cluster.yaml may stay in force.
+        let rotatedLogs = max(cluster.logs.keep, applied.current.plan.logs.keep)
+        let new = try maker.makeFolders(
+            for: plan,
+            by: cluster,
+            clones: clones,
+            rotatedLogs: rotatedLogs,
+            record: record
+        )
         for folder in new {
             let number = folder.node.settings.number
             compared.forget(number)

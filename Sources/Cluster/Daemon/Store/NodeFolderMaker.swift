@@ -19,11 +19,13 @@ struct NodeFolderMaker {
     ///
     /// - Parameters:
     ///   - clones: the folders that the user has copied from their own node-1, by node number.
+    ///   - rotatedLogs: how many rotated logs the cluster may keep beside each `node.log`.
     ///   - record: has to write the nodes into the state file.
     func makeFolders(
         for plan: UpPlan,
         by cluster: ClusterPlan,
         clones: [Int: HandMadeClone],
+        rotatedLogs: Int,
         record: ([NewFolder]) throws(SystemCallError) -> Void
     ) throws(APIError) -> [NewFolder] {
         // Placeholders are filled in first, so that a mistake in the template writes nothing.
@@ -32,7 +34,7 @@ struct NodeFolderMaker {
             switch folder {
             case .fromTemplate: files[node.number] = try render(node, among: plan.all)
             case .kept: try checkPort(ofKept: node)
-            case .madeByUser: try checkLog(ofUsers: node, keeping: cluster.logs.keep)
+            case .madeByUser: try checkLog(ofUsers: node, keeping: rotatedLogs)
             }
         }
 

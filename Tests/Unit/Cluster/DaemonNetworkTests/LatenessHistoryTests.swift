@@ -11,6 +11,11 @@ import Testing
         return lateness
     }
 
+    @Test func aTimeThatNoDurationCanHoldIsRefused() {
+        let document = #"{"messages":1,"late":1,"late_seconds":1e300}"#
+        #expect(throws: DocumentError.self) { try Lateness(parsing: document.utf8) }
+    }
+
     @Test func smallOrRareLatenessIsNoTrouble() {
         #expect(messages(100, late: 2).late == 0)
         #expect(messages(100, late: 5, over: 100).late == 0)

@@ -1,6 +1,6 @@
 /// The ranges of the values in cluster.yaml.
 package enum ConfigLimits {
-    /// The most nodes of a cluster, and the highest node number.
+    /// The most nodes of a cluster, and the highest node number. `AddNodes.maxCount` has the same limit for the control API.
     package static let nodes = 1000
     static let port = 65535
     static let basePort = 1...port - 1

@@ -55,7 +55,7 @@ extension ClusterPlan {
         }
         for node in nodes {
             for port in node.published.keys.sorted() {
-                let remark = describes(node) ? "" : " until you remove that node, whose role is gone"
+                let remark = hasRole(of: node) ? "" : " until you remove that node, whose role is gone"
                 let earlier = uses.updateValue("\(node.nameWithRole) publishes\(remark)", forKey: port)
                 guard let use = port > ConfigLimits.port ? "is too high for a port" : earlier else { continue }
                 return (

@@ -161,7 +161,7 @@ extension NodeRecord {
     fileprivate init(_ reader: FieldReader, _ configurations: [String], _ shared: [RecordedInputs])
         throws(DocumentError)
     {
-        number = try reader.integer("number", in: 1...1_000)
+        number = try reader.integer("number", in: 1...ConfigLimits.nodes)
         name = try reader.string("name")
         guard name == "node-\(number)" else { throw reader.bad("name", "node-\(number)") }
         aliases = try NodeAliases(reader)

@@ -20,7 +20,7 @@ package struct NodeAliases: Equatable, Sendable {
     package init(_ fields: FieldReader) throws(DocumentError) {
         if let name = try fields.optional("role", fields.string) {
             guard RoleName.isValid(name) else { throw fields.bad("role", "the name of a role") }
-            role = NodeRole(name, index: try fields.integer("index", in: 1...1_000))
+            role = NodeRole(name, index: try fields.integer("index", in: 1...ConfigLimits.nodes))
         }
         hostName = try fields.optional("host_name", fields.string)
         published = try fields.publishedPorts()

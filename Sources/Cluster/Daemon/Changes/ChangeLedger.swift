@@ -1,4 +1,7 @@
 /// What the daemon has found out about the changes of one node, and what it has done about them.
+///
+/// The answer to `up` has only the names of nodes. The command then asks for a comparison, which reads the ledger to tell
+/// the user what has been applied.
 struct ChangeLedger {
     /// The changes that the latest comparison has found, and that the node will not get without a command.
     var pending: [Change] = []

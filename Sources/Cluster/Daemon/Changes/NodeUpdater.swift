@@ -173,7 +173,7 @@ struct NodeUpdater {
 
     /// Warns of the files that have left the template, but that stay in these nodes because they may be data. The folder's
     /// record forgets them, so the warning comes only once.
-    func reportSparedFiles(of compared: [ComparedNode]) throws(APIError) {
+    func forgetSparedFilesAndWarn(of compared: [ComparedNode]) throws(APIError) {
         for each in compared { try install(FileChanges(spared: each.diff.folder.spared), in: each.node) }
     }
 

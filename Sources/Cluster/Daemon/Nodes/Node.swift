@@ -256,6 +256,7 @@ final class Node {
 
     func recordPendingChanges(_ changes: [Change]) { ledger.pending = changes }
     func recordAppliedChanges(_ applied: AppliedChanges) { ledger.applied = applied }
+    func clearAppliedChanges() { ledger.applied = AppliedChanges() }
     func recordMappedFiles(_ mapped: MappedFiles) { ledger.mapped = mapped }
     func delayCopy(_ copy: DelayedCopy) { ledger.delayedCopy = copy }
     func takeDelayedCopy() -> DelayedCopy? { ledger.delayedCopy.take() }

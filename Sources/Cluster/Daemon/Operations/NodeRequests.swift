@@ -34,7 +34,7 @@ struct NodeRequests {
     ) throws(APIError) {
         if operation == .start || operation == .restart {
             hooks.retry()
-            for node in chosen { node.recordAppliedChanges(AppliedChanges()) }
+            for node in chosen { node.clearAppliedChanges() }
             // `start` does nothing to a running program.
             let spawning = chosen.filter { operation == .restart || !$0.hasProcess }
             try updater.prepareStart(of: spawning, startMode, in: shell)

@@ -63,7 +63,7 @@ package enum NodeSelection: Equatable, Sendable {
             throw .usage("\"\(text)\" is not a node; expected node-3, 3\(all ? ", 2-4 or all" : " or 2-4")", of: verb)
         }
         for end in [ends.first, ends.last] where NodeName.number(in: end) == nil {
-            throw .usage("\"\(text)\" names node \(end); nodes have the numbers 1 to 1000", of: verb)
+            throw .usage("\"\(text)\" names node \(end); nodes have the numbers 1 to \(ConfigLimits.nodes)", of: verb)
         }
         guard let first = NodeName.number(in: ends.first), let last = NodeName.number(in: ends.last), first <= last
         else { throw .usage("\"\(text)\" ends before it begins; write \(ends.last)-\(ends.first)", of: verb) }

@@ -7,6 +7,9 @@ import Supervision
 /// Every `up --update`, and `up` and `add` in a cluster that already has nodes.
 extension UpOperation {
     /// Creates the missing nodes, and starts the stopped ones. An update also restarts those that are out of date.
+    ///
+    /// Only the *changeable* nodes are compared with the files. They are the nodes that do not run, and in an update
+    /// also the running ones. Each of them then either gets a new process, or takes what it can without one.
     func reconcile(_ request: AddNodes, _ mode: StartMode) throws(APIError) -> NodeNames {
         let changeable = nodes.all.filter { mayChangeSettings(of: $0, request, mode) }
         let latest: LoadedConfiguration
@@ -38,11 +41,17 @@ extension UpOperation {
         )
 
         // Act.
+        try dropJobsThatAreNotDue(decision)
         let new = try createNodes(decision)
         let notStarting = compared.filter { !decision.plan.starts($0.node.number) }
-        if mode == .update { try updater.reportSparedFiles(of: notStarting.filter { !$0.diff.isOutOfDate }) }
+        if mode == .update { try updater.forgetSparedFilesAndWarn(of: notStarting.filter { !$0.diff.isOutOfDate }) }
         try prepareNextProcesses(of: compared, and: new, decision, mode)
-        applyToRestOfCluster(notStarting, decision, mode)
+        if mayApplyToWholeCluster(decision, mode) {
+            updater.applyWithoutRestart(latest, to: notStarting)
+            if !isNeedlessUpdate(decision, mode) { updater.putInForce(latest) }
+        } else {
+            updater.applyWithoutRestart(latest, to: notStarting.filter(\.node.isJob))
+        }
         return start(decision, new: new)
     }
 
@@ -57,10 +66,10 @@ extension UpOperation {
         guard additions.create.isEmpty, !nodes.all.allSatisfy({ $0.state == .failed }) else { throw problem }
         let decision = try planAndCheck(request, by: planner, adding: additions, current, reachesAllNodes: false)
 
-        let new = try createNodes(decision)
-        for node in decision.existingToStart { node.recordAppliedChanges(AppliedChanges()) }
+        try dropJobsThatAreNotDue(decision)
+        for node in decision.existingToStart { node.clearAppliedChanges() }
         try updater.prepareWithPresentSettings(decision.existingToStart)
-        return start(decision, new: new)
+        return start(decision, new: [])
     }
 
     // MARK: Deciding
@@ -147,25 +156,22 @@ extension UpOperation {
             if decision.plan.starts(each.node.number) { return true }
             return each.diff.isOutOfDate && !each.node.isDone
         }
-        for node in decision.existingToStart + updated.map(\.node) { node.recordAppliedChanges(AppliedChanges()) }
+        for node in decision.existingToStart + updated.map(\.node) { node.clearAppliedChanges() }
         let reused = withEarlierFolders(among: new, decision.plan)
         try updater.prepare(updated + reused, from: decision.configuration, mode)
     }
 
-    /// Gives the configuration to the nodes that do not start, and to the cluster as a whole, as far as the request may.
-    private func applyToRestOfCluster(_ notStarting: [ComparedNode], _ decision: UpDecision, _ mode: StartMode) {
-        let latest = decision.configuration
-        let current = updater.applied.current
-        // Without --update, nothing may change for a running node. The configuration is still safe to apply if the
-        // request reaches all nodes, or if only the number of nodes has changed.
-        let isSafe = decision.reachesAllNodes || latest.keys(differingFrom: current).isEmpty
-        guard mode == .update || isSafe else {
-            return updater.applyWithoutRestart(latest, to: notStarting.filter(\.node.isJob))
-        }
-        updater.applyWithoutRestart(latest, to: notStarting)
-        // An update that had nothing to do must not give later nodes the variables of its shell.
+    /// Returns whether the latest configuration may replace the one in force. Without `--update`, nothing may change
+    /// for a running node.
+    private func mayApplyToWholeCluster(_ decision: UpDecision, _ mode: StartMode) -> Bool {
+        if mode == .update || decision.reachesAllNodes { return true }
+        let differsOnlyInNodeCounts = decision.configuration.keys(differingFrom: updater.applied.current).isEmpty
+        return differsOnlyInNodeCounts
+    }
+
+    /// Returns whether an update has found nothing to do. It must then not give later nodes the variables of its shell.
+    private func isNeedlessUpdate(_ decision: UpDecision, _ mode: StartMode) -> Bool {
         let startsNothing = decision.existingToStart.isEmpty && decision.plan.create.isEmpty
-        if mode == .update, startsNothing, latest.plan == current.plan { return }
-        updater.putInForce(latest)
+        return mode == .update && startsNothing && decision.configuration.plan == updater.applied.current.plan
     }
 }

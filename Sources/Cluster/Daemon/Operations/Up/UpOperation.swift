@@ -79,6 +79,7 @@ final class UpOperation {
         let decision = try planAndCheck(request, by: planner, adding: additions, configuration, reachesAllNodes: true)
 
         let new = try createNodes(decision)
+        // A folder that `remove --keep` has left, or that the user has made, may lack files of the template.
         try updater.prepare(withEarlierFolders(among: new, decision.plan), from: configuration, .plain)
         updater.putInForce(configuration)
 
@@ -126,6 +127,7 @@ final class UpOperation {
         if let pagePort, pagePort != configuration.plan.pagePort, reachesAllNodes {
             plan.vacated.insert(pagePort)
         }
+        // On Linux, this runs the checks of `Preflight`.
         try updater.platform.check(plan, in: configuration, isInUse: nodes.hasRunNodes)
         return UpDecision(
             request: request,
@@ -139,11 +141,15 @@ final class UpOperation {
 
     // MARK: Acting
 
+    /// Takes the jobs with `job: once` that are no longer due off the lists of the existing stores.
+    func dropJobsThatAreNotDue(_ decision: UpDecision) throws(APIError) {
+        try onceJobs.keepOnly(decision.plan.dueJobs, renames: decision.configuration.renames)
+    }
+
     /// Makes the folders of the new nodes, and adds the nodes to the cluster: all of them, or none.
     func createNodes(_ decision: UpDecision) throws(APIError) -> [Node] {
         let plan = decision.plan
         let configuration = decision.configuration
-        try onceJobs.keepOnly(plan.dueJobs, renames: configuration.renames)
         if plan.create.isEmpty { return [] }
         var new: [Node] = []
         do throws(APIError) {

@@ -13,11 +13,11 @@ struct UpPlan {
     }
 
     var create: [(settings: NodeSettings, folder: Folder)] = []
-    /// The existing nodes that the request covers.
+    /// The existing nodes whose programs have to be found.
     var existing: [NodeSettings] = []
-    /// The existing nodes that have no process, and that are started.
+    /// The existing nodes whose ports have to be free, because they are started and have no process.
     var idle: [NodeSettings] = []
-    /// The numbers of all existing nodes that are started.
+    /// The existing nodes that are stopped or stopping, and that are started.
     var start: Set<Int> = []
     /// The nodes whose processes are replaced, because they are out of date.
     var restart: Set<Int> = []

@@ -85,7 +85,7 @@ struct ComposeKeys {
     init(_ service: ComposeService) { classify(service.entries, at: "service") }
 
     func report(in section: inout Draft.Section, of file: ComposeFile) {
-        for gap in gaps { section.addGap("\(file.quote(gap.entry)): \(gap.advice)") }
+        for gap in gaps { section.addGap(gap.advice, quoting: file.quote(gap.entry)) }
         section.addLeftOut(leftOut)
     }
 

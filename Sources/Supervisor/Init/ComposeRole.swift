@@ -66,7 +66,7 @@ struct ComposeRole {
         self.claims.nodeCount += nodeCount
     }
 
-    mutating func addGap(_ entry: YAMLEntry, _ advice: String) { section.addGap("\(file.quote(entry)): \(advice)") }
+    mutating func addGap(_ entry: YAMLEntry, _ advice: String) { section.addGap(advice, quoting: file.quote(entry)) }
 
     mutating func addComment(_ entry: YAMLEntry, _ remark: String, comparingWith service: String? = nil) {
         section.addComment("\(file.quote(entry)): \(remark).", comparingWith: service)

@@ -65,13 +65,22 @@ struct Draft {
         let comparedService: String?
     }
 
+    /// Something that the user has to add or check, which becomes an entry under `todo`.
+    struct Gap: Hashable {
+        /// The setting that the gap is about, such as "compose.yaml:7 has `ports: 80`"; nil if ``advice`` says it all.
+        let quotation: String?
+        let advice: String
+
+        var text: String { quotation.map { "\($0): \(advice)" } ?? advice }
+    }
+
     /// The top level of the file, or one role.
     struct Section {
         var settings: [Setting] = []
         private(set) var comments: [Comment] = []
-        private var addedGaps: [String] = []
+        private var addedGaps: [Gap] = []
 
-        var gaps: [String] { addedGaps.distinct }
+        var gaps: [Gap] { addedGaps.distinct }
 
         subscript(key: String) -> Value? { settings.first { $0.key == key }?.value }
 
@@ -99,13 +108,13 @@ struct Draft {
             if !names.isEmpty { addComment("Left out\(place): \(names.joined(separator: ", ")).") }
         }
 
-        mutating func addGap(_ text: String) {
-            addedGaps.append(Draft.printable(text))
+        mutating func addGap(_ advice: String, quoting quotation: String? = nil) {
+            addedGaps.append(Gap(quotation: quotation.map(Draft.printable), advice: Draft.printable(advice)))
         }
 
         fileprivate func lines(withRemarks: Bool) -> [String] {
             guard withRemarks else { return settings.flatMap(\.lines) }
-            let items = gaps.map { gap in
+            let items = gaps.map(\.text).map { gap in
                 let escaped = gap.replacing("${", with: "$${")
                 return "  - \(YAMLText.quoted(escaped))" + (escaped == gap ? "" : "  # $${ stands for ${")
             }
@@ -141,7 +150,7 @@ struct Draft {
     }
 
     var gaps: [(role: String?, text: String)] {
-        top.gaps.map { (nil, $0) } + roles.flatMap { role in role.section.gaps.map { (role.name, $0) } }
+        top.gaps.map { (nil, $0.text) } + roles.flatMap { role in role.section.gaps.map { (role.name, $0.text) } }
     }
 
     subscript(role: String) -> Section {

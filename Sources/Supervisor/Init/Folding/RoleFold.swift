@@ -161,25 +161,30 @@ struct RoleFold {
 
     /// Keeps one of the comments, and one of the gaps, that differ only in their numbers.
     private func mergeRemarks(of sections: [Draft.Section], into role: inout Draft.Section) {
-        func merged(_ texts: (Draft.Section) -> [String]) -> [String] {
+        func merged<Remark>(_ remarks: KeyPath<Draft.Section, [Remark]>, by text: (Remark) -> String) -> [Remark] {
             sections.reduce([]) { kept, section in
-                let known = Set(kept.map { NumberedText($0).literals })
-                return kept + texts(section).filter { !known.contains(NumberedText($0).literals) }
+                let known = Set(kept.map { NumberedText(text($0)).literals })
+                return kept + section[keyPath: remarks].filter { !known.contains(NumberedText(text($0)).literals) }
             }
         }
         // A comment that compares a service with the first one says nothing about the role.
         let comparisons = sections.flatMap(\.comments).filter { $0.comparedService == members[0].service.name }
-        for comment in merged({ $0.comments.map(\.text) }) where !comparisons.contains(where: { $0.text == comment }) {
-            role.addComment(comment)
+        for comment in merged(\.comments, by: \.text) where !comparisons.contains(where: { $0.text == comment.text }) {
+            role.addComment(comment.text)
         }
-        let advice = { (gap: String) in gap[...].cut(at: "`: ")?.after ?? "" }
-        let others = sections[1].gaps.map(advice)
-        for gap in merged(\.gaps) {
-            let differs =
-                !others.contains(advice(gap))
-                && others.contains { NumberedText(String($0)).literals == NumberedText(String(advice(gap))).literals }
-            role.addGap(gap + (differs ? "; the number differs from node to node, so write it with {{index}}" : ""))
+        for gap in merged(\.gaps, by: \.text) {
+            let hint = "; the number differs from node to node, so write it with {{index}}"
+            let needsHint = Self.hasOtherNumber(gap, thanIn: sections[1])
+            role.addGap(gap.advice + (needsHint ? hint : ""), quoting: gap.quotation)
         }
+    }
+
+    /// Returns whether another service gets the same advice on a setting, but with another number in it.
+    private static func hasOtherNumber(_ gap: Draft.Gap, thanIn other: Draft.Section) -> Bool {
+        guard gap.quotation != nil else { return false }
+        let otherAdvice = other.gaps.filter { $0.quotation != nil }.map(\.advice)
+        if otherAdvice.contains(gap.advice) { return false }
+        return otherAdvice.contains { NumberedText($0).literals == NumberedText(gap.advice).literals }
     }
 
     /// Returns another role with the new role in its `after`, and with a list wherever it names all of the services.

@@ -5,11 +5,12 @@ extension NodeAnswer {
         "later",
         "unavailable",
     ]
-    private static let signsOfWrongRequest =
-        [400, 401, 403, 404, 405, 415, 501].map { "http \($0)" } + [
-            "exit code 126", "exit code 127", "command not found", "unknown command", "syntax", "usage:",
-            "no module named", "cannot find module",
-        ]
+    private static let signsOfWrongRequest = [
+        "command not found", "unknown command", "syntax", "usage:", "no module named", "cannot find module",
+    ]
+    private static let httpStatusesOfWrongRequest = [400, 401, 403, 404, 405, 415, 501]
+    /// The exit codes with which a shell says that it could not run a program.
+    private static let exitCodesOfWrongCommand = [126, 127]
     private static let signsOfNoConnection = [
         "connect", "econn", "timed out", "timeout", "deadline exceeded", "no answer within", "unreachable",
         "no route to", "broken pipe",
@@ -26,7 +27,17 @@ extension NodeAnswer {
         if unmatchedKey == "each" || isSpawnFailure { return true }
         let said = text.lowercased()
         if Self.signsOfStart.contains(where: { said.contains($0) }) { return false }
-        return unmatchedKey != nil || Self.signsOfWrongRequest.contains { said.contains($0) }
+        return unmatchedKey != nil || hasStatusOfWrongRequest || Self.signsOfWrongRequest.contains { said.contains($0) }
+    }
+
+    private var hasStatusOfWrongRequest: Bool {
+        if let raw, raw.isHTTP { return raw.status.map(Self.httpStatusesOfWrongRequest.contains) ?? false }
+        if let exitCode = raw?.status ?? exitCodeOfClient, Self.exitCodesOfWrongCommand.contains(exitCode) {
+            return true
+        }
+        // A command or a client that speaks HTTP can only tell the status in its own words.
+        let said = text.lowercased()
+        return Self.httpStatusesOfWrongRequest.contains { said.contains("http \($0)") }
     }
 
     /// Returns a line for hunt.yaml that matches this answer, such as `no: [503]`; nil if the answer has neither fixed

@@ -68,6 +68,8 @@ package struct NodeAnswer: Equatable, Sendable {
     package var isMissingKey = false
     /// Whether the user's `client` has exited instead of answering.
     package var isExitOfClient = false
+    /// The code with which that `client` has exited; nil if it has not, or if a signal has ended it.
+    package var exitCodeOfClient: Int?
     /// Whether the command that hunt.yaml names could not be started.
     package var isSpawnFailure = false
     /// Whether the answer exceeded the hunt's size limit.

@@ -138,6 +138,7 @@ package final class ClientPool {
                 + (rest.isEmpty ? "" : "; no line feed follows: \(Self.quote(rest))")
         )
         answer.isExitOfClient = true
+        if case .code(let code) = result.status { answer.exitCodeOfClient = Int(code) }
         failed(at: job.node)
         job.exchange.finish(answer)
     }

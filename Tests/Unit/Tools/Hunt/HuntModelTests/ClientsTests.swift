@@ -35,6 +35,20 @@ private func failure(_ operation: ClientOperation, _ text: String) -> Call {
         #expect(throws: Flaw.self) { try first.wrote(failure(.write("v0"), answer), now: .seconds(limit + 1)) }
     }
 
+    @Test(arguments: [(404, true, true), (500, true, false), (127, false, true), (1, false, false)])
+    func theStatusDecidesWhetherARequestIsWrong(status: Int, isHTTP: Bool, isWrong: Bool) {
+        var answer = NodeAnswer(.unknown, "a job has ended with exit code 127")
+        answer.raw = NodeAnswer.Raw(answer.text, status: status, isHTTP: isHTTP)
+        #expect(answer.blamesRequest == isWrong)
+    }
+
+    @Test func aClientThatTheShellCannotRunIsWrong() {
+        var answer = NodeAnswer(.unknown, "the client has exited without an answer")
+        #expect(!answer.blamesRequest)
+        answer.exitCodeOfClient = 127
+        #expect(answer.blamesRequest)
+    }
+
     @Test func aCommandThatCannotStartGetsNoMoreTime() {
         // The word "cluster" alone would suggest an election.
         var answer = NodeAnswer(.unknown, "cannot start: ./cluster-cli")

@@ -74,10 +74,10 @@ enum Program {
             try TestMark.refuseBelowTest(invocation)
         }
         if !verb.worksOnProject, !verb.isHidden, verb.name != Verb.initialise.name {
-            console.labels = (try? invocation.layout()).map { RecordedLabels($0) }
+            console.recordedLabels = (try? invocation.layout()).map { RecordedLabels($0) }
             // Read the labels in advance for `remove` and `down`, because they delete nodes from the state file
             // before they print the names of those nodes.
-            if [Verb.remove.name, Verb.down.name].contains(verb.name) { console.labels?.read() }
+            if [Verb.remove.name, Verb.down.name].contains(verb.name) { console.recordedLabels?.read() }
             invocation.console = console
             // `start` counts as destructive here. If the ambiguous name happens to select a job, `start` would run that
             // job again, and the job could overwrite the user's data.

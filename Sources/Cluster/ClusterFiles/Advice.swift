@@ -29,6 +29,9 @@ extension NodeStatus: AdvisedNode {
 extension Comparison.Node: AdvisedNode {}
 
 /// A command that a message tells the user to type. It prints itself together with what it deletes and which jobs it runs.
+///
+/// Pass `labels` if the sentence is only for people. Without them, the command calls each node `node-N`, as the daemon
+/// and JSON do.
 package struct Advice {
     private static let lossOfMemory = "may lose data that is only in memory"
 
@@ -47,34 +50,56 @@ package struct Advice {
     package func then(_ next: String) -> Advice { Advice(command: "\(command) && \(next)", consequences: consequences) }
 
     /// - Parameter count: the number of nodes in the cluster, so that the command can say `all`.
-    package static func start(_ nodes: [any AdvisedNode], of count: Int? = nil, updating: Bool = false) -> Advice {
+    package static func start(
+        _ nodes: [any AdvisedNode],
+        of count: Int? = nil,
+        updating: Bool = false,
+        labels: NodeLabels = NodeLabels()
+    ) -> Advice {
         Advice(
-            command: "supervisor start \(operands(nodes, of: count))" + (updating ? " --update" : ""),
+            command: "supervisor start \(operands(nodes, of: count, labels))" + (updating ? " --update" : ""),
             consequences: effect("runs", onJobsIn: nodes)
         )
     }
 
     package static func stop(_ nodes: [any AdvisedNode]) -> Advice {
-        Advice(command: "supervisor stop \(operands(nodes))", consequences: effect("cuts short", onJobsIn: nodes))
+        Advice(
+            command: "supervisor stop \(operands(nodes, NodeLabels()))",
+            consequences: effect("cuts short", onJobsIn: nodes)
+        )
     }
 
     /// Returns the command that restarts these nodes.
     ///
     /// If several of them have the same role, the command uses `--rolling`. Each restarted node can then fetch its data
     /// from the others, which are still running.
-    package static func restart(_ nodes: [any AdvisedNode], of count: Int? = nil, updating: Bool = false) -> Advice {
+    package static func restart(
+        _ nodes: [any AdvisedNode],
+        of count: Int? = nil,
+        updating: Bool = false,
+        labels: NodeLabels = NodeLabels()
+    ) -> Advice {
         let peers = peers(among: nodes)
         let options = (updating ? " --update" : "") + (peers.isEmpty ? "" : " --rolling")
         let loss = peers.allSatisfy(\.comesWithSupervisor) ? [] : [lossOfMemory]
         return Advice(
-            command: "supervisor restart \(operands(nodes, of: count))\(options)",
+            command: "supervisor restart \(operands(nodes, of: count, labels))\(options)",
             consequences: effect("runs", onJobsIn: nodes) + loss
         )
     }
 
     /// Restarts all nodes of a cluster but its jobs.
-    package static func restartServers(among all: [any AdvisedNode], updating: Bool = false) -> Advice {
-        restart(all.allSatisfy(\.isJob) ? all : all.filter { !$0.isJob }, of: all.count, updating: updating)
+    package static func restartServers(
+        among all: [any AdvisedNode],
+        updating: Bool = false,
+        labels: NodeLabels = NodeLabels()
+    ) -> Advice {
+        restart(
+            all.allSatisfy(\.isJob) ? all : all.filter { !$0.isJob },
+            of: all.count,
+            updating: updating,
+            labels: labels
+        )
     }
 
     /// Restarts all nodes, for a caller that does not know the cluster's nodes.
@@ -103,13 +128,16 @@ package struct Advice {
         Advice(command: "supervisor add \(role.name ?? "")", consequences: role.isJob ? ["runs the job"] : [])
     }
 
-    package static func remove(_ nodes: [any AdvisedNode], keepingFolders: Bool = false, isForced: Bool = false)
-        -> Advice
-    {
+    package static func remove(
+        _ nodes: [any AdvisedNode],
+        keepingFolders: Bool = false,
+        isForced: Bool = false,
+        labels: NodeLabels = NodeLabels()
+    ) -> Advice {
         let needsForce = isForced || !keepingFolders && nodes.contains(where: \.keepsData)
-        let command = "supervisor remove \(operands(nodes))" + (needsForce ? " --force" : "")
+        let command = "supervisor remove \(operands(nodes, labels))" + (needsForce ? " --force" : "")
         if keepingFolders { return Advice(command: command + " --keep") }
-        let loss = "deletes the data in \(NodeName.text(of: nodes.map(\.name)))"
+        let loss = "deletes the data in \(labels.text(of: nodes.map(\.name)))"
         // The store, not the job's own folder, decides whether a job with `job: once` runs again.
         let repeated = nodes.filter { $0.jobKind != .once } + nodes.flatMap(\.laterJobs)
         let unexpected = repeated.filter { $0.jobKind != .always }
@@ -129,8 +157,8 @@ package struct Advice {
         )
     }
 
-    private static func operands(_ nodes: [any AdvisedNode], of count: Int? = nil) -> String {
-        nodes.count == count && !nodes.contains(where: \.isJob) ? "all" : NodeName.operands(for: nodes.map(\.name))
+    private static func operands(_ nodes: [any AdvisedNode], of count: Int? = nil, _ labels: NodeLabels) -> String {
+        nodes.count == count && !nodes.contains(where: \.isJob) ? "all" : labels.operands(for: nodes.map(\.name))
     }
 
     private static func effect(_ verb: String, onJobsIn nodes: [any AdvisedNode]) -> [String] {

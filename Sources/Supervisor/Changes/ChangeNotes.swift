@@ -18,13 +18,26 @@ struct ChangeNotes {
 
     private typealias Group = (nodes: [Comparison.Node], items: [String])
 
-    let comparison: Comparison
+    private let comparison: Comparison
+    private let console: Console
+
+    init(_ comparison: Comparison, _ console: Console) {
+        self.comparison = comparison
+        self.console = console
+    }
+
+    /// The current labels. They are read only when a sentence names a node, which most commands never need.
+    private var labels: NodeLabels { console.labels }
+
+    private func text(of nodes: [Comparison.Node]) -> String { labels.text(of: nodes.map(\.name)) }
 
     /// - Parameter doubt: what the search for changes could not find out.
     func noChange(doubt: String?) -> String {
-        let adopted = comparison.nodes.filter { !$0.areVariablesKnown }.text
-        let variables = "cannot compare the variables of \(adopted), which an earlier daemon has started"
-        let doubts = [doubt, adopted.isEmpty ? nil : variables].compactMap(\.self)
+        var doubts = [doubt].compactMap(\.self)
+        let adopted = comparison.nodes.filter { !$0.areVariablesKnown }
+        if !adopted.isEmpty {
+            doubts.append("cannot compare the variables of \(text(of: adopted)), which an earlier daemon has started")
+        }
         if !comparison.unresolved.isEmpty {
             let words = ReadableText.few(comparison.unresolved.map(ReadableText.harmless))
             return
@@ -46,14 +59,14 @@ struct ChangeNotes {
         // A node that comes after a job stays down if that fails.
         let verb = comparison.nodes.contains(where: \.isJob) ? "restarting" : "restarted"
         return groups(of: names, by: \.changesOfServer).map { nodes, items in
-            "\(verb) \(nodes.text): \(ReadableText.few(items)) \(items.count == 1 ? "has" : "have") changed"
+            "\(verb) \(text(of: nodes)): \(ReadableText.few(items)) \(items.count == 1 ? "has" : "have") changed"
         }
     }
 
     /// Which inherited variables these nodes have lost with their start, or got anew.
     func newVariables(of names: [String]) -> [String] {
         groups(of: names, by: \.changedVariables).map { nodes, items in
-            "\(nodes.text) now \(nodes.count == 1 ? "has" : "have") the variables of this shell, which \(Self.differences(in: items))"
+            "\(text(of: nodes)) now \(nodes.count == 1 ? "has" : "have") the variables of this shell, which \(Self.differences(in: items))"
         }
     }
 
@@ -61,8 +74,9 @@ struct ChangeNotes {
     var otherVariables: [String] {
         groups(of: nil, by: \.variables).map { nodes, items in
             let (keep, their) = nodes.count == 1 ? ("keeps", "its") : ("keep", "their")
-            let restart = Advice.restart(nodes, of: comparison.nodes.count, updating: true)
-            return "this shell \(Self.differences(in: items)); \(nodes.text) \(keep) the variables of \(their) start\n"
+            let restart = Advice.restart(nodes, of: comparison.nodes.count, updating: true, labels: labels)
+            return
+                "this shell \(Self.differences(in: items)); \(text(of: nodes)) \(keep) the variables of \(their) start\n"
                 + restart.offered("To pass on those of this shell")
         }
     }
@@ -79,7 +93,7 @@ struct ChangeNotes {
 
     /// What these nodes have got with their start.
     func renewals(of names: [String]) -> [String] {
-        groups(of: names, by: \.changesOfServer).map { "\($0.text) took over the new \(ReadableText.few($1))" }
+        groups(of: names, by: \.changesOfServer).map { "\(text(of: $0)) took over the new \(ReadableText.few($1))" }
     }
 
     /// The same as the end of a sentence that names these nodes.
@@ -95,7 +109,7 @@ struct ChangeNotes {
     func keptFiles(of names: [String]?) -> [String] {
         groups(of: names, by: \.kept).map { nodes, items in
             let (keep, folder) = nodes.count == 1 ? ("keeps its", "its folder") : ("keep their", "their folders")
-            return "\(nodes.text) \(keep) own \(ReadableText.few(items)), changed in \(folder). "
+            return "\(text(of: nodes)) \(keep) own \(ReadableText.few(items)), changed in \(folder). "
                 + "To give up those changes, delete the copy and any journal of it, then type: supervisor up --update"
         }
     }
@@ -106,25 +120,30 @@ struct ChangeNotes {
         let nodes = comparison.nodes.filter { !$0.oldLists.isEmpty }
         if nodes.isEmpty { return [] }
         let lists = ReadableText.few(nodes.flatMap(\.oldLists).distinct)
-        let problem = "\(nodes.text) still \(nodes.count == 1 ? "has" : "have") the earlier members in \(lists)"
+        let problem = "\(text(of: nodes)) still \(nodes.count == 1 ? "has" : "have") the earlier members in \(lists)"
         let purpose = "Unless your program finds its members itself, renew the lists with"
-        return ["\(problem)\n" + Advice.restart(nodes, updating: true).offered(purpose)]
+        return ["\(problem)\n" + Advice.restart(nodes, updating: true, labels: labels).offered(purpose)]
     }
 
     /// Prints ``oldLists`` after a command has added or removed nodes.
     static func reportOldLists(_ client: ControlClient, _ console: Console) {
         guard (try? client.layout.loadPlan())?.lists.isEmpty != true else { return }
         do {
-            try client.compare(.nodesAndPeerLists).map(ChangeNotes.init)?.oldLists.forEach(console.note)
+            guard let comparison = try client.compare(.nodesAndPeerLists) else { return }
+            ChangeNotes(comparison, console).oldLists.forEach(console.note)
         } catch {
             // The nodes have been added or removed, so a daemon that no longer answers must not fail the command.
-            console.note("cannot tell whether the running nodes still list the earlier members: \(error.message)")
+            console.noteFinishedText(
+                "cannot tell whether the running nodes still list the earlier members: \(error.message)"
+            )
         }
     }
 
     /// What the files say and the cluster does not do, with the command that applies it.
     func unapplied(paused: [String] = []) -> [String] {
-        if let problem = comparison.problem { return ["the nodes keep their settings and files: \(problem)"] }
+        if let problem = comparison.problem {
+            return ["the nodes keep their settings and files: \(TextFallback.labelling(problem, with: labels))"]
+        }
         let behind = groups(of: nil, by: \.outOfDate)
         guard !behind.isEmpty else {
             let keys = ReadableText.few(comparison.settings)
@@ -135,7 +154,7 @@ struct ChangeNotes {
             let (are, them) = nodes.count == 1 ? ("is", "it") : ("are", "them")
             let isPaused = nodes.contains { paused.contains($0.name) }
             let advice = Advice.update(outOfDate: comparison.nodes.filter { !$0.outOfDate.isEmpty }, resuming: isPaused)
-            return "\(nodes.text) \(are) out of date: \(items.prefix(5).joined(separator: ", "))"
+            return "\(text(of: nodes)) \(are) out of date: \(items.prefix(5).joined(separator: ", "))"
                 + (items.count > 5 ? " and \(items.count - 5) more" : "")
                 + advice.offered(". To restart \(them)")
         }
@@ -151,7 +170,7 @@ struct ChangeNotes {
         // Nodes get new ports or a new role only together, and a paused node would hold up the others.
         let mustRestartTogether = servers.contains { !Set($0.outOfDate).isDisjoint(with: ["port", "ports", "role"]) }
         if mustRestartTogether || !paused.isEmpty { return warning }
-        let rolling = Advice.restart(servers, of: comparison.nodes.count, updating: true)
+        let rolling = Advice.restart(servers, of: comparison.nodes.count, updating: true, labels: labels)
         return "\(warning)\n" + rolling.offered("Or restart one at a time")
     }
 
@@ -161,8 +180,8 @@ struct ChangeNotes {
         return roles.compactMap { role, nodes in
             let ofRole = comparison.roles.first { $0.name == role }?.nodes
             guard let configured = role == nil ? comparison.configuredNodes : ofRole else {
-                return "\(comparison.file) no longer has the role \(role ?? "") of \(nodes.text); "
-                    + Advice.remove(nodes).offered(
+                return "\(comparison.file) no longer has the role \(role ?? "") of \(text(of: nodes)); "
+                    + Advice.remove(nodes, labels: labels).offered(
                         "`up` removes no node\nPut the role back into the file, or remove its \(nodes.count == 1 ? "node" : "nodes")"
                     )
             }
@@ -171,7 +190,9 @@ struct ChangeNotes {
             let source = count == nil ? "and \(comparison.file) asks for" : "not"
             return
                 "the \(role.map { "role \($0)" } ?? "cluster") has \(ReadableText.count(nodes.count, "node")), \(source) \(wanted); "
-                + Advice.remove(Array(nodes.dropFirst(wanted))).offered("`up` removes none\nTo remove the others")
+                + Advice.remove(Array(nodes.dropFirst(wanted)), labels: labels).offered(
+                    "`up` removes none\nTo remove the others"
+                )
         }
     }
 
@@ -186,11 +207,6 @@ struct ChangeNotes {
 
 extension ClusterStatus {
     var pausedNodes: [String] { nodes.filter { $0.state == .paused }.map(\.name) }
-}
-
-extension [Comparison.Node] {
-    /// Their names for a sentence, such as `node-1 to node-3`.
-    var text: String { NodeName.text(of: map(\.name)) }
 }
 
 extension Comparison.Node {

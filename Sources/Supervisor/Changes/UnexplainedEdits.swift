@@ -1,6 +1,7 @@
 import Basics
 import ClusterConfig
 import ClusterFiles
+import CommandKit
 import ControlAPI
 import Posix
 
@@ -8,6 +9,7 @@ import Posix
 struct UnexplainedEdits {
     let comparison: Comparison
     let layout: Layout
+    let console: Console
     /// Whether only the jobs with `job: true` are of interest, as for a plain `up`, which leaves running servers alone.
     var isOnlyAboutJobs = false
 
@@ -77,8 +79,9 @@ struct UnexplainedEdits {
         // Suggest a separate `restart` for each job. Running a job again may overwrite data, so the user has to be able
         // to restart the servers without it.
         let groups = [nodes.filter { !$0.isJob }] + nodes.filter(\.isJob).map { [$0] }
+        let labels = console.labels
         let advice = groups.filter { !$0.isEmpty }.map {
-            Advice.restart($0, of: comparison.nodes.count).offered("\nOr type")
+            Advice.restart($0, of: comparison.nodes.count, labels: labels).offered("\nOr type")
         }
         let names = others.keys.map { ReadableText.harmless(layout.name(of: $0)) }.sorted()
         let (have, them) = names.count == 1 ? ("has", "it") : ("have", "them")
@@ -86,7 +89,7 @@ struct UnexplainedEdits {
             nodes.contains { $0.jobKind == .whenChanged }
             ? "\nA job with `job: once` or `job: always` needs no such list" : ""
         return [
-            "\(ReadableText.few(names)) \(have) changed; the supervisor cannot tell whether \(nodes.text) "
+            "\(ReadableText.few(names)) \(have) changed; the supervisor cannot tell whether \(labels.text(of: nodes.map(\.name))) "
                 + "\(nodes.count == 1 ? "uses" : "use") \(them)\n"
                 + "In \(comparison.file), list each file under \(comparison.placeOfSources(for: nodes))"
                 + advice.joined() + choice

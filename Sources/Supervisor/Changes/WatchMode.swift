@@ -143,20 +143,21 @@ final class WatchMode {
         }
         guard let after = try compare(client) else { return added.names }
         try follow(after)
-        let news = ChangeNotes(comparison: after)
+        let news = ChangeNotes(after, console)
         let new = added.names.filter { name in before.problem == nil && !before.nodes.contains { $0.name == name } }
-        var notes = added.notes + news.restarts(of: added.names.filter { !new.contains($0) })
+        var notes = news.restarts(of: added.names.filter { !new.contains($0) })
         notes += news.newVariables(of: added.names)
         if added.names.isEmpty, hasBuilt { notes.append("built; no program of a running node has changed") }
-        if !new.isEmpty { notes.append("added \(NodeName.text(of: new))") }
-        if added.names.isEmpty, after.settings.isEmpty, let note = ChangeNotes(comparison: before).appliedSettings {
+        if !new.isEmpty { notes.append("added \(console.labels.text(of: new))") }
+        if added.names.isEmpty, after.settings.isEmpty, let note = ChangeNotes(before, console).appliedSettings {
             notes.append(note)
         }
         let saves = state.pending.subtracting(before.paths).filter { !layout.isInNodeFolder($0) }
         let times = Dictionary(uniqueKeysWithValues: saves.map { ($0, FileInfo.changeMilliseconds(of: $0) ?? start) })
-        var standing = UnexplainedEdits(comparison: after, layout: layout).notes(about: times)
+        var standing = UnexplainedEdits(comparison: after, layout: layout, console: console).notes(about: times)
         standing += news.keptFiles(of: nil) + news.unapplied(paused: try client.status().pausedNodes)
         if state.pending.contains(layout.path(of: after.file)) { standing += news.surplus(over: nil) }
+        added.notes.forEach(console.noteFinishedText)
         for note in notes + standing.filter({ !standingNotes.contains($0) }) { console.note(note) }
         standingNotes = standing
         return added.names

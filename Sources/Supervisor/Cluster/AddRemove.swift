@@ -65,12 +65,12 @@ enum Add {
                 environment: CurrentProcess.environment()
             )
         )
-        added.notes.forEach(invocation.console.note)
+        added.notes.forEach(invocation.console.noteFinishedText)
         for path in added.skipped {
             invocation.console.note("skipped \(path): \(FolderOrigin(of: path).text)")
         }
         // The daemon has time for the comparison while the new nodes start.
-        let news = try client.compare(.nodes).map(ChangeNotes.init)
+        let news = try client.compare(.nodes).map { ChangeNotes($0, invocation.console) }
         for note in news?.unapplied(paused: before.pausedNodes) ?? [] { invocation.console.note(note) }
         defer { ChangeNotes.reportOldLists(client, invocation.console) }
         let progress = FormationProgress(wanted: wanted, before: before)
@@ -104,7 +104,7 @@ enum Remove {
         if let (role, nodes) = try invocation.roles(in: invocation.arguments.operands).filter({ $1.count > 1 }).min(
             by: { $0.key < $1.key })
         {
-            let labels = invocation.console.nodeLabels
+            let labels = invocation.console.labels
             throw Failure(
                 .usage,
                 "remove deletes data, so it takes nodes and no role; \(role) has \(labels.text(of: nodes))",

@@ -52,14 +52,15 @@ struct CrashNotes {
         switch event.code ?? TextFallback.code(of: event) {
         case .gaveUp:
             guard let status = nodes.first(where: { $0.name == node }) else { return message }
-            return message + Advice.start([status]).offered("\nStart it again with")
+            return message + Advice.start([status], labels: labels).offered("\nStart it again with")
         case .folderDeleted: return message
         case .goingDown, nil: break
         }
         guard !explained.contains(node), let reason = event.crash else { return nil }
         let exit = event.exit ?? TextFallback.exit(in: event)
         let verb = exit?.code == 0 ? "exited" : "crashed"
-        let line = "\(labels.label(of: node)) \(verb): \(TextFallback.messageWithoutNode(of: event))"
+        let details = TextFallback.labelling(String(TextFallback.messageWithoutNode(of: event)), with: labels)
+        let line = "\(labels.label(of: node)) \(verb): \(details)"
         // The line already has the exit status.
         return exit?.isExplained == false ? line : "\(line)\n    \(reason)"
     }

@@ -39,18 +39,19 @@ enum Down {
     static func report(_ result: DownResult, keep: Bool, _ invocation: Invocation) throws(Failure) {
         if invocation.wantsJSON { try invocation.console.print(result.json) }
         for path in result.left { invocation.console.note("left: \(path)") }
+        let labels = invocation.console.labels
         let hasData = { (node: String) in keep || result.kept.contains(node) }
         if result.killed.contains(where: hasData) {
-            invocation.console.noteWithLabels { labels in
+            invocation.console.note(
                 "warning: \(labels.few(result.killed)) did not exit in time and had to be killed, "
                     + "so data may not be saved. If the program needs longer, raise stop.timeout"
-            }
+            )
         }
         if let first = result.crashed.first(where: hasData) {
-            invocation.console.noteWithLabels { labels in
+            invocation.console.note(
                 "warning: \(labels.few(result.crashed)) crashed while stopping, "
                     + "so data may not be saved. Find out why with: supervisor logs \(labels.label(of: first))"
-            }
+            )
         }
         guard result.failed.isEmpty else {
             let paths = result.failed.joined(separator: "\n")
@@ -65,7 +66,7 @@ enum Down {
         if !invocation.wantsJSON {
             let count = result.stopped.count
             let stopped = count == 0 ? "no node was running" : "stopped \(ReadableText.count(count, "node"))"
-            invocation.console.noteWithLabels { labels in "\(stopped); \(fate(of: result, keep: keep, labels))" }
+            invocation.console.note("\(stopped); \(fate(of: result, keep: keep, labels))")
         }
     }
 

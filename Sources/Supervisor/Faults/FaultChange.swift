@@ -42,7 +42,8 @@ struct FaultChange {
                 switch error {
                 case .tooFewGroups, .emptyGroup, .inTwoGroups, .linkToItself:
                     throw .usage("\(error)", of: invocation.verb)
-                case .keptApart: throw Failure(.failed, "\(error)", advice: "Clear all faults with: supervisor heal")
+                case .keptApart:
+                    throw Failure(.failed, finishedText: "\(error)", advice: "Clear all faults with: supervisor heal")
                 }
             }
             do throws(Failure) {
@@ -65,12 +66,10 @@ struct FaultChange {
     }
 
     /// Prints the new faults as JSON, or the lines for people. Then warns of the traffic that they do not reach.
-    ///
-    /// - Parameter lines: sentences that already have the nodes' labels.
     func show(_ faults: Faults, _ lines: [String], unreached: [String] = []) throws(Failure) {
         if invocation.wantsJSON { try invocation.console.print(faults.json) }
-        for line in invocation.wantsJSON ? [] : lines { invocation.console.noteVerbatim(line) }
-        for warning in unreached { invocation.console.note("warning: \(warning)") }
+        for line in invocation.wantsJSON ? [] : lines { invocation.console.note(line) }
+        for warning in unreached { invocation.console.noteFinishedText("warning: \(warning)") }
     }
 }
 

@@ -274,7 +274,7 @@ struct LinkEnds: Equatable {
         let all = status.members.map(\.name)
         let members = status.linkEnds
         let missing = (from.names(outOf: all) + to.names(outOf: all)).filter { !members.contains($0) }
-        if !missing.isEmpty { throw .noNodes(missing) }
+        if !missing.isEmpty { throw .noNodes(missing, labels: NodeLabels(status)) }
     }
 
     /// Returns the pairs of different nodes, in the order of the operands.

@@ -69,14 +69,17 @@ enum Attach {
     }
 
     private static func input(of name: String, _ client: ControlClient) throws(Failure) -> FileDescriptor {
-        guard let node = try client.status().nodes.first(where: { $0.name == name }) else { throw .noNodes([name]) }
+        let status = try client.status()
+        guard let node = status.nodes.first(where: { $0.name == name }) else { throw .noNodes([name]) }
+        let labels = NodeLabels(status)
         let advice = "Write `worker: {stdin: true}` into cluster.yaml, then: supervisor up --update"
         guard let pid = node.pid else {
-            throw Failure(.failed, node.stateText, advice: Advice.start([node]).offered("Start it with"))
+            let state = TextFallback.labelling(node.stateText, with: labels)
+            throw Failure(.failed, state, advice: Advice.start([node], labels: labels).offered("Start it with"))
         }
         let path = "/proc/\(pid)/fd/0"
         guard try reporting(Directory.linkTarget(path)).hasPrefix("pipe:") else {
-            throw Failure(.failed, "\(name) has no standard input to type to", advice: advice)
+            throw Failure(.failed, "\(labels.label(of: name)) has no standard input to type to", advice: advice)
         }
         return try reporting(File.open(path, .reopening))
     }

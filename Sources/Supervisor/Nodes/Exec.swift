@@ -53,6 +53,7 @@ enum Exec {
             attaches: try debuggerObserver(for: request, at: status.nodes.first { $0.name == name }, invocation)
         )
         let view = NodeView(of: name, in: status, try reporting(copy(at: client.layout)), observers)
+        let label = NodeLabels(status).label(of: name)
         let error: SpawnError
         switch try reporting(view?.run(request)) {
         case .success(let code): CurrentProcess.exit(code)
@@ -62,13 +63,13 @@ enum Exec {
         case .failure(.system(let cause)) where cause.isBusy:
             throw Failure(
                 .failed,
-                "cannot give the command the network of \(name): this process has that of a node already",
+                "cannot give the command the network of \(label): this process has that of a node already",
                 advice: "In a hook, or below another `exec`, dial the node by its name instead"
             )
         case .failure(let failure): error = failure
         case nil: error = request.replaceCurrentProcess()
         }
-        invocation.console.report(Failure(.failed, "cannot run the command in \(name): \(error)"))
+        invocation.console.report(Failure(.failed, "cannot run the command in \(label): \(error)"))
         CurrentProcess.exit(error.exitCode)
     }
 
@@ -90,7 +91,9 @@ enum Exec {
                 do throws(Failure) {
                     try ControlClient(invocation).request(APICall(.releaseGuard, ["thread": Int(thread)]))
                 } catch {
-                    invocation.console.note("cannot end the signal guard for the debugger: \(error.message)")
+                    invocation.console.noteFinishedText(
+                        "cannot end the signal guard for the debugger: \(error.message)"
+                    )
                 }
             }
         }

@@ -38,10 +38,9 @@ enum Kill {
         let result = try ControlClient.read(PowerCutResult(parsing: answer))
         if invocation.wantsJSON { return try invocation.console.print(result.json.adding("failed", [])) }
         let isIntact = result.losses.isEmpty && result.notes.isEmpty
-        invocation.console.noteWithLabels { labels in
-            "cut the power of \(labels.list(result.nodes))\(isIntact ? "; nothing is lost" : "")"
-        }
+        let nodes = invocation.console.labels.list(result.nodes)
+        invocation.console.note("cut the power of \(nodes)\(isIntact ? "; nothing is lost" : "")")
         for loss in result.losses { try invocation.console.print(loss.sentence) }
-        for note in result.notes { invocation.console.note(ReadableText.onOneLine(note)) }
+        for note in result.notes { invocation.console.noteFinishedText(ReadableText.onOneLine(note)) }
     }
 }

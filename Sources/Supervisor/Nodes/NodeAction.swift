@@ -44,7 +44,7 @@ struct NodeAction: Sendable {
         }
         let action = try prepared(client, invocation)
         var report = try action.perform(on: names, client, invocation.console, until: invocation.deadlineForNodes())
-        if startsNodes { try report.compare(client) }
+        if startsNodes { try report.compare(client, invocation.console) }
         try report.show(invocation)
     }
 
@@ -199,11 +199,11 @@ struct NodeAction: Sendable {
             let advice = "Find out why with: supervisor \(isWaiting ? "status" : "logs \(name)")"
             switch outcome {
             case .done: continue
-            case .failed(let reason): report.fail(name, Failure(.failed, reason, advice: advice))
+            case .failed(let reason): report.fail(name, Failure(.failed, finishedText: reason, advice: advice))
             case .halted(let node): report.fail(name, node.haltFailure)
             case .waiting:
                 let state = nodes[name]?.stateText ?? "\(name) is gone"
-                report.fail(name, Failure(.timedOut, "timed out: \(state)", advice: advice))
+                report.fail(name, Failure(.timedOut, finishedText: "timed out: \(state)", advice: advice))
             }
         }
     }

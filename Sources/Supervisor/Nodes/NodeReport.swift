@@ -69,26 +69,26 @@ struct NodeReport {
     }
 
     /// Finds out what the started nodes have got, and what is out of date.
-    mutating func compare(_ client: ControlClient) throws(Failure) {
-        news = try client.compare(.nodes).map(ChangeNotes.init)
+    mutating func compare(_ client: ControlClient, _ console: Console) throws(Failure) {
+        news = try client.compare(.nodes).map { ChangeNotes($0, console) }
     }
 
     /// Prints the successes, and throws the failures as one.
     func show(_ invocation: Invocation) throws(Failure) {
+        let console = invocation.console
         if invocation.wantsJSON {
-            try invocation.console.print(json)
-        } else if !done.isEmpty {
-            let changes = invocation.console.labelled(news?.suffix(for: done) ?? "")
-            invocation.console.noteWithLabels { labels in
-                "\(participle) \(labels.list(done))\(changes)"
-            }
+            try console.print(json)
+        } else if !done.isEmpty, !console.isQuiet {
+            let changes = news?.suffix(for: done) ?? ""
+            console.note("\(participle) \(console.labels.list(done))\(changes)")
         }
-        for note in notes + keptPools.map(\.text) { invocation.console.note(note) }
+        for note in notes { console.note(note) }
+        for pool in keptPools { console.noteFinishedText(pool.text) }
         guard let first = failures.first?.failure else { return }
         if done.isEmpty, failures.allSatisfy({ $0.failure == first }) { throw first }
         let lines = failures.map { node, failure in TextFallback.naming(node, in: failure.message) }
         let code = done.isEmpty ? first.exitCode : .someOnly
-        throw Failure(code, lines.joined(separator: "\n"), advice: first.advice)
+        throw Failure(code, finishedText: lines.joined(separator: "\n"), advice: first.advice)
     }
 
     private var notes: [String] {

@@ -132,9 +132,9 @@ enum Restart {
             if !all.failures.isEmpty { break }
             let (isFormed, status) = try StatusWaiter(client).look(until: deadline) { Shortfall($0).isAsFormedAsCanBe }
             if !isFormed { throw Shortfall(status).timeout(after: "the restart of \(name)") }
-            invocation.console.noteWithLabels { labels in "restarted \(labels.label(of: name))" }
+            invocation.console.note("restarted \(invocation.console.labels.label(of: name))")
         }
-        try all.compare(client)
+        try all.compare(client, invocation.console)
         try all.show(invocation)
     }
 }

@@ -178,7 +178,7 @@ struct Run {
     /// Starts the nodes, and waits until they have formed.
     func form() throws(Failure) -> ClusterStatus {
         if let obstacle = mesh.obstacle, let refusal = network.refusal(because: obstacle) { throw refusal }
-        for warning in mesh.warnings { invocation.console.note(warning) }
+        for warning in mesh.warnings(invocation.console.labels) { invocation.console.note(warning) }
         let status = try mesh.form(invocation, interruption) { error, client in
             let isLate = error.exitCode == .timedOut
             let isStarting = isLate && (try? client.status())?.nodes.contains { $0.state == .starting } == true

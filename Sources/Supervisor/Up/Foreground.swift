@@ -168,7 +168,7 @@ struct Foreground {
         let (progress, mesh) = (cluster.status.progress, cluster.status.mesh)
         let waiting = cluster.status.nodes.filter { mesh.blocked > 0 && !$0.waitsFor.isEmpty }.map(\.stateText)
         if exchange(&blocked, with: waiting) != waiting {
-            for note in waiting { invocation.console.note(note) }
+            for note in waiting { invocation.console.noteFinishedText(note) }
         }
         guard progress.nodes > 0, progress.isSettled(failed: 0), mesh.isAsFormedAsCanBe else { return }
         startedAt = nil

@@ -49,7 +49,7 @@ struct RepeatedUp {
         throw Failure(
             .failed,
             "\(owner) already has \(ReadableText.count(nodes.count, "node")), and `up` removes none",
-            advice: Advice.remove(Array(nodes.dropFirst(count))).offered("To remove some")
+            advice: Advice.remove(Array(nodes.dropFirst(count)), labels: console.labels).offered("To remove some")
         )
     }
 
@@ -78,12 +78,12 @@ struct RepeatedUp {
         }
         // Under --watch nobody waits for the mesh. A program with a mistake shows it in the logs, and may be fixed.
         if up.watchMode != nil || up.invocation.arguments.has(Up.noWait) {
-            report.surplus.forEach(console.note)
+            noteSurplus(in: report)
             return try NodeReport(starting.answer.names, "started").show(up.invocation)
         }
         let outcome = Result { () throws(Failure) in try up.waitForMesh(of: starting, daemon) }
         // These notes name nodes, and the nodes of a renamed role have their new names only once they have started.
-        report.surplus.forEach(console.note)
+        noteSurplus(in: report)
         var cluster = try outcome.get()
 
         if let latest = try changesMadeByJobs(in: cluster, starting, besides: report) {
@@ -141,7 +141,11 @@ struct RepeatedUp {
         return cluster
     }
 
+    private func noteSurplus(in report: UpChangeReport) {
+        report.surplusNotes?.surplus(over: up.count).forEach(console.note)
+    }
+
     private func noteUnapplied(_ comparison: Comparison, in cluster: FormedCluster) {
-        ChangeNotes(comparison: comparison).unapplied(paused: cluster.status.pausedNodes).forEach(console.note)
+        ChangeNotes(comparison, console).unapplied(paused: cluster.status.pausedNodes).forEach(console.note)
     }
 }

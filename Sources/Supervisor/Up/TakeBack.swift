@@ -45,21 +45,30 @@ struct TakeBack {
         let earlier = try converting(StateFile.load(layout, ignoringDamage: true))
         var record = earlier ?? ClusterRecord(directory: layout.directory, bootID: bootID, name: plan.name, nodes: [])
         let numbers = try reporting(Directory.list(layout.directory)).compactMap(NodeName.number(ofName:)).sorted()
-        var notes: [String] = []
+        var found: [(node: NodeRecord, twin: NodeRecord?)] = []
         for number in numbers where !record.nodes.contains(where: { $0.number == number }) {
             guard let node = try node(number) else { continue }
             if let twin = record.nodes.first(where: { $0.folder == node.folder && node.folder != .original }) {
-                notes.append("skipped \(node.name): its folder is a copy of \(twin.name), or the other way round")
+                found.append((node, twin))
                 continue
             }
             record.nodes.append(node)
             // The hook `setup` would overwrite what the folders have.
             record.isSetUp = true
-            if node.folder != .original { notes.append(note(on: node)) }
+            if node.folder != .original { found.append((node, nil)) }
         }
         record.nodes = record.nodes.sorted(on: \.number)
         try reporting(StateFile.save(record, layout))
-        for note in notes.isEmpty ? ["found no folder to take back"] : notes { console.note(note) }
+        if found.isEmpty { console.note("found no folder to take back") }
+        // The labels come from the state file, so they are known only now.
+        for (node, twin) in found {
+            if let twin {
+                let label = console.labels.label(of: twin.name)
+                console.note("skipped \(node.name): its folder is a copy of \(label), or the other way round")
+            } else {
+                console.note(note(on: node))
+            }
+        }
     }
 
     /// Returns the record of a stopped node; nil if its folder is not one that a lost state file may have named.
@@ -93,12 +102,13 @@ struct TakeBack {
     }
 
     private func note(on node: NodeRecord) -> String {
-        let taken = "took \(node.name) back\(node.role.map { " as \($0.name)" } ?? "")"
+        let label = console.labels.label(of: node.name)
+        let taken = "took \(label) back\(node.role.map { " as \($0.name)" } ?? "")"
         guard node.isDone else { return "\(taken) with its data" + Self.warning(in: layout) }
         // The other kinds of job do not depend on the record of their last run.
         guard plan.role(named: node.role?.name)?.job == .whenChanged else { return taken }
         return
-            "\(taken), and counts it as done. If the job had not finished, run it with: supervisor start \(node.name)"
+            "\(taken), and counts it as done. If the job had not finished, run it with: supervisor start \(label)"
     }
 
     private func converting<Value>(_ body: @autoclosure () throws(APIError) -> Value) throws(Failure) -> Value {

@@ -183,14 +183,15 @@ struct Up {
         let shell = daemon.comparison == nil ? nil : CurrentProcess.environment()
         let answer = try daemon.client.addNodes(AddNodes(amount, environment: shell), mode)
         for name in answer.takenBack {
-            console.note("took \(name) back with the data that was kept" + TakeBack.warning(in: daemon.client.layout))
+            let label = console.labels.label(of: name)
+            console.note("took \(label) back with the data that was kept" + TakeBack.warning(in: daemon.client.layout))
         }
-        answer.notes.forEach(console.note)
+        answer.notes.forEach(console.noteFinishedText)
         return StartingNodes(amount: amount, answer: answer, formation: formation)
     }
 
     func noteDotEnvProblems(of starting: StartingNodes) {
-        DotEnv.notes(about: starting.answer.names, in: layout).forEach(console.note)
+        DotEnv.notes(about: starting.answer.names, in: layout).forEach(console.noteFinishedText)
     }
 
     /// Returns when all nodes are ready and linked. Throws if a node fails, or when the time is up.

@@ -9,8 +9,8 @@ struct UpChangeReport {
     var notes: [String] = []
     /// The notes that stay true until the user does something. `--watch` does not repeat them at each save.
     var standingNotes: [String] = []
-    /// The notes about nodes that cluster.yaml no longer asks for.
-    var surplus: [String] = []
+    /// The source of the notes about nodes that cluster.yaml no longer asks for; nil if there cannot be such nodes.
+    var surplusNotes: ChangeNotes?
     /// The changes that are still not applied.
     var outOfDate: Set<String> = []
     /// Whether the command has started any node, apart from the jobs that run at every `up`.
@@ -24,7 +24,7 @@ extension UpChangeReport {
     init(of answer: NodeNames, _ after: Comparison, _ up: Up, _ daemon: Up.Daemon) throws(Failure) {
         let layout = daemon.client.layout
         let isUpdate = up.mode == .update
-        let news = ChangeNotes(comparison: after)
+        let news = ChangeNotes(after, up.console)
         let started = answer.names
         hasStartedNodes = after.nodes.contains { $0.jobKind != .always && started.contains($0.name) }
         outOfDate = after.outOfDate
@@ -34,7 +34,12 @@ extension UpChangeReport {
         let unapplied = news.unapplied(paused: isAllApplied ? [] : try daemon.client.status().pausedNodes)
         standingNotes = news.keptFiles(of: isUpdate ? nil : started) + unapplied
 
-        let unexplainedEdits = UnexplainedEdits(comparison: after, layout: layout, isOnlyAboutJobs: !isUpdate)
+        let unexplainedEdits = UnexplainedEdits(
+            comparison: after,
+            layout: layout,
+            console: up.console,
+            isOnlyAboutJobs: !isUpdate
+        )
         let search = unexplainedEdits.search(buildStart: up.beginning)
         let warnings = news.oldLists + search.notes + (isUpdate ? news.otherVariables : [])
 
@@ -43,7 +48,7 @@ extension UpChangeReport {
         notes += news.newVariables(of: started)
         // An update that has restarted nothing says why, so that the user does not wonder whether it has worked.
         if isUpdate, up.watchMode == nil, !hasStartedNodes, unapplied.isEmpty, let before = daemon.comparison {
-            if let applied = ChangeNotes(comparison: before).appliedSettings {
+            if let applied = ChangeNotes(before, up.console).appliedSettings {
                 notes.append(applied)
             } else if started.isEmpty, warnings.isEmpty, standingNotes.isEmpty {
                 notes.append(news.noChange(doubt: search.doubt))
@@ -53,6 +58,6 @@ extension UpChangeReport {
 
         // Without a cluster.yaml, the number of nodes is only a default, which the user may exceed.
         let hasFile = (try? FileInfo(at: layout.path(of: after.file))) != nil
-        if up.count != nil || hasFile { surplus = news.surplus(over: up.count) }
+        if up.count != nil || hasFile { surplusNotes = news }
     }
 }

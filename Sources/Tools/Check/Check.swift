@@ -142,7 +142,7 @@ enum Check {
     ) throws(Failure) -> [RuleVerdict] {
         let interruption = try reporting(SignalReceiver([.interrupt, .terminate, .hangUp]))
         let mesh = try TemporaryMesh(for: plan, in: layout, copyingWhole: try TemporaryMesh.wholePaths(invocation))
-        for warning in mesh.warnings { invocation.console.note(warning) }
+        for warning in mesh.warnings(invocation.console.labels) { invocation.console.note(warning) }
         var result: Result<[RuleVerdict], Failure>
         // Start and stop the daemon without a deadline or Ctrl-C: an interrupted command would leave it running.
         let start = DaemonStart(

@@ -10,11 +10,11 @@ extension TemporaryMesh {
     /// How much of each log is searched. A refusal comes early in a life, and a life is short.
     private static let searchedLogBytes: Int64 = 256 << 10
 
-    /// What has to be said before anything runs: where the program can still change what is the user's.
-    package var warnings: [String] {
+    /// Returns what has to be said before anything runs: where the program can still change what is the user's.
+    package func warnings(_ labels: NodeLabels) -> [String] {
         guard let obstacle, plan.runsOwnPrograms || plan.allRoles.contains(where: { !$0.worker.environment.isEmpty })
-        else { return warningsOfFiles }
-        return warningsOfFiles + [
+        else { return warningsOfFiles(labels) }
+        return warningsOfFiles(labels) + [
             "the copy has no loopback of its own: \(obstacle)\n"
                 + "It runs on other ports, but an address that is hard-coded in the program still leads to your own cluster"
         ]
@@ -35,16 +35,16 @@ extension TemporaryMesh {
         }
     }
 
-    private var warningOfRunningServer: String? {
+    private func warningOfRunningServer(_ labels: NodeLabels) -> String? {
         contents.fileInUse().map { path, node in
-            "\(node) of your cluster is writing \(path). The copy of a running server's files may be locked or damaged\n"
+            "\(labels.label(of: node)) of your cluster is writing \(path). The copy of a running server's files may be locked or damaged\n"
                 + "Keep them in the node's own folder with `keep_data: true`, or first type: supervisor down --keep"
         }
     }
 
-    private var warningsOfFiles: [String] {
+    private func warningsOfFiles(_ labels: NodeLabels) -> [String] {
         let outside =
-            warningsOfDirectories + [warningOfRunningServer].compactMap(\.self)
+            warningsOfDirectories + [warningOfRunningServer(labels)].compactMap(\.self)
             + contents.outside.map {
                 "\($0) is outside the cluster's directory, so the program uses the real one; "
                     + "if it writes there, add: --copy \(ReadableText.forShell($0))"
@@ -57,7 +57,7 @@ extension TemporaryMesh {
         ]
     }
 
-    /// Returns a note if the nodes are writing to a place outside the copy of which ``warnings`` could not know.
+    /// Returns a note if the nodes are writing to a place outside the copy of which ``warnings(_:)`` could not know.
     package func noteOnOutsideData(_ status: ClusterStatus) -> String? {
         let known = [enclosure.root] + contents.outside
         let paths = status.nodes.compactMap(\.pid).flatMap { contents.dataWritten(by: Int32($0)) }

@@ -55,9 +55,9 @@ enum Logs {
         if follows { try reporting(logs.follow()) }
         if follows, let names, (try? layout.loadPlan())?.roleNames.contains(where: arguments.operands.contains) == true
         {
-            invocation.console.noteWithLabels { labels in
-                "following \(labels.few(names)), but no node that the role gets later"
-            }
+            invocation.console.note(
+                "following \(invocation.console.labels.few(names)), but no node that the role gets later"
+            )
         }
         var history = logs.history(last: count, since: earliest)
         while let lines = history.next() {
@@ -78,10 +78,9 @@ enum Logs {
     private static func noteMissingLogs(of nodes: [String], _ layout: Layout, _ console: Console) {
         let missing = nodes.filter { (try? FileInfo(at: layout.logPath(of: $0))) == nil }
         if missing.isEmpty { return }
-        console.noteWithLabels { labels in
-            "there is no node.log of \(labels.few(missing)): "
-                + "it was deleted or moved, or is not made yet"
-        }
+        console.note(
+            "there is no node.log of \(console.labels.few(missing)): it was deleted or moved, or is not made yet"
+        )
     }
 
     /// Returns the running daemon; nil if there is none, since logs can be followed without one.
@@ -125,7 +124,7 @@ enum Logs {
     private static func check(_ logs: LogFollower, _ layout: Layout, needing names: [String]) throws(Failure) {
         if try reporting(LogFollower(layout, nodes: nil)).nodes.isEmpty { throw .noCluster(in: layout.directory) }
         let missing = names.filter { !logs.nodes.contains($0) }
-        if !missing.isEmpty { throw .noNodes(missing) }
+        if !missing.isEmpty { throw .noNodes(missing, labels: RecordedLabels(layout).read()) }
     }
 }
 

@@ -12,7 +12,7 @@ extension Failure {
               write: {http: "PUT /values/{value}"}
               read: {http: GET /values}
             """
-        return Failure(exitCode, message, advice: (advice.map { $0 + "\n" } ?? "") + example)
+        return advising((advice.map { $0 + "\n" } ?? "") + example)
     }
 }
 

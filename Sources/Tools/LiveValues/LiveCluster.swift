@@ -15,6 +15,8 @@ package final class LiveCluster {
     package let loop: HuntLoop
     package let client: WorkloadClient
     package let control: ControlClient
+    /// The labels of the nodes that the cluster had at the beginning.
+    package let labels: NodeLabels
     /// The instant from which the times of calls count.
     package let origin: Instant
 
@@ -54,6 +56,7 @@ package final class LiveCluster {
         CurrentProcess.raiseDescriptorLimit()
         self.plan = plan
         self.origin = origin
+        labels = NodeLabels(status)
         let numbers = status.members.map(\.number)
         waits = Waits(settle: plan.settle, roundTrip: plan.cluster.slowestRoundTrip(among: numbers))
         loop = try HuntLoop(until: nil)
@@ -164,8 +167,10 @@ extension ClusterStatus {
         }
         let ready = chosen.filter { $0.state == .ready }
         guard ready.isEmpty else { return ready.map(\.number) }
+        let labels = NodeLabels(self)
         let problem =
-            chosen.count == 1 ? "\(chosen[0].name) is \(chosen[0].state.rawValue), not ready" : "no node is ready"
+            chosen.count == 1
+            ? "\(labels.label(of: chosen[0].name)) is \(chosen[0].state.rawValue), not ready" : "no node is ready"
         throw Failure(.failed, problem, advice: "Check the nodes with: supervisor status")
     }
 }

@@ -1,5 +1,6 @@
 import Basics
 import ClusterConfig
+import ClusterFiles
 import CommandKit
 import EventLoop
 import Glibc
@@ -56,7 +57,8 @@ package final class ValuePoller {
             beginWrite(text, key: key, count: count, trying: nodes, done: $0)
         }
         guard let written else {
-            throw Failure(.timedOut, "timed out: \(NodeName.name(of: lastWriter)) has not answered a write")
+            let writer = cluster.labels.label(of: NodeName.name(of: lastWriter))
+            throw Failure(.timedOut, "timed out: \(writer) has not answered a write")
         }
         return written
     }
@@ -107,7 +109,7 @@ package final class ValuePoller {
         let line = mayBeRefusal ? call.answer.matchingLine("no") : nil
         return Failure(
             .failed,
-            "\(problem)\n\(cluster.evidence(call))",
+            finishedText: "\(problem)\n\(cluster.evidence(call))",
             advice: line.map { "If this is a refusal, add `\($0)` to write in hunt.yaml; the next node is then tried" }
                 ?? cluster.advice(on: call)
         )

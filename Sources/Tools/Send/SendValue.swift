@@ -1,5 +1,6 @@
 import Basics
 import ClusterConfig
+import ClusterFiles
 import CommandKit
 import ControlAPI
 import HuntStories
@@ -93,7 +94,7 @@ struct SendValue {
                 ids.append(try write(text).id)
             } catch let error where error.exitCode == .failed {
                 failures += 1
-                invocation.console.report(Failure(.failed, "line \(number): \(error.message)"))
+                invocation.console.report(error.prefixed(with: "line \(number)").advising(nil))
             }
         }
         if invocation.wantsJSON { try invocation.console.print(["ids": .strings(ids)] as JSONValue) }
@@ -153,10 +154,13 @@ struct SendValue {
         let lacking = value.awaited.keys.sorted()
         try show(value, id: id, lacking: lacking.map(NodeName.name))
         guard let first = lacking.first else { return }
-        let evidence = value.awaited[first]?.lastRead.map { "\n" + cluster.evidence($0) } ?? ""
+        let labels = invocation.console.labels
+        let evidence =
+            value.awaited[first]?.lastRead.map { "\n" + TextFallback.labelling(cluster.evidence($0), with: labels) }
+            ?? ""
         throw Failure(
             .timedOut,
-            "timed out: no read has shown the value on \(ReadableText.few(lacking.map(NodeName.name)))\(evidence)",
+            "timed out: no read has shown the value on \(labels.few(lacking.map(NodeName.name)))\(evidence)",
             advice: status.mesh.faults.isEmpty
                 ? "Wait for it with: supervisor wait --converged" : "Clear the faults with: supervisor heal"
         )

@@ -1,5 +1,6 @@
 import Basics
 import ClusterConfig
+import ClusterFiles
 import CommandKit
 import ControlAPI
 import Inspect
@@ -51,12 +52,12 @@ struct SpreadReport {
     /// Nodes that have the transaction though no message was seen that carried it.
     private var unseen: [String] { reach.areAllEqual ? reach.nodes.filter { !spread.has($0) } : [] }
 
-    /// The failure to report after the output; nil if every node that can be reached has the transaction.
-    var failure: Failure? {
+    /// Returns the failure to report after the output; nil if every node that can be reached has the transaction.
+    func failure(_ labels: @autoclosure () -> NodeLabels) -> Failure? {
         guard !lacking.isEmpty else { return nil }
         return Failure(
             .timedOut,
-            "timed out: \(ReadableText.list(lacking)) \(lacking.count == 1 ? "lacks" : "lack") the transaction",
+            "timed out: \(labels().list(lacking)) \(lacking.count == 1 ? "lacks" : "lack") the transaction",
             advice: "Look for faults and links with: supervisor status"
         )
     }

@@ -45,7 +45,7 @@ enum Trace {
             let console = invocation.console
             try console.print(report.lines(console.style, width: console.width).joined(separator: "\n"))
         }
-        if let failure = report.failure { throw failure }
+        if let failure = report.failure(invocation.console.labels) { throw failure }
     }
 
     /// Reads messages until every node that can be reached has the transaction, or until the deadline.

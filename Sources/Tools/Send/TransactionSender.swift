@@ -143,7 +143,7 @@ struct TransactionSender {
 
     private mutating func refused(_ number: Int, _ reason: String) {
         failureCount += 1
-        invocation.console.report(Failure(.failed, "\(unit) \(number): \(reason)"))
+        invocation.console.report(Failure(.failed, finishedText: "\(unit) \(number): \(reason)"))
     }
 
     private mutating func stored(_ receipts: [Receipt]) throws(Failure) {

@@ -1,5 +1,6 @@
 import Basics
 import ClusterConfig
+import ClusterFiles
 import CommandKit
 import ControlAPI
 import HuntModel
@@ -16,30 +17,36 @@ struct Agreement {
     fileprivate(set) var advice: String?
 
     /// - Parameter isOrdered: whether the order of the values counts.
-    init(_ reads: [Call], _ writes: CheckerNeeds.Writes, isOrdered: Bool) {
+    init(_ reads: [Call], _ writes: CheckerNeeds.Writes, isOrdered: Bool, labels: NodeLabels = NodeLabels()) {
         hasValues = reads.contains { $0.found != nil }
         differences = reads.filter { !$0.isAcknowledged && !$0.answer.isMissingKey }
-            .map { "a read of \($0.node) fails: \($0.answer.text)" }
+            .map {
+                "a read of \(labels.label(of: $0.node)) fails: \(TextFallback.labelling($0.answer.text, with: labels))"
+            }
         let byKey = Dictionary(grouping: reads.filter { $0.isAcknowledged || $0.answer.isMissingKey }, by: \.key)
         for (key, reads) in byKey.sorted(on: \.key) {
-            let lines = writes == .add ? Self.compareSets(reads, isOrdered: isOrdered) : Self.compareSingles(reads)
+            let lines =
+                writes == .add
+                ? Self.compareSets(reads, isOrdered: isOrdered, labels) : Self.compareSingles(reads, labels)
             differences += lines.map { byKey.count > 1 ? "\(key): \($0)" : $0 }
         }
     }
 
-    private static func compareSets(_ reads: [Call], isOrdered: Bool) -> [String] {
+    private static func compareSets(_ reads: [Call], isOrdered: Bool, _ labels: NodeLabels) -> [String] {
         let all = Set(reads.flatMap(\.answer.values))
         let lacks = reads.compactMap { read -> String? in
             let missing = all.subtracting(read.answer.values).sorted().map(shown)
-            return missing.isEmpty ? nil : "\(read.node) lacks \(ReadableText.few(missing))"
+            return missing.isEmpty ? nil : "\(labels.label(of: read.node)) lacks \(ReadableText.few(missing))"
         }
         guard lacks.isEmpty, isOrdered else { return lacks }
         return reads.filter { $0.answer.values != reads[0].answer.values }
-            .map { "\($0.node) has the values in another order than \(reads[0].node)" }
+            .map {
+                "\(labels.label(of: $0.node)) has the values in another order than \(labels.label(of: reads[0].node))"
+            }
     }
 
-    private static func compareSingles(_ reads: [Call]) -> [String] {
-        let holding = { (read: Call) in "\(read.node) has \(shown(read.found ?? "nothing"))" }
+    private static func compareSingles(_ reads: [Call], _ labels: NodeLabels) -> [String] {
+        let holding = { (read: Call) in "\(labels.label(of: read.node)) has \(shown(read.found ?? "nothing"))" }
         return reads.filter { $0.found != reads[0].found }.map { "\(holding($0)), but \(holding(reads[0]))" }
     }
 
@@ -83,7 +90,8 @@ extension LiveCluster {
         var agreement = Agreement(
             answers.flatMap(\.self),
             plan.keep.needs.writes,
-            isOrdered: plan.keep.name == "ordered"
+            isOrdered: plan.keep.name == "ordered",
+            labels: NodeLabels(status)
         )
         let error = answers.joined().map(\.answer).first {
             !$0.blamesConnection && !$0.isAcknowledged && !$0.isMissingKey

@@ -76,10 +76,10 @@ enum Wait {
             invocation.console.note(Shortfall(status).noLinks.message)
         }
         if condition.needsMesh, let note = status.noteOnIdleNodes(NodeLabels(status)) {
-            invocation.console.noteVerbatim(note)
+            invocation.console.note(note)
         }
         if condition.needsConverged {
-            for pool in status.otherPools { invocation.console.note(pool.note) }
+            for pool in status.otherPools { invocation.console.noteFinishedText(pool.note) }
         }
         if condition.needsConverged, !status.hasPools {
             invocation.console.note("no values were compared; for that, say in hunt.yaml how to write and read")
@@ -222,7 +222,11 @@ struct WaitCondition: Equatable, Sendable {
     /// Returns at least one reason why the condition does not hold.
     func missing(in status: ClusterStatus) -> [String] {
         let mismatches = mismatches(in: status)
-        let lines = mismatches.isEmpty ? Shortfall(status).lines(includingPools: needsConverged) : mismatches
+        if !mismatches.isEmpty { return mismatches }
+        let labels = NodeLabels(status)
+        let lines = Shortfall(status).lines(includingPools: needsConverged).map {
+            TextFallback.labelling($0, with: labels)
+        }
         return lines.isEmpty ? [status.progress.linksText] : lines
     }
 
@@ -243,9 +247,10 @@ struct WaitCondition: Equatable, Sendable {
             first,
             _ in first
         }
+        let labels = NodeLabels(status)
         return nodes.names(outOf: status.nodes.map(\.name)).compactMap { name in
             guard let found = states[name] else { return "there is no \(name)" }
-            return found == state ? nil : "\(name) is \(found.rawValue), not \(state.rawValue)"
+            return found == state ? nil : "\(labels.label(of: name)) is \(found.rawValue), not \(state.rawValue)"
         }
     }
 }

@@ -71,3 +71,11 @@ def test_a_watch_says_who_has_crashed(shop, cluster):
         output.expect("web | reached")
         os.kill(cluster.node(2)["pid"], signal.SIGKILL)
         output.expect("web crashed")
+
+
+def test_errors_use_labels_but_quote_the_user_unchanged(cluster):
+    cluster.do("up")
+    assert "cannot run the command in db: node-2: " in cluster.run("exec", "db", "node-2").stderr
+    cluster.do("stop", "web")
+    assert "web is stopped\nStart it with: supervisor start web" in cluster.run("attach", "web").stderr
+    assert "web is stopped, not ready" in cluster.run("wait", "--node", "web", "--timeout", "100ms").stderr

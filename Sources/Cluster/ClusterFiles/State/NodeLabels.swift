@@ -87,6 +87,11 @@ package struct NodeLabels {
         return few(nodes.sorted(by: NodePair.isBefore))
     }
 
+    /// Returns the nodes as operands of a command. A long list keeps its ranges of numbers, such as `1-3`.
+    func operands(for nodes: [String]) -> String {
+        NodeName.operands(for: nodes).split(separator: " ").map { label(of: String($0)) }.joined(separator: " ")
+    }
+
     /// Returns the word for a node in the line about a fault: its label, or its number in a cluster without roles.
     package func shortName(of node: String) -> String { isEmpty ? Faults.short(node) : label(of: node) }
 

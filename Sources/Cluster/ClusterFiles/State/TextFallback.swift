@@ -8,10 +8,11 @@ import ControlAPI
 ///
 /// - Daemons before 0.27.0 send no codes, and neither have the events that they recorded. The wording here is theirs,
 ///   and does not follow later changes of the messages.
-/// - Sentences from the daemon, and those that also appear in JSON, call each node `node-N`. A command replaces these
-///   names with the user's labels before it prints such a sentence.
+/// - Some text is already finished when a command prints it, and calls each node `node-N`: the daemon's messages, notes
+///   and reasons, recorded events, and sentences that also go into JSON or a file. The command replaces these names
+///   with the user's labels by an explicit call, usually `Console.noteFinishedText` or `Failure(_:finishedText:)`.
 ///
-/// New code should pass a code or a value instead, and take names from ``NodeLabels``.
+/// Every other sentence takes its names from ``NodeLabels`` as values, and is printed as it is.
 package enum TextFallback {}
 
 // MARK: Codes that older daemons do not send

@@ -119,7 +119,7 @@ package final class BroadcastBench {
         guard missing.isEmpty else { throw .noNodes(missing) }
         let chosen = able.filter { names.contains(targets[$0].name) }
         guard !chosen.isEmpty else {
-            let nodes = ReadableText.list(names)
+            let nodes = ReadableText.list(names.map { name in all.first { $0.name == name }?.label ?? name })
             throw Failure(.failed, "\(nodes) must be ready and accept WebSocket connections", advice: advice)
         }
         return chosen

@@ -102,11 +102,16 @@ enum BenchVerb {
                 meter.observe(progress: bench.ledger.arrivalCount, isWaiting: bench.phase == .draining)
             }
             meter.observe(progress: bench.ledger.arrivalCount, isWaiting: true)
-            report = BroadcastReport(bench, copies: copies, restarted: conditions.restartedNodes())
+            report = BroadcastReport(
+                bench,
+                copies: copies,
+                restarted: conditions.restartedNodes(),
+                labels: NodeLabels(conditions.before)
+            )
         } catch let error where error.exitCode == .failed && error.advice == nil {
             if canRead { return nil }
             guard conditions.before.hasPools else { throw error.advisingToDescribe }
-            throw Failure(.failed, error.message, advice: "Read the nodes' pools instead, with: --poll 10ms")
+            throw error.advising("Read the nodes' pools instead, with: --poll 10ms")
         }
         line.clear()
         var result = report.result(invocation.console.style)
@@ -123,13 +128,14 @@ enum BenchVerb {
         // If no single role grows with `up N`, the copy has the nodes of cluster.yaml.
         let running = layout.runningDaemon == nil ? nil : try ControlClient(invocation).status().nodes
         let isResized = running.map { plan.cluster.resize(to: max(1, $0.count), among: $0.map(\.role)) } ?? false
-        let nodes = plan.cluster.nodes == 1 ? "node-1" : "node-1 to \(NodeName.name(of: plan.cluster.nodes))"
-        let copy = "a fresh copy with \(nodes), set up by cluster.yaml"
         let names = (0..<plan.cluster.nodes).map { NodeName.name(of: $0 + 1) }
+        let labels = invocation.console.labels
+        let range = plan.cluster.nodes == 1 ? "node-1" : "node-1 to \(NodeName.name(of: plan.cluster.nodes))"
+        let copy = "a fresh copy with \(labels.isEmpty ? range : labels.few(names)), set up by cluster.yaml"
         if let missing = options.sources?.first(where: { !names.contains($0) }) {
             throw Failure(
                 .failed,
-                "--churn measures \(copy); it has no \(missing)",
+                "--churn measures \(copy); it has no \(labels.label(of: missing))",
                 advice: "Give --from a node of the copy"
             )
         }
@@ -152,12 +158,12 @@ enum BenchVerb {
         let signals = try reporting(SignalReceiver([.interrupt, .terminate, .hangUp]))
         let wholes = try TemporaryMesh.wholePaths(invocation)
         let mesh = try TemporaryMesh(forCommand: plan.cluster, in: layout, copyingWhole: wholes, onFreePorts: false)
-        for warning in mesh.warnings { invocation.console.note(warning) }
+        for warning in mesh.warnings(invocation.console.labels) { invocation.console.note(warning) }
         plan.cluster = mesh.plan
         let result = Result { () throws(Failure) in
             let status = try mesh.form(invocation, signals) { error, _ in
                 let advice = "Find out why with: supervisor up, or give the whole bench more time with --timeout"
-                return Failure(error.exitCode, "nothing was measured: \(error.message)", advice: advice)
+                return error.prefixed(with: "nothing was measured").advising(advice)
             }
             return try PolledBench(LiveCluster(plan, status, in: mesh.layout, invocation), options, invocation)
                 .run()

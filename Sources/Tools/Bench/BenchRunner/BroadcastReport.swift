@@ -1,5 +1,6 @@
 import Basics
 import BenchLoad
+import ClusterFiles
 import CommandKit
 import ControlAPI
 import JSON
@@ -24,11 +25,13 @@ struct BroadcastReport {
     private let unchecked: [String]
     /// The reason why the first refused transaction was refused.
     private let firstError: String?
+    private let labels: NodeLabels
 
     /// - Parameters:
     ///   - copies: the TRANSACTION messages that each node has sent, including those to the bench.
     ///   - restarted: the nodes that have lost their process during the run; nil if the daemon cannot tell.
-    init(_ bench: BroadcastBench, copies: [Int?], restarted: [String]?) {
+    init(_ bench: BroadcastBench, copies: [Int?], restarted: [String]?, labels: NodeLabels) {
+        self.labels = labels
         self.restarted = restarted ?? bench.disconnected.sorted().map { bench.targets[$0].name }
         unchecked = bench.unchecked.sorted().map { bench.targets[$0].name }
         load = bench.load
@@ -105,13 +108,14 @@ struct BroadcastReport {
     }
 
     var notes: [String] {
-        let unmeasured = "not measured, because they sent the bench nothing: \(ReadableText.list(unwatched))"
-        return (firstError.map { ["refused: \($0)"] } ?? []) + (unwatched.isEmpty ? [] : [unmeasured])
+        let unmeasured = "not measured, because they sent the bench nothing: \(labels.list(unwatched))"
+        let refusals = firstError.map { ["refused: \(TextFallback.labelling($0, with: labels))"] } ?? []
+        return refusals + (unwatched.isEmpty ? [] : [unmeasured])
     }
 
     private var failure: Failure? {
         guard ledger.lostCount > 0 else { return nil }
-        let behind = zip(watched, ledger.missing).filter { $0.1 > 0 }.map { "\($0.0) lacks \($0.1)" }
+        let behind = zip(watched, ledger.missing).filter { $0.1 > 0 }.map { "\(labels.label(of: $0.0)) lacks \($0.1)" }
         return Failure(
             .failed,
             "lost \(ReadableText.count(ledger.lostCount, "transaction")): \(ReadableText.list(behind))",

@@ -1,6 +1,7 @@
 import Basics
 import BenchLoad
 import ClusterConfig
+import ClusterFiles
 import CommandKit
 import ControlAPI
 import HuntModel
@@ -211,7 +212,7 @@ final class PolledBench {
         ]
         explain(&result, misses: misses)
         if lost > 0, options.churn ?? 0 == 0 {
-            let lacking = ReadableText.few(nodes.filter(Set(misses.map(\.node)).contains))
+            let lacking = cluster.labels.few(nodes.filter(Set(misses.map(\.node)).contains))
             result.failure = Failure(
                 .failed,
                 "\(ReadableText.count(lost, "value")) did not show on \(lacking) within \(ledger.timeout.brief)",

@@ -34,18 +34,28 @@ package enum ExitCode: Int32, CaseIterable, Sendable {
 
 /// Why a command failed, and what to type next.
 package struct Failure: Error, Equatable, Sendable {
-    package let exitCode: ExitCode
+    package private(set) var exitCode: ExitCode
     /// What went wrong, and where; may have several lines.
-    package let message: String
+    package private(set) var message: String
     /// What to type next.
-    package let advice: String?
+    package private(set) var advice: String?
     /// The reason that the daemon gave for refusing a request, if it gave one.
     package private(set) var reason: APIError.Reason?
+    /// Whether the message and the advice call each node `node-N`, and get the labels only when they are printed.
+    package private(set) var isFinishedText = false
 
+    /// Creates a failure that is printed as it is. Take the names of nodes from ``NodeLabels``.
     package init(_ exitCode: ExitCode, _ message: String, advice: String? = nil) {
         self.exitCode = exitCode
         self.message = message
         self.advice = advice
+    }
+
+    /// Creates a failure that calls each node `node-N`, because its message comes from the daemon or may also go into
+    /// JSON or a file. ``TextFallback`` replaces these names in the message and the advice when they are printed.
+    package init(_ exitCode: ExitCode, finishedText: String, advice: String? = nil) {
+        self.init(exitCode, finishedText, advice: advice)
+        isFinishedText = true
     }
 
     package init(_ error: SystemCallError) {
@@ -55,19 +65,37 @@ package struct Failure: Error, Equatable, Sendable {
     /// The daemon's refusal of a request.
     package init(_ error: APIError) {
         switch error.code {
-        case .configuration: self.init(.configuration, error.message)
-        case .nodeNotFound: self.init(.failed, error.message, advice: Self.listNodes)
+        case .configuration: self.init(.configuration, finishedText: error.message)
+        case .nodeNotFound: self.init(.failed, finishedText: error.message, advice: Self.listNodes)
         case .notFound: self = .oldDaemon
-        case .badRequest: self.init(.usage, error.message)
+        case .badRequest: self.init(.usage, finishedText: error.message)
         case .forbidden, .noSession, .methodNotAllowed, .conflict, .portInUse, .notStored, .rejected,
             .unavailable, .internalError, .transactionNotFound, .unknownCursor:
-            self.init(.failed, error.message)
+            self.init(.failed, finishedText: error.message)
         }
         reason = error.reason ?? TextFallback.reason(of: error)
     }
 
     /// Returns the same failure with another exit code.
-    package func exiting(with code: ExitCode) -> Failure { Failure(code, message, advice: advice) }
+    package func exiting(with code: ExitCode) -> Failure {
+        var failure = self
+        failure.exitCode = code
+        return failure
+    }
+
+    /// Returns the same failure with other advice.
+    package func advising(_ advice: String?) -> Failure {
+        var failure = self
+        failure.advice = advice
+        return failure
+    }
+
+    /// Returns the same failure with its context before the message, as in `line 3: the write was refused`.
+    package func prefixed(with context: String) -> Failure {
+        var failure = self
+        failure.message = "\(context): \(message)"
+        return failure
+    }
 
     package static let replaceDaemon = "Replace the daemon, while the nodes keep running, with: supervisor up"
     private static let listNodes = "List the nodes with: supervisor status"
@@ -100,9 +128,11 @@ extension Failure {
         Failure(.failed, "the name of the \(kind) \(path) is not UTF-8", advice: "Rename it, or use another \(kind)")
     }
 
-    package static func noNodes(_ names: [String]) -> Failure {
+    /// - Parameter labels: needed only if the cluster has such a node, but the command cannot use it.
+    package static func noNodes(_ names: [String], labels: NodeLabels = NodeLabels()) -> Failure {
         if names.contains(NodeName.client) { return Failure(.failed, APIError.noClient) }
-        return Failure(.failed, "there is no \(names.joined(separator: " or ")) in this cluster", advice: listNodes)
+        let missing = names.map { labels.label(of: $0) }.joined(separator: " or ")
+        return Failure(.failed, "there is no \(missing) in this cluster", advice: listNodes)
     }
 
     package static func noCluster(in directory: String) -> Failure {
@@ -149,7 +179,7 @@ extension Failure {
     static func unfinished(_ lack: String) -> Failure {
         Failure(
             .timedOut,
-            "timed out: \(lack)",
+            finishedText: "timed out: \(lack)",
             advice: "The daemon continues with this. See how far it is with: supervisor status"
         )
     }

@@ -84,7 +84,7 @@ extension Invocation {
         let words = arguments.operands.flatMap { $0.split { Self.separators.contains($0) || $0 == "." } }
         for word in words.map(String.init) {
             guard let number = NodeName.number(ofName: word),
-                let host = console.labels?.read().number(ofHostNamed: word)
+                let host = console.labels.number(ofHostNamed: word)
             else { continue }
             let problem =
                 "`\(word)` means the node with the number \(number), but the host of that name has the number \(host)"
@@ -110,7 +110,7 @@ extension Invocation {
         guard let nodes = try roles(in: [text])[text] else { return try NodeSelection.name(text, of: verb) }
         guard nodes.count == 1 else {
             throw .usage(
-                "\(text) is the role of \(console.nodeLabels.text(of: nodes)); name one of them",
+                "\(text) is the role of \(console.labels.text(of: nodes)); name one of them",
                 of: verb
             )
         }

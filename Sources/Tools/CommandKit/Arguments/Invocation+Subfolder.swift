@@ -33,20 +33,15 @@ extension Invocation {
         guard failure.advice != nil, let project = projectAbove, let used = try? layout() else { return failure }
         if used == project.layout {
             let advice = failure == .noCluster(in: used.directory) ? "Start it with: supervisor up" : failure.advice
-            return Failure(
-                failure.exitCode,
-                failure.message,
-                advice: advice?.replacing(": supervisor ", with: ": \(command(in: project)) ")
+            return failure.advising(
+                advice?.replacing(": supervisor ", with: ": \(command(in: project)) ")
                     .replacing("&& supervisor ", with: "&& \(command(in: project)) ")
             )
         }
         guard failure == .noCluster(in: used.directory) else { return failure }
         let cluster = project.isOwn ? "The project's cluster" : "Another user's cluster"
-        return Failure(
-            failure.exitCode,
-            failure.message,
-            advice:
-                "\(cluster) is in \(project.layout.directory); to mean that one, type: \(command(words, in: project))"
+        return failure.advising(
+            "\(cluster) is in \(project.layout.directory); to mean that one, type: \(command(words, in: project))"
         )
     }
 

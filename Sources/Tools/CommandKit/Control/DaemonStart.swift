@@ -46,7 +46,7 @@ package struct DaemonStart {
         if let found = daemon.found, let file = found.unappliedConfiguration {
             console.note(
                 "\(file) had changed under that daemon, which may not have recorded what its nodes were started with\n"
-                    + Advice.restartServers(among: found.nodes, updating: true).offered(
+                    + Advice.restartServers(among: found.nodes, updating: true, labels: console.labels).offered(
                         "To be sure that they have the change"
                     )
             )

@@ -123,7 +123,7 @@ extension NodeStatus {
     package var haltFailure: Failure {
         if state == .paused {
             let advice = "Resume it with: supervisor resume \(name)"
-            return Failure(.failed, "\(name) was paused while this command waited for it", advice: advice)
+            return Failure(.failed, finishedText: "\(name) was paused while this command waited for it", advice: advice)
         }
         // Only an exit that nobody has asked for has an explanation.
         let message =
@@ -131,7 +131,7 @@ extension NodeStatus {
                 lastExit?.cause == .code(0)
                     ? (["\(name) is stopped:"] + explanation.lines).joined(separator: "\n    ") : nil
             } ?? "\(name) was stopped while this command waited for it"
-        return Failure(.failed, message, advice: Advice.start([self]).offered("Start it again with"))
+        return Failure(.failed, finishedText: message, advice: Advice.start([self]).offered("Start it again with"))
     }
 }
 
@@ -174,7 +174,7 @@ package struct CommonCrashReporter {
             else { return [] }
             defer { reported = found }
             guard reported?.isAbout(found) != true else { return [] }
-            console.note(found.text)
+            console.noteFinishedText(found.text)
             return found.nodes
         } catch {
             // The caller watches the daemon's process itself.

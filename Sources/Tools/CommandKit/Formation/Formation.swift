@@ -12,6 +12,8 @@ import Supervision
 //     Shortfall        explains a timeout: nodes that are not ready, missing links, differing pools
 //     CrashDiagnosis   explains failed nodes, and reports once a crash that most of them share
 //     FormedCluster    the result, which prints the status
+//
+// These failures call each node `node-N`, because the hunt and verbs such as `start` also put them into JSON.
 
 /// Waits until the mesh has formed, and shows the progress.
 package struct Formation {
@@ -78,7 +80,7 @@ package struct Formation {
             console.noteNews(in: rest)
         }
         if let problem = progress.hookFailure {
-            throw Failure(.failed, problem, advice: "Fix this, then type: supervisor up")
+            throw Failure(.failed, finishedText: problem, advice: "Fix this, then type: supervisor up")
         }
         if isLate && !progress.isSettled && (progress.mayBeCutApart || !isLost) {
             let shortfall = Shortfall(cluster.status)
@@ -93,7 +95,7 @@ package struct Formation {
             let verb = awaited.contains { $0.state == .paused } ? "resume all" : "up"
             let purpose = "Start the nodes that it waits for with"
             let advice = jobs.isEmpty ? "\(purpose): supervisor \(verb)" : Advice.start(jobs).offered(purpose)
-            throw Failure(.failed, node.stateText, advice: advice)
+            throw Failure(.failed, finishedText: node.stateText, advice: advice)
         }
         return cluster
     }
@@ -128,7 +130,7 @@ package struct Formation {
         }
         return Failure(
             names.count < status.members.count ? .someOnly : .failed,
-            lines.joined(separator: "\n"),
+            finishedText: lines.joined(separator: "\n"),
             advice: "Find out why with: supervisor logs \(names[0])"
         )
     }
@@ -137,12 +139,12 @@ package struct Formation {
     private func failure(halted: Set<String>, _ added: [String]?, _ status: ClusterStatus) -> Failure? {
         let failures = halted.sorted(by: NodePair.isBefore).map { name in
             status.nodes.first { $0.name == name }?.haltFailure
-                ?? Failure(.failed, "\(name) was removed while this command waited for it")
+                ?? Failure(.failed, finishedText: "\(name) was removed while this command waited for it")
         }
         guard let first = failures.first else { return nil }
         let isAnyReady = status.nodes.contains { $0.state == .ready && added?.contains($0.name) ?? true }
         let message = failures.map(\.message).joined(separator: "\n")
-        return Failure(isAnyReady ? .someOnly : .failed, message, advice: first.advice)
+        return Failure(isAnyReady ? .someOnly : .failed, finishedText: message, advice: first.advice)
     }
 
     /// Waits for an event and takes in all that have arrived; returns false after the deadline.
@@ -188,7 +190,7 @@ package struct Formation {
         let again = Advice.start(failed, of: status.nodes.count).offered("Try again with")
         return Failure(
             code,
-            reports.joined(separator: "\n"),
+            finishedText: reports.joined(separator: "\n"),
             advice: "Read more with: supervisor logs \(names.first ?? "")\n\(again)"
         )
     }
@@ -214,7 +216,7 @@ package struct FormedCluster {
     package func show(_ invocation: Invocation) throws(Failure) {
         let console = invocation.console
         if invocation.wantsJSON {
-            if let note = status.noteOnCatchingUp(NodeLabels(status)) { console.noteVerbatim(note) }
+            if let note = status.noteOnCatchingUp(NodeLabels(status)) { console.note(note) }
             return try console.write(document + [UInt8(ascii: "\n")])
         }
         var table = StatusTable(status, console)
@@ -257,7 +259,7 @@ package struct FormedCluster {
                     + "Clear the faults with: supervisor heal"
             )
         }
-        if let note = status.noteOnCatchingUp(NodeLabels(status)) { console.noteVerbatim(note) }
+        if let note = status.noteOnCatchingUp(NodeLabels(status)) { console.note(note) }
     }
 }
 

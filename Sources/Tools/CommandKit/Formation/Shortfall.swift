@@ -60,7 +60,7 @@ package struct Shortfall {
         let details = (lines(includingPools: includingPools) + status.notes).distinct.map { "\n  " + $0 }.joined()
         return Failure(
             .timedOut,
-            "timed out: the mesh has not \(goal); \(summary)\(details)",
+            finishedText: "timed out: the mesh has not \(goal); \(summary)\(details)",
             advice: "Check it with: supervisor status\n" + advice(includingPools: includingPools)
         )
     }
@@ -119,7 +119,7 @@ package struct Shortfall {
             // Use the exit code of a timeout even if the command can tell sooner, because scripts recognise a mesh that
             // does not form by it.
             status.mesh.isFormed ? .failed : .timedOut,
-            lines.joined(separator: "\n"),
+            finishedText: lines.joined(separator: "\n"),
             advice: "Find out why with: supervisor logs \(first.name)\n"
                 + Advice.start([first]).offered("Start it again with")
                 + Advice.remove([first]).offered("\nOr remove it")
@@ -131,16 +131,17 @@ package struct Shortfall {
         let unknown = readyNodes.filter { $0.transactions == nil }
         let empty = unknown.filter(\.hasStoredNothing).map(\.name)
         let others = unknown.filter { !$0.hasStoredNothing }.map(\.name)
+        let labels = NodeLabels(status)
         var reasons: [String] = []
         if !empty.isEmpty {
             reasons.append(
-                "\(ReadableText.list(empty)) received a transaction, but it was not stored in transactions.json, "
+                "\(labels.list(empty)) received a transaction, but it was not stored in transactions.json, "
                     + "which still holds []"
             )
         }
         if !others.isEmpty {
             let keep = others.count == 1 ? "keeps" : "keep"
-            reasons.append("\(ReadableText.list(others)) \(keep) no JSON array of transactions in transactions.json")
+            reasons.append("\(labels.list(others)) \(keep) no JSON array of transactions in transactions.json")
         }
         return Failure(
             .failed,

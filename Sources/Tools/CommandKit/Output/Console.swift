@@ -16,8 +16,8 @@ package struct Console {
     package let isInteractive: Bool
     /// Whether standard output is a terminal that can redraw its window.
     package let isScreen: Bool
-    /// The names for the nodes in notes and errors; nil unless the command is about one cluster.
-    package var labels: RecordedLabels?
+    /// The source of ``labels``; nil unless the command is about one cluster.
+    package var recordedLabels: RecordedLabels?
 
     package init(environment: [String: String], arguments: ParsedArguments) {
         let isPlain = environment["TERM"] == "dumb"
@@ -41,6 +41,11 @@ package struct Console {
     /// The width of that terminal, in characters.
     package var width: Int? { window?.columns }
 
+    /// The current names of the cluster's nodes, for notes and errors.
+    ///
+    /// This may read the state file, which takes time in a large cluster. Use it only if the sentence names a node.
+    package var labels: NodeLabels { recordedLabels?.read() ?? NodeLabels() }
+
     /// Writes bytes to standard output.
     package func write(_ bytes: some Sequence<UInt8>) throws(Failure) {
         try reporting(StandardStream.standardOutput.write(Array(bytes)))
@@ -54,20 +59,15 @@ package struct Console {
         try write(document.bytes(.pretty) + [UInt8(ascii: "\n")])
     }
 
-    /// Writes a line for people to standard error, unless the command is quiet. Replaces any `node-N` with its label,
-    /// because the line may come from the daemon.
+    /// Writes a line for people to standard error, unless the command is quiet. Take the names of nodes from ``labels``.
     package func note(_ text: String) {
-        if !isQuiet { noteVerbatim(labelled(text)) }
-    }
-
-    /// Writes a note whose sentence takes the names of its nodes from the current labels.
-    package func noteWithLabels(_ makeText: (NodeLabels) -> String) {
-        if !isQuiet { noteVerbatim(makeText(nodeLabels)) }
-    }
-
-    /// Writes a note that already has the labels of its nodes.
-    package func noteVerbatim(_ text: String) {
         if !isQuiet { say(ReadableText.harmless(text) + "\n") }
+    }
+
+    /// Writes a note that calls each node `node-N`, because it comes from the daemon or also goes into JSON or a file.
+    /// ``TextFallback`` replaces these names with the labels.
+    package func noteFinishedText(_ text: String) {
+        if !isQuiet { note(TextFallback.labelling(text, with: labels)) }
     }
 
     /// Warns people against quoting the times of an unoptimised executable. Prints nothing in a release build.
@@ -81,15 +81,10 @@ package struct Console {
         if failure == .silent(failure.exitCode) { return }
         let text = [failure.message, failure.advice].compactMap(\.self).joined(separator: "\n")
         // In an error about the command line or cluster.yaml, node-N is an example or a key.
-        let shown = [.usage, .configuration].contains(failure.exitCode) ? text : labelled(text)
+        let needsLabels = failure.isFinishedText && ![.usage, .configuration].contains(failure.exitCode)
+        let shown = needsLabels ? TextFallback.labelling(text, with: labels) : text
         say(noteStyle(.bad, "supervisor:") + " " + ReadableText.harmless(shown) + "\n")
     }
-
-    /// The current labels of the cluster's nodes; empty unless the command is about one cluster.
-    package var nodeLabels: NodeLabels { labels?.read() ?? NodeLabels() }
-
-    /// Returns a finished text with labels in place of any `node-N`.
-    package func labelled(_ text: String) -> String { TextFallback.labelling(text, with: nodeLabels) }
 
     /// Writes to standard error as it is.
     package func say(_ text: String) {

@@ -1,4 +1,5 @@
 import Basics
+import ClusterFiles
 import CommandKit
 import Copies
 import HuntModel
@@ -169,7 +170,8 @@ final class Hunt {
 
     func print(_ text: String) throws(Failure) {
         line.clear()
-        if !invocation.wantsJSON { try invocation.console.print(invocation.console.labelled(text)) }
+        if invocation.wantsJSON { return }
+        try invocation.console.print(TextFallback.labelling(text, with: invocation.console.labels))
     }
 
     /// Notes what the copies have noticed.
@@ -179,7 +181,7 @@ final class Hunt {
     }
 
     func tell(_ note: String) {
-        line.note(note)
+        line.noteFinishedText(note)
         report.printedNotes.append(note)
     }
 
@@ -227,7 +229,9 @@ final class Hunt {
         let keepsGoing = invocation.arguments.has(Self.keepGoing)
         let summary = report.stories.isEmpty || keepsGoing ? HuntSummary(report: report, setup: setup) : nil
         let namesUntried = summary?.hasDetails == true && !invocation.wantsJSON
-        for note in (namesUntried ? [] : report.notesOnUntried) + report.closingNotes { invocation.console.note(note) }
+        for note in (namesUntried ? [] : report.notesOnUntried) + report.closingNotes {
+            invocation.console.noteFinishedText(note)
+        }
         if let summary { try print(summary.text) }
         for line in report.linesOnGroups(listingAll: keepsGoing) { try print(line) }
         if invocation.wantsJSON { try invocation.console.print(report.json) }
@@ -240,7 +244,9 @@ final class Hunt {
                 advice: doubts.compactMap(\.advice).first
             )
         }
-        if let reason = report.interruption { invocation.console.note("the hunt has ended early: \(reason)") }
+        if let reason = report.interruption {
+            invocation.console.noteFinishedText("the hunt has ended early: \(reason)")
+        }
         let again = "supervisor hunt again \(ReadableText.forShell(first.argument))"
         let steps = invocation.arguments.has(Self.slow) ? try showSteps(of: first) : "\(again) --slow"
         let folders = broken.filter { report.missingFolders[$0.path] == nil }.map(\.folders.path).joined(separator: " ")

@@ -1,5 +1,6 @@
 import Basics
 import ClusterConfig
+import ClusterFiles
 import CommandKit
 import HuntModel
 import HuntSearch
@@ -180,7 +181,8 @@ struct HuntReport {
 
     static func steps(_ sentences: [String], _ console: Console) -> String {
         let style = console.style
-        let lines = sentences.map(console.labelled).enumerated().map { index, text in
+        let labelled = sentences.map { TextFallback.labelling($0, with: console.labels) }
+        let lines = labelled.enumerated().map { index, text in
             (index < 9 ? "  " : " ") + style(.faint, "\(index + 1)") + "  "
                 + style(index == sentences.count - 1 ? .bad : nil, text)
         }

@@ -77,7 +77,7 @@ struct HuntSetup {
             let known = Strategy.allCases.map(\.rawValue).joined(separator: ",")
             throw Failure(.usage, "SUPERVISOR_HUNT_WITHOUT takes some of \(known), not \"\(word)\"")
         }
-        self.invocation.console.labels = RecordedLabels(of: cluster, layout)
+        self.invocation.console.recordedLabels = RecordedLabels(of: cluster, layout)
         // `--faults` without an upgrade switches the `from` of hunt.yaml off.
         let named = kinds.first(where: \.changesVersion)
         guard arguments.operands.isEmpty, named != nil || arguments.has(Hunt.from) || !arguments.has(Hunt.faults) else {
@@ -178,6 +178,6 @@ struct HuntSetup {
             "hunting in \(ReadableText.count(cluster.foundingMembers.count, "node")) of \(subject), with seed \(seed)\n"
             + "the promise: \(plan.keep.promise)"
             + plan.checkers.filter { $0.name == Checkers.never.name }.map { "; and \($0.promise)" }.joined()
-            + (plan.legend.map { "\n\($0)" } ?? "")
+            + (plan.legend(invocation.console.labels).map { "\n\($0)" } ?? "")
     }
 }

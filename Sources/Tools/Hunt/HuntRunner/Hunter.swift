@@ -55,7 +55,7 @@ final class Hunter {
     private func calibrate() throws(Failure) {
         let plan = setup.plan
         let cluster = try pool.cluster(besides: [])
-        cluster.mesh.warnings.forEach(line.note)
+        cluster.mesh.warnings(setup.invocation.console.labels).forEach(line.note)
         if case let allowance = profile.waits.allowance, allowance > .zero {
             line.note("the network of cluster.yaml adds \(ReadableText.span(allowance)) to `settle`")
         }
@@ -97,7 +97,7 @@ final class Hunter {
         }
         let notes = survey.findings.notes + [cluster.noteOnUnreachedFiles(by: setup.kinds)].compactMap(\.self)
         remarks = notes
-        for note in try notes + newRemarks() { line.note(note) }
+        for note in try notes + newRemarks() { line.noteFinishedText(note) }
         let wantsSeveral = setup.isClusterCountFixed && setup.clusterCount > 1
         runsAlone = !wantsSeveral && hasSharedSocket
         guard runsAlone, !setup.isClusterCountFixed else { return }
@@ -205,7 +205,7 @@ final class Hunter {
         guard pool.crowd.startFailed(beside: others) else { return false }
         let reason = ReadableText.onOneLine(failure.message.replacing("\n", with: "; "))
         let remedy = others > 0 ? ", with \(ReadableText.count(pool.crowd.width, "cluster")) at a time" : ""
-        line.note("starting a life again\(remedy): \(reason)")
+        line.noteFinishedText("starting a life again\(remedy): \(reason)")
         return true
     }
 
@@ -260,7 +260,7 @@ final class Hunter {
             return
         }
         hasNotedCopy = true
-        line.note(note)
+        line.noteFinishedText(note)
     }
 
     // MARK: Slow is not broken

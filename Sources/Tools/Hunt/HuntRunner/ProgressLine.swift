@@ -40,6 +40,11 @@ final class ProgressLine {
         console.note(text)
     }
 
+    func noteFinishedText(_ text: String) {
+        clear()
+        console.noteFinishedText(text)
+    }
+
     /// Makes room for other output.
     func clear() {
         live.clear()

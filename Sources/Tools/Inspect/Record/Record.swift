@@ -153,6 +153,6 @@ extension SavedRun {
         let nouns = ["message", "event", "log line"]
         let parts = zip(counts, nouns).map { ReadableText.count($0.0.1.documents.count, $0.1) }
         try invocation.console.print("\(path): \(ReadableText.list(parts)), \(ReadableText.byteCount(bytes))")
-        for note in notes + omissions { invocation.console.note(note) }
+        for note in notes + omissions { invocation.console.noteFinishedText(note) }
     }
 }

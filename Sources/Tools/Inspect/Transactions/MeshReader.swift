@@ -42,7 +42,7 @@ struct MeshReader {
             isComplete = try read(follows: false, receive)
         } catch {
             if currentNode == nil { throw error }
-            throw Failure(error.exitCode, "the output is incomplete: \(error.message)", advice: error.advice)
+            throw error.prefixed(with: "the output is incomplete")
         }
         if isComplete { return }
         throw Failure(.timedOut, "timed out before the last transaction", advice: "Try again with a larger --timeout")
@@ -70,12 +70,12 @@ struct MeshReader {
         // Ignore an error: the output is complete, even if the cluster has gone down since.
         guard requestedNode == nil, let currentNode, let status = try? status() else { return }
         if !status.mesh.isFormed, status.mesh.isConverged == false {
-            invocation.console.noteWithLabels { labels in
-                "these are the transactions of \(labels.label(of: currentNode)). "
+            invocation.console.note(
+                "these are the transactions of \(invocation.console.labels.label(of: currentNode)). "
                     + "Not all nodes are linked, so others may have further ones"
-            }
+            )
         }
-        for pool in status.otherPools { invocation.console.note(pool.note) }
+        for pool in status.otherPools { invocation.console.noteFinishedText(pool.note) }
     }
 
     private func status() throws(Failure) -> ClusterStatus { try ControlClient(layout, waiter).status() }
@@ -98,10 +98,11 @@ struct MeshReader {
     /// - Returns: whether the response was complete.
     private mutating func read(_ response: FeedResponse, _ receive: Receiver) throws(Failure) -> Bool {
         if let earlier = exchange(&currentNode, with: response.node), earlier != response.node {
-            invocation.console.noteWithLabels { labels in
+            let labels = invocation.console.labels
+            invocation.console.note(
                 "\(labels.label(of: earlier)) no longer gets all transactions; "
                     + "continuing with \(labels.label(of: response.node))"
-            }
+            )
         }
         var wasBehind = false
         repeat {

@@ -72,6 +72,15 @@ import Testing
         #expect(TextFallback.labelling(text, with: shop) == "waits for db, web-1 and web-2, db hangs and more")
     }
 
+    @Test func adviceUsesLabelsOnlyIfItIsGivenThem() {
+        let nodes = clusterStatus(of: 3).nodes.filter { $0.number != 2 }
+        #expect(Advice.start(nodes).offered("Type") == "Type: supervisor start node-1 node-3")
+        #expect(
+            Advice.remove(nodes, labels: shop).offered("Type")
+                == "Type (this deletes the data in db and web-2): supervisor remove db web-2"
+        )
+    }
+
     @Test func nodesWithoutRolesKeepTheirRanges() {
         #expect(NodeLabels().text(of: ["node-5", "node-1", "node-2", "node-3"]) == "node-1 to node-3 and node-5")
     }

@@ -1,3 +1,4 @@
+import ClusterFiles
 import ControlAPI
 import Supervision
 import Testing
@@ -122,7 +123,7 @@ import Testing
     @Test func whoeverLacksItIsNamed() {
         let (spread, status) = (spread(message(1, 2, after: 0)), status([[2, 3], [1], [1]]))
         #expect(lines(spread, status).suffix(3) == ["node-3        –  lacks it", "", "2 of 3 nodes have it"])
-        let failure = SpreadReport(spread, Reach(status, from: "node-1")).failure
+        let failure = SpreadReport(spread, Reach(status, from: "node-1")).failure(NodeLabels())
         #expect(failure?.exitCode == .timedOut)
         #expect(failure?.message == "timed out: node-3 lacks the transaction")
     }
@@ -135,7 +136,7 @@ import Testing
                 "node-2     –  had it before", "", "all 2 nodes had it before",
             ]
         )
-        #expect(SpreadReport(spread(), Reach(status, from: "node-1")).failure == nil)
+        #expect(SpreadReport(spread(), Reach(status, from: "node-1")).failure(NodeLabels()) == nil)
     }
 
     @Test func anArrivalThatNobodySawHasNoTime() {

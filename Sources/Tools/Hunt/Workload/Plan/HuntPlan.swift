@@ -1,4 +1,5 @@
 import ClusterConfig
+import ClusterFiles
 import HuntModel
 import HuntStories
 
@@ -76,8 +77,9 @@ package struct HuntPlan {
     package func prefix(forRequest key: String) -> String { (places[key] ?? places["client"]).map { "\($0): " } ?? "" }
 
     /// Tells how the names and values of a story appear in messages; nil if they are the same there.
-    package var legend: String? {
-        let parts = [nameInMessages.map { "node-1 is \($0)" }, traits.legend].compactMap(\.self)
+    package func legend(_ labels: NodeLabels) -> String? {
+        let firstNode = labels.label(of: NodeName.name(of: 1))
+        let parts = [nameInMessages.map { "\(firstNode) is \($0)" }, traits.legend].compactMap(\.self)
         return parts.isEmpty ? nil : "in messages, " + parts.joined(separator: ", and ")
     }
 

@@ -1,4 +1,5 @@
 import ClusterConfig
+import ClusterFiles
 import HuntModel
 import Posix
 import Testing
@@ -64,7 +65,7 @@ struct HuntPlanTests {
     func legendFitsTheWorkload(workload: MaelstromPlan.Workload, ending: String) {
         var cluster = ClusterPlan()
         cluster.maelstrom = MaelstromPlan(workload)
-        #expect(HuntPlan.usual(for: cluster).legend == "in messages, node-1 is n0" + ending)
+        #expect(HuntPlan.usual(for: cluster).legend(NodeLabels()) == "in messages, node-1 is n0" + ending)
     }
 
     @Test func ownRequestsReplaceAWorkloadButKeepItsFaults() throws {
@@ -74,7 +75,7 @@ struct HuntPlanTests {
         let plan = try HuntPlan.parse(Array(text.utf8), file: "hunt.yaml", for: cluster)
         #expect(plan.keep.name == "acknowledged" && plan.keys == 1 && !plan.traits.canCompare)
         #expect(plan.faults?.contains(.kill) == false && plan.fairFaults?.kinds == plan.faults)
-        #expect(plan.legend == "in messages, node-1 is n0")
+        #expect(plan.legend(NodeLabels()) == "in messages, node-1 is n0")
     }
 
     @Test func readsTheOldCommandLikeTheWorkers() throws {

@@ -9,14 +9,15 @@ import Posix
 ///
 /// `up --update` sends the same request as any `up`. The daemon finds the changes and restarts the nodes; see
 /// Sources/Cluster/Daemon/Changes. The command runs the build before that, and says afterwards what has changed.
+///
+/// Even a plain `up` asks for comparisons `for: .update`, because it tells the user what `--update` would do.
 struct RepeatedUp {
     let up: Up
     let daemon: Up.Daemon
 
     private var client: ControlClient { daemon.client }
     private var console: Console { up.console }
-    /// Whether this is `up --update`. Under `--watch`, later saves bring further updates.
-    private var isSingleUpdate: Bool { up.mode == .update && up.watchMode == nil }
+    private var isUpdateWithoutWatch: Bool { up.mode == .update && up.watchMode == nil }
 
     // MARK: Before the request
 
@@ -26,12 +27,18 @@ struct RepeatedUp {
     func checkAndBuild(_ running: ClusterStatus, _ plan: ClusterPlan?) throws(Failure) -> Comparison? {
         if let count = up.count { try refuseToShrink(running.nodes, to: count, plan) }
         var comparison: Comparison?
+        // The daemon's answer has the hook, because only the daemon may have the variables that cluster.yaml needs. Under
+        // --watch, it is asked again before each attempt to build.
         try up.build { () throws(Failure) in
-            comparison = try client.compare(.settings, for: .update)
-            guard let comparison else { return nil }
-            try checkFileOption(against: comparison.file)
-            return Build(comparison)
+            comparison = try compareSettings()
+            return comparison.flatMap(Build.init)
         }
+        return comparison
+    }
+
+    private func compareSettings() throws(Failure) -> Comparison? {
+        guard let comparison = try client.compare(.settings, for: .update) else { return nil }
+        try checkFileOption(against: comparison.file)
         return comparison
     }
 
@@ -72,7 +79,7 @@ struct RepeatedUp {
         let report = try reportChanges(of: starting)
         defer {
             // An update has named the old lists of peers already.
-            if daemon.comparison != nil, !isSingleUpdate, report.hasStartedNodes {
+            if daemon.followsChanges, !isUpdateWithoutWatch, report.hasStartedNodes {
                 ChangeNotes.reportOldLists(client, console)
             }
         }
@@ -88,7 +95,7 @@ struct RepeatedUp {
 
         if let latest = try changesMadeByJobs(in: cluster, starting, besides: report) {
             let areJobsUpToDate = latest.nodes.allSatisfy { !$0.isJob || $0.outOfDate.isEmpty }
-            if isSingleUpdate, areJobsUpToDate {
+            if isUpdateWithoutWatch, areJobsUpToDate {
                 cluster = try updateAgain(after: latest)
             } else {
                 noteUnapplied(latest, in: cluster)
@@ -100,7 +107,7 @@ struct RepeatedUp {
     private func reportChanges(of starting: Up.StartingNodes) throws(Failure) -> UpChangeReport {
         var report = UpChangeReport(hasStartedNodes: !starting.answer.names.isEmpty)
         let mayBeOutOfDate = daemon.hadNodes || !starting.answer.takenBack.isEmpty || up.watchMode != nil
-        let scope: ComparisonScope = isSingleUpdate ? .nodesAndPeerLists : .nodes
+        let scope: ComparisonScope = isUpdateWithoutWatch ? .nodesAndPeerLists : .nodes
         if mayBeOutOfDate, let after = try client.compare(scope, for: .update) {
             report = try UpChangeReport(of: starting.answer, after, up, daemon)
             (report.notes + report.standingNotes).forEach(console.note)

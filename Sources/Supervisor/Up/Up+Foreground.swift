@@ -12,7 +12,8 @@ extension Up {
         try reporting(CurrentProcess.changeWorkingDirectory(to: layout.directory))
         layout = .ofWorkingDirectory(file: layout.file)
 
-        let plan = try readConfiguration()
+        try recoverFoldersIfAsked()
+        let plan = readConfiguration()
         if invocation.arguments.has(Self.watch) { watchMode = try WatchMode(layout, plan, console, interruption) }
         let daemon = try findOrStartDaemon(for: plan)
 

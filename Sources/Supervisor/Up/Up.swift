@@ -51,6 +51,11 @@ struct Up {
         let hadNodes: Bool
         /// How a running cluster differed from its files; nil if the daemon is new, or too old to tell.
         var comparison: Comparison?
+        /// A time just before the hook `build` ran. Files that are newer may be its output.
+        let timeBeforeBuild: Timestamp
+
+        /// Whether the daemon was running before this command, and is new enough to apply changes.
+        var followsChanges: Bool { comparison != nil }
     }
 
     /// The nodes that the daemon has begun to start.
@@ -68,8 +73,6 @@ struct Up {
     let interruption: SignalReceiver
     /// Nil without `--watch`.
     var watchMode: WatchMode?
-    /// When the command began, and so before any build.
-    let beginning = Timestamp.now()
 
     var console: Console { invocation.console }
     var mode: StartMode {
@@ -80,7 +83,8 @@ struct Up {
         var up = try Up(invocation)
         if invocation.arguments.has(foreground) || invocation.arguments.has(watch) { return try up.runInForeground() }
 
-        let plan = try up.readConfiguration()
+        try up.recoverFoldersIfAsked()
+        let plan = up.readConfiguration()
         let daemon = try up.findOrStartDaemon(for: plan)
         do {
             try up.startMesh(with: daemon)
@@ -109,11 +113,12 @@ struct Up {
     /// Returns what cluster.yaml says, or nil if it has an error.
     ///
     /// It is the daemon that reports such an error, because a running daemon may have variables that this shell lacks.
-    func readConfiguration() throws(Failure) -> ClusterPlan? {
-        if invocation.arguments.has(TakeBack.option) {
-            try TakeBack(layout: layout, plan: layout.loadPlan(), console: console).run()
-        }
-        return try? layout.loadPlan()
+    func readConfiguration() -> ClusterPlan? { try? layout.loadPlan() }
+
+    /// Carries out `--recover`, which enters existing folders into the state file again.
+    func recoverFoldersIfAsked() throws(Failure) {
+        guard invocation.arguments.has(TakeBack.option) else { return }
+        try TakeBack(layout: layout, plan: layout.loadPlan(), console: console).run()
     }
 
     // MARK: Step 2: the daemon
@@ -122,12 +127,13 @@ struct Up {
     func findOrStartDaemon(for plan: ClusterPlan?) throws(Failure) -> Daemon {
         // Look now, because a new daemon writes a state file of its own.
         let hadNodes = layout.hasRecord || OriginalNode(layout) != nil
+        let timeBeforeBuild = Timestamp.now()
         let start = DaemonStart(layout, console, DaemonWaiter(invocation, layout, interruption))
         let (client, running) = try start.findOrStart { () throws(Failure) in
             // Under --watch, the user may correct cluster.yaml after a failed build.
             try build { (watchMode == nil ? plan : try? layout.loadPlan()).flatMap(Build.init) }
         }
-        var daemon = Daemon(client: client, isNew: running == nil, hadNodes: hadNodes)
+        var daemon = Daemon(client: client, isNew: running == nil, hadNodes: hadNodes, timeBeforeBuild: timeBeforeBuild)
         if let running {
             daemon.comparison = try RepeatedUp(up: self, daemon: daemon).checkAndBuild(running, plan)
         } else if let plan {
@@ -179,8 +185,8 @@ struct Up {
     /// Asks the daemon for nodes. It answers as soon as their folders exist.
     func requestNodes(_ amount: AddNodes.Amount, from daemon: Daemon) throws(Failure) -> StartingNodes {
         let formation = try Formation(daemon.client, console)
-        // A new daemon has inherited this command's variables already.
-        let shell = daemon.comparison == nil ? nil : CurrentProcess.environment()
+        // A new daemon has inherited this command's variables already, and a very old one cannot take any.
+        let shell = daemon.followsChanges ? CurrentProcess.environment() : nil
         let answer = try daemon.client.addNodes(AddNodes(amount, environment: shell), mode)
         for name in answer.takenBack {
             let label = console.labels.label(of: name)
@@ -191,7 +197,7 @@ struct Up {
     }
 
     func noteDotEnvProblems(of starting: StartingNodes) {
-        DotEnv.notes(about: starting.answer.names, in: layout).forEach(console.noteFinishedText)
+        DotEnv.notes(about: starting.answer.names, in: layout, labels: console.labels).forEach(console.note)
     }
 
     /// Returns when all nodes are ready and linked. Throws if a node fails, or when the time is up.

@@ -24,15 +24,15 @@ extension UpChangeReport {
     init(of answer: NodeNames, _ after: Comparison, _ up: Up, _ daemon: Up.Daemon) throws(Failure) {
         let layout = daemon.client.layout
         let isUpdate = up.mode == .update
-        let news = ChangeNotes(after, up.console)
+        let changes = ChangeNotes(after, up.console)
         let started = answer.names
         hasStartedNodes = after.nodes.contains { $0.jobKind != .always && started.contains($0.name) }
         outOfDate = after.outOfDate
 
         // The advice differs for paused nodes. Even a new daemon may have taken some over.
         let isAllApplied = after.outOfDate.isEmpty && after.settings.isEmpty
-        let unapplied = news.unapplied(paused: isAllApplied ? [] : try daemon.client.status().pausedNodes)
-        standingNotes = news.keptFiles(of: isUpdate ? nil : started) + unapplied
+        let unapplied = changes.unapplied(paused: isAllApplied ? [] : try daemon.client.status().pausedNodes)
+        standingNotes = changes.keptFiles(of: isUpdate ? nil : started) + unapplied
 
         let unexplainedEdits = UnexplainedEdits(
             comparison: after,
@@ -40,24 +40,24 @@ extension UpChangeReport {
             console: up.console,
             isOnlyAboutJobs: !isUpdate
         )
-        let search = unexplainedEdits.search(buildStart: up.beginning)
-        let warnings = news.oldLists + search.notes + (isUpdate ? news.otherVariables : [])
+        let search = unexplainedEdits.search(buildStart: daemon.timeBeforeBuild)
+        let warnings = changes.oldLists + search.notes + (isUpdate ? changes.otherVariables : [])
 
-        notes = news.restarts(of: answer.restarted)
-        notes += news.renewals(of: Array(Set(started).subtracting(answer.restarted)))
-        notes += news.newVariables(of: started)
+        notes = changes.restarts(of: answer.restarted)
+        notes += changes.renewals(of: Array(Set(started).subtracting(answer.restarted)))
+        notes += changes.newVariables(of: started)
         // An update that has restarted nothing says why, so that the user does not wonder whether it has worked.
         if isUpdate, up.watchMode == nil, !hasStartedNodes, unapplied.isEmpty, let before = daemon.comparison {
             if let applied = ChangeNotes(before, up.console).appliedSettings {
                 notes.append(applied)
             } else if started.isEmpty, warnings.isEmpty, standingNotes.isEmpty {
-                notes.append(news.noChange(doubt: search.doubt))
+                notes.append(changes.noChange(doubt: search.doubt))
             }
         }
         notes += warnings
 
         // Without a cluster.yaml, the number of nodes is only a default, which the user may exceed.
         let hasFile = (try? FileInfo(at: layout.path(of: after.file))) != nil
-        if up.count != nil || hasFile { surplusNotes = news }
+        if up.count != nil || hasFile { surplusNotes = changes }
     }
 }

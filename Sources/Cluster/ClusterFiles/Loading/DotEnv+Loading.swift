@@ -24,7 +24,7 @@ extension DotEnv {
 
     /// Returns what the user should know about the `.env` of these nodes. A line that several nodes have from their
     /// template is named once.
-    package static func notes(about nodes: [String], in layout: Layout) -> [String] {
+    package static func notes(about nodes: [String], in layout: Layout, labels: @autoclosure () -> NodeLabels) -> [String] {
         var named: Set<Remark> = []
         return nodes.flatMap { node -> [String] in
             do throws(SystemCallError) {
@@ -32,7 +32,7 @@ extension DotEnv {
                 if remarks.isEmpty || isCopiedFromProject(in: node, layout) { return [] }
                 return remarks.filter { named.insert($0).inserted }.map { $0.description(in: "\(node)/.env") }
             } catch {
-                return ["\(node) gets no variables from its .env: \(error)"]
+                return ["\(labels().label(of: node)) gets no variables from its .env: \(error)"]
             }
         }
     }

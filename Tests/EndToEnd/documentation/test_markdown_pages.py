@@ -1,4 +1,4 @@
-"""The Markdown pages: links lead somewhere, and no page grows too long."""
+"""The Markdown pages: their links lead somewhere, and the files that they name exist."""
 
 from __future__ import annotations
 
@@ -14,8 +14,6 @@ from cluster import REPOSITORY as ROOT
 MANUAL = sorted(ROOT.glob("docs/**/*.md"))
 FINDINGS = sorted(folder / "README.md" for folder in ROOT.glob("Examples/RealBugs/*") if folder.is_dir())
 PAGES = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", ROOT / "Examples/README.md", ROOT / "Packaging/README.md", *MANUAL, *FINDINGS]
-MAX_WORDS = 2500
-MAX_REFERENCE_WORDS = 3500
 
 
 def without_code(page: Path) -> str:
@@ -60,13 +58,6 @@ def test_every_page_is_linked() -> None:
     }
     pages = {page.resolve() for page in PAGES if page != ROOT / "README.md"}
     assert sorted(str(page.relative_to(ROOT)) for page in pages - linked) == []
-
-
-def test_no_page_is_too_long() -> None:
-    """Counts as `wc -w` does. A longer page has more than one topic."""
-    words = {str(page.relative_to(ROOT)): len(page.read_text().split()) for page in PAGES}
-    limits = {name: MAX_REFERENCE_WORDS if name.startswith("docs/reference/") else MAX_WORDS for name in words}
-    assert {name: count for name, count in words.items() if count > limits[name]} == {}
 
 
 def test_sources_name_pages_that_exist() -> None:

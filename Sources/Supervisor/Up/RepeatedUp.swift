@@ -5,7 +5,7 @@ import CommandKit
 import ControlAPI
 import Posix
 
-/// The parts of `up` that are needed only when the nodes' folders existed before, and so may be out of date.
+/// The parts of `up` that deal with changes. They are needed if the nodes' folders existed before, and under `--watch`.
 ///
 /// `up --update` sends the same request as any `up`. The daemon finds the changes and restarts the nodes; see
 /// Sources/Cluster/Daemon/Changes. The command runs the build before that, and says afterwards what has changed.
@@ -24,7 +24,7 @@ struct RepeatedUp {
     /// Checks that a running cluster can follow the command, and runs the hook `build`.
     ///
     /// - Returns: how the cluster's settings differ from cluster.yaml; nil if the daemon is too old to tell.
-    func checkAndBuild(_ running: ClusterStatus, _ plan: ClusterPlan?) throws(Failure) -> Comparison? {
+    func compareSettingsAndBuild(_ running: ClusterStatus, _ plan: ClusterPlan?) throws(Failure) -> Comparison? {
         if let count = up.count { try refuseToShrink(running.nodes, to: count, plan) }
         var comparison: Comparison?
         // The daemon's answer has the hook, because only the daemon may have the variables that cluster.yaml needs. Under
@@ -106,9 +106,8 @@ struct RepeatedUp {
 
     private func reportChanges(of starting: Up.StartingNodes) throws(Failure) -> UpChangeReport {
         var report = UpChangeReport(hasStartedNodes: !starting.answer.names.isEmpty)
-        let mayBeOutOfDate = daemon.hadNodes || !starting.answer.takenBack.isEmpty || up.watchMode != nil
         let scope: ComparisonScope = isUpdateWithoutWatch ? .nodesAndPeerLists : .nodes
-        if mayBeOutOfDate, let after = try client.compare(scope, for: .update) {
+        if up.mayHaveChanges(starting, daemon), let after = try client.compare(scope, for: .update) {
             report = try UpChangeReport(of: starting.answer, after, up, daemon)
             (report.notes + report.standingNotes).forEach(console.note)
             try up.watchMode?.follow(after)

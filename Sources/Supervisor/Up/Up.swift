@@ -135,7 +135,7 @@ struct Up {
         }
         var daemon = Daemon(client: client, isNew: running == nil, hadNodes: hadNodes, timeBeforeBuild: timeBeforeBuild)
         if let running {
-            daemon.comparison = try RepeatedUp(up: self, daemon: daemon).checkAndBuild(running, plan)
+            daemon.comparison = try RepeatedUp(up: self, daemon: daemon).compareSettingsAndBuild(running, plan)
         } else if let plan {
             try noteNewDaemon(for: plan)
         }
@@ -169,7 +169,7 @@ struct Up {
     func startMesh(with daemon: Daemon) throws(Failure) {
         let amount: AddNodes.Amount = count.map(AddNodes.Amount.upTo) ?? .configured
         let starting = try requestNodes(amount, from: daemon)
-        if daemon.hadNodes || !daemon.isNew || !starting.answer.takenBack.isEmpty || watchMode != nil {
+        if !daemon.isNew || mayHaveChanges(starting, daemon) {
             try RepeatedUp(up: self, daemon: daemon).finish(starting)
         } else {
             noteDotEnvProblems(of: starting)
@@ -180,6 +180,11 @@ struct Up {
             }
         }
         UI.mention(daemon.client, invocation)
+    }
+
+    /// Returns whether nodes can be out of date: their folders are older than this command, or it goes on to watch.
+    func mayHaveChanges(_ starting: StartingNodes, _ daemon: Daemon) -> Bool {
+        daemon.hadNodes || !starting.answer.takenBack.isEmpty || watchMode != nil
     }
 
     /// Asks the daemon for nodes. It answers as soon as their folders exist.

@@ -24,7 +24,9 @@ extension DotEnv {
 
     /// Returns what the user should know about the `.env` of these nodes. A line that several nodes have from their
     /// template is named once.
-    package static func notes(about nodes: [String], in layout: Layout, labels: @autoclosure () -> NodeLabels) -> [String] {
+    package static func notes(about nodes: [String], in layout: Layout, labels: @autoclosure () -> NodeLabels)
+        -> [String]
+    {
         var named: Set<Remark> = []
         return nodes.flatMap { node -> [String] in
             do throws(SystemCallError) {

@@ -27,7 +27,7 @@ struct DataMarks {
             // If cluster.yaml cannot be parsed, we cannot tell which roles have `keep_data`, so all nodes are
             // protected.
             guard let latest = try? reader.read() else { return nodes.all }
-            for node in nodes.all { node.takeMark(from: latest) }
+            for node in nodes.all { node.updateKeepDataMark(from: latest) }
         }
         return nodes.all.filter(\.keepsData)
     }

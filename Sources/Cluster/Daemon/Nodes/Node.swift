@@ -232,7 +232,7 @@ final class Node {
     func setRequestedByName(_ isRequested: Bool) { isRequestedByName = isRequested }
 
     /// Takes the value of `keep_data` from cluster.yaml. Only an explicit `false` removes the mark.
-    func takeMark(from latest: LoadedConfiguration) {
+    func updateKeepDataMark(from latest: LoadedConfiguration) {
         let new = latest.settings(for: self)
         if latest.plan.hasRole(of: new) {
             isMarked = new.keepsData ?? isMarked

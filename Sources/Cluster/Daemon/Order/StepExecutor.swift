@@ -30,7 +30,8 @@ final class StepExecutor {
         return NodeStep.plan(actions, among: subjects)
     }
 
-    /// Carries out the steps that wait for nothing, and keeps the others for ``carryOutDueSteps()``.
+    /// Queues the steps of a request. The ``Cluster`` calls ``carryOutDueSteps()`` as soon as no event is being handled,
+    /// which is usually before this returns.
     func begin(_ steps: [NodeStep]) {
         nodes.pendingSteps.add(steps)
         gate.reconsider()

@@ -20,7 +20,8 @@ extension UpOperation {
             if mode == .update { throw error }
             return try startWithPresentSettings(request, despite: error)
         }
-        for node in nodes.all { node.takeMark(from: latest) }
+        // `keep_data` takes effect as soon as it is in the file, even if this request is refused below.
+        for node in nodes.all { node.updateKeepDataMark(from: latest) }
         try updater.data.check(latest, for: changeable, among: nodes.all)
 
         // Decide. Nothing is written yet, and no node is started or stopped.
@@ -46,12 +47,8 @@ extension UpOperation {
         let notStarting = compared.filter { !decision.plan.starts($0.node.number) }
         if mode == .update { try updater.forgetSparedFilesAndWarn(of: notStarting.filter { !$0.diff.isOutOfDate }) }
         try prepareNextProcesses(of: compared, and: new, decision, mode)
-        if mayApplyToWholeCluster(decision, mode) {
-            updater.applyWithoutRestart(latest, to: notStarting)
-            if !isNeedlessUpdate(decision, mode) { updater.putInForce(latest) }
-        } else {
-            updater.applyWithoutRestart(latest, to: notStarting.filter(\.node.isJob))
-        }
+        applyWithoutRestart(to: notStarting, decision, mode)
+        putInForceIfAllowed(decision, mode)
         return start(decision, new: new)
     }
 
@@ -161,17 +158,27 @@ extension UpOperation {
         try updater.prepare(updated + reused, from: decision.configuration, mode)
     }
 
+    /// Gives the nodes that do not start the settings that need no new process.
+    private func applyWithoutRestart(to notStarting: [ComparedNode], _ decision: UpDecision, _ mode: StartMode) {
+        // A finished job has no process that a new setting could disturb, so it always follows cluster.yaml.
+        let allowed = mayApplyToWholeCluster(decision, mode) ? notStarting : notStarting.filter(\.node.isJob)
+        updater.applyWithoutRestart(decision.configuration, to: allowed)
+    }
+
+    private func putInForceIfAllowed(_ decision: UpDecision, _ mode: StartMode) {
+        guard mayApplyToWholeCluster(decision, mode) else { return }
+        // An update that has found nothing to do must not give later nodes the variables of its shell.
+        let startsNothing = decision.existingToStart.isEmpty && decision.plan.create.isEmpty
+        let isSameFile = decision.configuration.plan == updater.applied.current.plan
+        if mode == .update, startsNothing, isSameFile { return }
+        updater.putInForce(decision.configuration)
+    }
+
     /// Returns whether the latest configuration may replace the one in force. Without `--update`, nothing may change
     /// for a running node.
     private func mayApplyToWholeCluster(_ decision: UpDecision, _ mode: StartMode) -> Bool {
         if mode == .update || decision.reachesAllNodes { return true }
         let differsOnlyInNodeCounts = decision.configuration.keys(differingFrom: updater.applied.current).isEmpty
         return differsOnlyInNodeCounts
-    }
-
-    /// Returns whether an update has found nothing to do. It must then not give later nodes the variables of its shell.
-    private func isNeedlessUpdate(_ decision: UpDecision, _ mode: StartMode) -> Bool {
-        let startsNothing = decision.existingToStart.isEmpty && decision.plan.create.isEmpty
-        return mode == .update && startsNothing && decision.configuration.plan == updater.applied.current.plan
     }
 }

@@ -14,7 +14,7 @@ import Posix
 
 /// The sentences about a comparison.
 struct ChangeNotes {
-    static let option = CommandOption("update", "apply what has changed in cluster.yaml, the template and the program")
+    static let option = CommandOption("update", "apply your changes to cluster.yaml, the template and the program")
 
     private typealias Group = (nodes: [Comparison.Node], items: [String])
 

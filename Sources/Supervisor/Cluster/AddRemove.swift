@@ -13,13 +13,15 @@ extension Verb {
         operandCount: 0...2,
         options: [Add.isPrivate],
         details: """
-            The new nodes get the lowest free numbers. Returns when they have joined the mesh and have its transactions. If
-            fetching those takes more than a second, the command says so and returns. ROLE is optional if only one role has
-            several nodes.
+            Adds COUNT nodes, or one node if you give no count. The new nodes get the lowest free numbers. You can leave
+            out ROLE if only one role has several nodes.
+
+            Returns when the new nodes have joined the mesh and fetched its transactions. If fetching takes more than a
+            second, the command tells you so and returns, and the nodes go on fetching.
             """,
         examples: [
-            ("add", "one more node"), ("add 2 --private", "two nodes that accept no connections"),
-            ("add peer 2", "two nodes of the role peer"),
+            ("add", "add one node"), ("add 2 --private", "add two nodes that accept no connections"),
+            ("add peer 2", "add two nodes of the role peer"),
         ],
         run: Add.run
     )
@@ -32,9 +34,11 @@ extension Verb {
         operandCount: 1...1_000,
         options: [Remove.keep, Remove.force],
         details: """
-            Deletes the nodes' folders with everything in them. A running node first hands its transactions over to another.
-            If a node cannot, its pool is kept until `down`, and the command says how to send it again. Also works on a
-            stopped cluster.
+            Stops the nodes, and deletes their folders with everything in them. This also works while the cluster is
+            down.
+
+            A running node first hands its transactions over to another node. If that fails, the supervisor keeps these
+            transactions until `down`, and tells you how to send them again.
             """,
         examples: [
             ("remove node-3", "stop node-3 and delete its folder"),
@@ -45,7 +49,10 @@ extension Verb {
 }
 
 enum Add {
-    static let isPrivate = CommandOption("private", "add nodes that accept no connections and only dial others")
+    static let isPrivate = CommandOption(
+        "private",
+        "add nodes that connect to others, but accept no connections themselves"
+    )
 
     /// How long the command waits for the new nodes to fetch the mesh's transactions.
     private static let timeToCatchUp: Duration = .seconds(1)
@@ -93,11 +100,11 @@ enum Add {
 }
 
 enum Remove {
-    static let keep = CommandOption("keep", "keep the folders, which a later `up` takes back")
+    static let keep = CommandOption("keep", "keep the nodes' folders, so that a later `up` can use them again")
 
     static let force = CommandOption(
         "force",
-        "delete even what `keep_data` protects, and ignore a failing hook `removed`"
+        "also delete folders that `keep_data` protects, and go on if the hook `removed` fails"
     )
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {

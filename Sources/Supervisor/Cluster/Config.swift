@@ -8,15 +8,17 @@ import Posix
 extension Verb {
     static let config = Verb(
         name: "config",
-        summary: "check cluster.yaml and print the settings in force",
+        summary: "check cluster.yaml and print all its settings",
         options: [Config.schema],
         details: """
-            Prints every key with the value in force: that of cluster.yaml, otherwise the default. The output is itself a
-            valid cluster.yaml. Reports all errors with file, line and column, and exits with code 4 if there are any.
+            Prints every key with its value from cluster.yaml, or with its default if the file does not set it. The
+            output is itself a valid cluster.yaml.
+
+            If the file has errors, the command reports each one with its line and column, and exits with code 4.
             """,
         examples: [
-            ("config", "in the current directory"),
-            ("config --file other.yaml", "another file"),
+            ("config", "check cluster.yaml in the current directory"),
+            ("config --file other.yaml", "check another file"),
         ],
         run: Config.run
     )

@@ -7,16 +7,20 @@ import ControlAPI
 extension Verb {
     static let down = Verb(
         name: "down",
-        summary: "stop all nodes and the daemon",
+        summary: "stop the cluster and delete the nodes' folders",
         options: [Down.keep, Down.volumes],
         details: """
-            Deletes the folders that the supervisor created, with everything in them; lists other files and leaves them alone.
-            Nodes with `keep_data` in cluster.yaml keep their folders, and their jobs stay done.
-            Also works after the daemon was killed, while its nodes are still running.
+            Stops all nodes and the daemon. Then it deletes the folders that the supervisor created, with everything in
+            them. It does not delete a folder that you created, and tells you what it has left.
+
+            Nodes with `keep_data` in cluster.yaml keep their folders. The jobs that run before or after these nodes are
+            kept too, so that they are still done at the next `up`.
+
+            The command also stops nodes that are still running after their daemon was killed.
             """,
         examples: [
             ("down", "stop everything and clean up"),
-            ("down --keep", "keep the nodes and their data for the next `up`"),
+            ("down --keep", "stop, but keep the data for the next `up`"),
             ("down --volumes", "also delete the data that `keep_data` protects"),
         ],
         run: Down.run
@@ -24,7 +28,7 @@ extension Verb {
 }
 
 enum Down {
-    static let keep = CommandOption("keep", "keep folders and data for the next `up`")
+    static let keep = CommandOption("keep", "keep the nodes' folders and data for the next `up`")
     static let volumes = CommandOption("volumes", "also delete the folders that `keep_data` protects")
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {

@@ -18,22 +18,26 @@ import YAML
 extension Verb {
     static let export = Verb(
         name: "export",
-        summary: "print what runs this cluster on Kubernetes, Docker Compose or systemd",
+        summary: "translate the cluster for Kubernetes, Docker Compose or systemd",
         operands: "kubernetes|compose|systemd",
         operandCount: 1...1,
         options: Export.options,
         details: """
-            Translates cluster.yaml. No cluster has to be running, and nothing is changed. What the other place cannot do, and
-            what you have to add, is listed on standard error.
+            Reads cluster.yaml, and prints the files that run the same nodes on the other system. The cluster does not
+            have to be running, and it is not changed. Notes on standard error list the settings that could not be
+            translated, and anything that you have to add.
 
-            The secrets of the built-in node are never part of the output; comments in it say how to make them. Values in
-            your own commands and variables are exported as they are.
+            The output never contains the secrets of the built-in node. Comments in the output explain how to create
+            them. The values in your own commands and variables are exported as they are, even if they are secret.
             """,
         examples: [
-            ("export kubernetes | kubectl apply -f -", "into the current namespace"),
-            ("export compose > compose.yaml", "containers on one machine"),
-            ("export systemd --output units", "services on this machine"),
-            ("export systemd --hosts a.example,b.example,c.example --output units", "a node on each host"),
+            ("export kubernetes | kubectl apply -f -", "run the cluster in the current Kubernetes namespace"),
+            ("export compose > compose.yaml", "write a compose file for one machine"),
+            ("export systemd --output units", "write systemd units for this machine"),
+            (
+                "export systemd --hosts a.example,b.example,c.example --output units",
+                "write systemd units for three hosts, with one node on each"
+            ),
         ],
         run: Export.run
     )
@@ -43,12 +47,28 @@ enum Export {
     static let image = CommandOption(
         "image",
         value: "IMAGE",
-        "the container image of the nodes (\(NodeImages.builtIn))"
+        "the container image of the nodes (default: \(NodeImages.builtIn))"
     )
-    static let namespace = CommandOption("namespace", value: "NAME", "the namespace on Kubernetes (the current one)")
-    static let main = CommandOption("main", value: "NODE", "the node whose StatefulSet is called `node`, on Kubernetes")
-    static let hosts = CommandOption("hosts", value: "A,B,…", "the host of each node, for systemd (this machine)")
-    static let output = CommandOption("output", value: "DIR", "write the unit files here, instead of printing them")
+    static let namespace = CommandOption(
+        "namespace",
+        value: "NAME",
+        "the Kubernetes namespace (default: the current one)"
+    )
+    static let main = CommandOption(
+        "main",
+        value: "NODE",
+        "for Kubernetes: give the name `node` to the StatefulSet of this node, to keep the names of an earlier export"
+    )
+    static let hosts = CommandOption(
+        "hosts",
+        value: "A,B,…",
+        "for systemd: the host of each node (default: this machine)"
+    )
+    static let output = CommandOption(
+        "output",
+        value: "DIR",
+        "for systemd: write the unit files into this folder instead of printing them"
+    )
 
     static let options = [image, namespace, main, hosts, output]
 

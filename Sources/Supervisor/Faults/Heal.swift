@@ -4,12 +4,14 @@ import ControlAPI
 extension Verb {
     static let heal = Verb(
         name: "heal",
-        summary: "clear faults",
+        summary: "remove the network faults that `partition` and `link` have set",
         operands: "[NODE NODE]",
         operandCount: 0...2,
-        details:
-            "Without nodes, clears the partition and the faults of all links; with two nodes, those of their link.",
-        examples: [("heal", "clear everything"), ("heal 1 3", "clear the faults between node-1 and node-3")],
+        details: """
+            Without arguments, removes the partition and the faults of all links. With two nodes, removes only the
+            faults of the link between them.
+            """,
+        examples: [("heal", "remove all network faults"), ("heal 1 3", "remove the faults between node-1 and node-3")],
         run: Heal.run
     )
 }

@@ -10,7 +10,7 @@ import WireModel
 extension Verb {
     static let link = Verb(
         name: "link",
-        summary: "break a link between two nodes, or show its faults",
+        summary: "slow down or break the link between two nodes",
         operands: "NODE NODE",
         operandCount: 2...2,
         options: [
@@ -19,22 +19,26 @@ extension Verb {
         ],
         formerOptions: [Link.loss, Link.resend],
         details: """
-            Replaces the faults of the link, in both directions unless --one-way is given. Without options it shows them.
-            Lists such as 1,3 or 2-5, and `all`, select several links. `heal A B` clears the faults.
+            Sets the faults of the link between two nodes, in both directions. They replace any earlier faults of that
+            link. Without options, the command shows the current faults. To remove them, use `heal`.
 
-            Under --packet-loss every message over TCP arrives, but late. Built-in nodes need `wire: all` for that,
-            and for TCP's handshake and slow start under --delay.
-            Nothing sends a lost UDP datagram again, and only datagrams can be duplicated or reordered.
+            To select several links, write a list such as 1,3 or 2-5, or `all`, in place of a node.
 
-            \(Link.networks) Other options replace a part of that.
+            TCP sends a lost packet again, so with --packet-loss every message still arrives, but late. A lost UDP
+            datagram is not sent again. Only UDP datagrams can be duplicated or reordered.
+
+            Built-in nodes need `wire: all` in cluster.yaml for this effect of --packet-loss. They also need it if
+            --delay should affect TCP's handshake and slow start.
+
+            \(Link.networks) You can override a single value with another option, such as --delay.
             """,
         examples: [
-            ("link 1 3 --delay 50ms --message-loss 10%", "a slow and lossy link"),
-            ("link all all --like 4g", "every link as between phones"),
+            ("link 1 3 --delay 50ms --message-loss 10%", "make a link slow, and lose a tenth of its messages"),
+            ("link all all --like 4g", "make every link behave like a mobile network"),
             ("link 1 2 --drop TRANSACTION --first 2", "lose the next two transactions in each direction"),
-            ("link 1 3 --down", "no link"),
-            ("link 2 all --message-loss 100% --one-way", "node-2 hears the others, but they do not hear node-2"),
-            ("link 1 3", "show the faults"),
+            ("link 1 3 --down", "cut a link"),
+            ("link 2 all --message-loss 100% --one-way", "let node-2 receive messages, but lose all that it sends"),
+            ("link 1 3", "show the faults of a link"),
         ],
         run: Link.run
     )
@@ -45,28 +49,48 @@ enum Link {
         "like",
         value: "NETWORK",
         choices: TypicalNetwork.allCases.map(\.rawValue),
-        "imitate a network: " + TypicalNetwork.allCases.map(\.rawValue).joined(separator: ", ")
+        "imitate a typical network: " + TypicalNetwork.allCases.map(\.rawValue).joined(separator: ", ")
     )
-    static let delay = CommandOption("delay", value: "TIME", "delay each message, such as 50ms; up to 1m")
-    static let rate = CommandOption("rate", value: "SIZE", "limit the rate, such as 100KB/s or 40Mbit/s")
+    static let delay = CommandOption(
+        "delay",
+        value: "TIME",
+        "delay each message by this time, such as 50ms; at most 1m"
+    )
+    static let rate = CommandOption("rate", value: "SIZE", "limit the bandwidth, such as 100KB/s or 40Mbit/s")
     static let packetLoss = CommandOption("packet-loss", value: "SHARE", "lose this share of the packets, such as 10%")
-    static let messageLoss = CommandOption("message-loss", value: "SHARE", "lose this share of the messages")
+    static let messageLoss = CommandOption(
+        "message-loss",
+        value: "SHARE",
+        "lose this share of the messages for good, such as 10%"
+    )
     static let loss = CommandOption("loss", value: "SHARE", "now --message-loss")
     static let resend = CommandOption("resend", "with --loss: now --packet-loss")
     fileprivate static let losses = [packetLoss, messageLoss, loss]
     static let drop = CommandOption("drop", value: "TYPE", "lose messages of this type, such as TRANSACTION")
-    static let first = CommandOption("first", value: "COUNT", "with --drop: only the first ones in each direction")
-    static let duplicate = CommandOption("duplicate", value: "SHARE", "deliver this share of the datagrams twice")
-    static let reorder = CommandOption("reorder", value: "SHARE", "deliver this share of the datagrams after the next")
-    static let down = CommandOption("down", "cut the link, and refuse new ones")
+    static let first = CommandOption(
+        "first",
+        value: "COUNT",
+        "with --drop: lose only this many messages in each direction (default: all)"
+    )
+    static let duplicate = CommandOption("duplicate", value: "SHARE", "deliver this share of the UDP datagrams twice")
+    static let reorder = CommandOption(
+        "reorder",
+        value: "SHARE",
+        "deliver this share of the UDP datagrams after the datagram that follows"
+    )
+    static let down = CommandOption("down", "close the connections between the nodes, and refuse new ones")
     static let silent = CommandOption("silent", "with --down: let new connections hang instead of refusing them")
     static let oneWay = CommandOption("one-way", "affect only messages from the first node to the second")
-    static let seed = CommandOption("seed", value: "NUMBER", "decides which messages a share hits (0)")
+    static let seed = CommandOption(
+        "seed",
+        value: "NUMBER",
+        "the random seed that chooses the affected messages (default: 0)"
+    )
 
     /// What each network does to a link, as a sentence.
     fileprivate static var networks: String {
         let all = TypicalNetwork.allCases.map { "\($0.rawValue) (\($0.impairment.text))" }
-        return "--like takes \(ReadableText.list(all))."
+        return "The networks for --like are \(ReadableText.list(all))."
     }
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {

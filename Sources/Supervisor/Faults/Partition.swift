@@ -6,21 +6,24 @@ import ControlAPI
 extension Verb {
     static let partition = Verb(
         name: "partition",
-        summary: "cut the mesh into groups of nodes",
+        summary: "split the network into groups of nodes that cannot reach each other",
         operands: "GROUP…",
         operandCount: 1...1_000,
         options: [Partition.silent],
         details: """
-            A group is a list of nodes or roles, such as 1,2,5 or 1-5. Links between groups are cut until `heal`. A single group is
-            cut off from all other nodes. A node that is in none of several groups stays linked with all of them and forwards
-            transactions from one to another. A new partition replaces the old one.
+            Cuts the links between the groups until you run `heal`. A GROUP is a list of nodes or roles, such as 1,2,5
+            or 1-5. A new partition replaces the previous one.
 
-            Groups may also be separated by / or a quoted |, as in '1,2 | 3'.
+            If you give one group, it is cut off from all other nodes. If you give several groups, a node that is in
+            none of them stays connected to all groups, and forwards transactions between them.
+
+            Separate the groups with spaces, with /, or with a quoted |, as in '1,2 | 3'.
             """,
         examples: [
-            ("partition 1,2 3-5", "two groups"), ("partition 1,2 / 3 / 4,5", "three groups"),
+            ("partition 1,2 3-5", "split five nodes into two groups"),
+            ("partition 1,2 / 3 / 4,5", "split them into three groups"),
             ("partition node-3", "cut node-3 off from all others"),
-            ("partition 1,2 3 --silent", "new connections hang, instead of being refused"),
+            ("partition 1,2 3 --silent", "let new connections hang instead of refusing them"),
         ],
         run: Partition.run
     )

@@ -8,13 +8,13 @@ extension Verb {
         operands: "bash|zsh|fish",
         operandCount: 1...1,
         details: """
-            Completes verbs, options, and values such as the nodes in this directory, states and files. Add the script to the
-            startup file of your shell, as in the examples.
+            Prints a script that lets your shell complete commands, options, node names, states and file names. Add the
+            script to your shell's startup file, as in the examples.
             """,
         examples: [
-            ("completions bash >> ~/.bashrc", "for bash"),
-            ("completions zsh >> ~/.zshrc", "for zsh, after compinit"),
-            ("completions fish > ~/.config/fish/completions/supervisor.fish", "for fish"),
+            ("completions bash >> ~/.bashrc", "install it for bash"),
+            ("completions zsh >> ~/.zshrc", "install it for zsh; it must come after compinit"),
+            ("completions fish > ~/.config/fish/completions/supervisor.fish", "install it for fish"),
         ],
         run: { invocation throws(Failure) in
             let name = invocation.arguments.operands[0]
@@ -64,7 +64,7 @@ extension Verb {
         if takesNodes { return .nodes(besides: takesOneNode ? [] : ["all"]) }
         if operands.contains("GROUP") { return .nodes(besides: []) }
         if operands.contains("FILE") { return literalOperands.isEmpty ? .files : .wordThenFiles(literalOperands) }
-        if operands.contains("VERB") { return .words(Verb.all.filter { !$0.isHidden }.map(\.name)) }
+        if operands == "[COMMAND]" { return .words(Verb.all.filter { !$0.isHidden }.map(\.name)) }
         return .words(literalOperands)
     }
 }

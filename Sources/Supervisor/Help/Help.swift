@@ -6,10 +6,10 @@ import JSON
 extension Verb {
     static let help = Verb(
         name: "help",
-        summary: "explain a verb, or list all verbs",
-        operands: "[VERB]",
+        summary: "explain a command, or list all commands",
+        operands: "[COMMAND]",
         operandCount: 0...1,
-        examples: [("help up", "what `up` does"), ("help", "all verbs")],
+        examples: [("help up", "explain `up`"), ("help", "list all commands")],
         run: { invocation throws(Failure) in
             let help = HelpText(invocation.console)
             let name = invocation.arguments.operands.first
@@ -22,7 +22,7 @@ extension Verb {
     static let version = Verb(
         name: "version",
         summary: "print the version",
-        examples: [("version", "the version of this program")],
+        examples: [("version", "print the version of this program")],
         run: { invocation throws(Failure) in
             if invocation.wantsJSON { return try invocation.console.print(["version": .string(Version.current)]) }
             try invocation.console.print("supervisor \(Version.current)")
@@ -57,11 +57,11 @@ struct HelpText {
     /// All verbs, the global options, the exit codes and the control socket.
     var overview: String {
         let examples = [
-            ("supervisor up 3", "three linked nodes on the ports 4001 to 4003"),
-            ("supervisor help up", "all about a verb"),
+            ("supervisor up 3", "start three nodes on the ports 4001 to 4003"),
+            ("supervisor help up", "explain the command `up`"),
         ]
         let beginning = [
-            wrapped("Runs a mesh of real node processes on this machine: start it, inspect it, break it, clean up."),
+            wrapped("Runs a cluster of processes on this machine, and lets you watch, break and test it."),
             "\(style(.strong, "Usage:")) \(Verb.generalUsageLine)",
         ]
         let longestName = Verb.groups.flatMap(\.verbs).map(\.name.count).max() ?? 0
@@ -69,7 +69,7 @@ struct HelpText {
             section("\(title):", verbs.map { ($0.name, $0.summary) }, leftWidth: longestName)
         }
         let end = [
-            Self.nodes,
+            wrapped(Self.nodes),
             section("Options of every verb:", CommandOption.global.map { ($0.synopsis, $0.summary) }),
             section("Exit codes:", ExitCode.allCases.map { ("\($0.rawValue)", $0.meaning) }),
             section("Control socket:", [Self.socketExample]),
@@ -84,7 +84,7 @@ struct HelpText {
         var sections = [wrapped(summary + "."), "\(style(.strong, "Usage:")) \(verb.usageLine)"]
         if !verb.aliases.isEmpty { sections[1] += "\nAlso: " + verb.aliases.joined(separator: ", ") }
         sections += verb.details.split(separator: "\n\n").map(wrapped)
-        if verb.takesNodes, !verb.takesOneNode { sections.append(Self.nodes) }
+        if verb.takesNodes, !verb.takesOneNode { sections.append(wrapped(Self.nodes)) }
         if !verb.options.isEmpty {
             sections.append(section("Options:", verb.options.map { ($0.synopsis, $0.summary) }))
         }
@@ -94,10 +94,10 @@ struct HelpText {
         return sections.joined(separator: "\n\n")
     }
 
-    private static let nodes = "A NODE is node-3, 3 or all; 2-5 names several."
+    private static let nodes = "A NODE is node-3, 3 or all, or a range such as 2-5."
     private static let socketExample = (
         "curl --unix-socket .supervisor/control.sock http://localhost/v1/status",
-        "the status as JSON, if you run this in the cluster's directory; /v1/openapi.json describes all routes"
+        "print the status as JSON; run it in the cluster's directory. /v1/openapi.json describes all routes"
     )
 
     private func wrapped(_ paragraph: some StringProtocol) -> String {

@@ -8,19 +8,21 @@ import Posix
 extension Verb {
     static let initialise = Verb(
         name: "init",
-        summary: "write a cluster.yaml to start from, with a node template or an example",
+        summary: "create a cluster.yaml from the defaults, an example or a compose file",
         options: [Init.example, Init.list, Init.from],
         details: """
-            Without an example, cluster.yaml and templates/node contain the defaults, for you to edit. Existing files are never
-            overwritten. With --from, each service becomes a role, and `todo` lists what you have to supply. Numbered
-            services such as node1, node2 and node3 become one role.
+            Without options, writes cluster.yaml and the folder templates/node with the default settings, for you to
+            edit. Existing files are never overwritten.
+
+            With --from, each service becomes a role in cluster.yaml. Numbered services such as node1, node2 and node3
+            become one role. Anything that you have to fill in yourself is listed in the file under `todo`.
             """,
         examples: [
-            ("init", "in the current directory"),
-            ("-C demo init", "in the directory demo, which must exist"),
-            ("init --list", "which examples there are"),
-            ("init --example etcd", "a cluster of etcd servers"),
-            ("init --from compose.yaml", "a draft with a role for each service"),
+            ("init", "write the default files here"),
+            ("-C demo init", "write them into the existing directory demo"),
+            ("init --list", "list the examples"),
+            ("init --example etcd", "set up a cluster of etcd servers"),
+            ("init --from compose.yaml", "translate a compose file"),
         ],
         run: Init.run
     )
@@ -31,10 +33,14 @@ enum Init {
         "example",
         value: "NAME",
         choices: Example.all.map(\.name),
-        "write the cluster of a known server, or of a small program of your own"
+        "write the files of this example; --list shows the names"
     )
     static let list = CommandOption("list", "list the examples, and the Debian packages that they need")
-    static let from = CommandOption("from", value: "FILE", "write a draft from a compose file or a Procfile")
+    static let from = CommandOption(
+        "from",
+        value: "FILE",
+        "translate this compose file or Procfile into a draft of cluster.yaml"
+    )
 
     static let gitAdvice = "These belong in .gitignore: /node-*/ /\(Layout.failedRunsName)/"
     private static let huntFile = "hunt.yaml"

@@ -14,12 +14,14 @@ import JSON
 extension Verb {
     static let lesson = Verb(
         name: "lesson",
-        summary: "show a class what a distributed system is, step by step",
+        summary: "start a guided lesson on distributed systems in the browser",
         options: [Lesson.noOpen],
         details: """
-            Starts nine nodes in a folder `lesson` of their own, and prints the address of a page that leads through gossip, a
-            crash, a partition and a lost message, and ends with a node that you can edit. From a terminal it also opens the
-            page. Other clusters are not touched, and the folder of an earlier lesson is used again.
+            Starts nine nodes in the folder `lesson`, and prints the address of the lesson's page. In a terminal, it
+            also opens the page in your browser.
+
+            The lesson shows gossip, a crash, a partition and a lost message. It ends with a node that you can edit.
+            Your other clusters are not affected. If the folder exists from an earlier lesson, it is used again.
             """,
         examples: [("lesson", "start the lesson in your browser"), ("lesson --no-open", "only print its address")],
         run: Lesson.run

@@ -8,14 +8,17 @@ import Posix
 extension Verb {
     static let attach = Verb(
         name: "attach",
-        summary: "type to the program of a node, and see its output",
+        summary: "connect your terminal to a node's input and output",
         operands: "NODE",
         operandCount: 1...1,
         details: """
-            Passes each line to the program's standard input, which needs `worker: {stdin: true}` in cluster.yaml. Ctrl-D and
-            Ctrl-C end the command, and the node keeps running.
+            Sends each line that you type to the standard input of the node's program, and shows the program's output.
+            This needs `worker: {stdin: true}` in cluster.yaml. Press Ctrl-D or Ctrl-C to detach. The node keeps
+            running.
             """,
-        examples: [("attach node-2", "talk to node-2"), ("attach 2 < commands.txt", "type the lines of a file")],
+        examples: [
+            ("attach node-2", "type to node-2"), ("attach 2 < commands.txt", "send the lines of a file to node-2"),
+        ],
         run: Attach.run
     )
 }

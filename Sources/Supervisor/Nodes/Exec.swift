@@ -11,15 +11,21 @@ extension Verb {
         operands: "NODE COMMAND…",
         operandCount: 2...Int.max,
         details: """
-            Everything after NODE belongs to the command, which gets your input and output and decides the exit code: 127 if
-            it is not found, 126 if it cannot run. The node may be stopped. The command is no part of the node, so faults do
-            not reach it, and `down` does not end it. With `hosts: separate`, its localhost is the node. A debugger that
-            it starts takes over from the signal guard.
+            Runs COMMAND with your input and output, and exits with its exit code. The code is 127 if COMMAND is not
+            found, and 126 if it cannot be run. Everything after NODE is passed to COMMAND, including options. The node
+            does not have to be running.
+
+            COMMAND is not part of the node. Faults do not affect it, and `down` does not stop it. With `hosts:
+            separate` in cluster.yaml, localhost means the node's own address.
+
+            The supervisor traces some programs to handle their signals, which keeps a debugger from attaching. A
+            debugger that you start with `exec` can attach anyway. `supervisor status NODE` shows the command for such a
+            node.
             """,
         examples: [
-            ("exec node-1 ls -l", "the files of node-1"),
-            ("exec 2 sh -c 'echo $PORT'", "a variable of node-2"),
-            ("exec 2 bash", "a shell"),
+            ("exec node-1 ls -l", "list the files of node-1"),
+            ("exec 2 sh -c 'echo $PORT'", "print a variable of node-2"),
+            ("exec 2 bash", "open a shell in the folder of node-2"),
         ],
         run: Exec.run
     )

@@ -5,9 +5,13 @@ import ControlAPI
 
 /// The verb `kill`.
 enum Kill {
-    static let time = CommandOption("for", value: "TIME", "keep the nodes dead for this time, such as 10s; up to 24h")
-    static let power = CommandOption("power", "cut the power: files lose what was not synchronised")
-    static let torn = CommandOption("torn", value: "SHARE", "with --power: so much of an append stays, such as 50%")
+    static let time = CommandOption("for", value: "TIME", "keep the nodes down for this time, such as 10s; at most 24h")
+    static let power = CommandOption("power", "simulate a power cut, which loses the data that was not synced to disk")
+    static let torn = CommandOption(
+        "torn",
+        value: "SHARE",
+        "with --power: keep this share of the data that was appended to a file since its last sync, such as 50%"
+    )
     private static let maxDuration: Duration = .seconds(APICall.maxSeconds)
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {

@@ -9,31 +9,37 @@ extension Verb {
         operands: "NODE…",
         operandCount: 1...1_000,
         options: [ChangeNotes.option],
-        details: "Forgets the earlier crashes of a node that has failed. Returns when the nodes are ready.",
-        examples: [("start node-2", "start node-2 again"), ("start all", "start all that are not running")],
+        details: """
+            Starts the nodes, and returns when they are ready. This also starts a node that has failed after too many
+            crashes, and resets its count of crashes.
+            """,
+        examples: [("start node-2", "start node-2 again"), ("start all", "start all nodes that are not running")],
         run: NodeAction.start.run
     )
 
     static let stop = forNodes(
         .stop,
-        "stop nodes until the next `start`",
-        details:
-            "Sends the signal that `stop` in cluster.yaml names, and SIGKILL after its timeout. Folders and data stay.",
+        "stop nodes, and keep their data",
+        details: """
+            Sends SIGTERM to the nodes, and SIGKILL if they have not exited after 5 seconds. You can change the signal
+            and the time under `stop` in cluster.yaml. The nodes stay stopped until you run `start` or `up`.
+            """,
         examples: [("stop node-2", "stop node-2"), ("stop 1 3", "stop two nodes")]
     )
 
     static let kill = Verb(
         name: "kill",
-        summary: "kill the processes of nodes, like a crash",
+        summary: "kill nodes, to simulate a crash",
         operands: "NODE…",
         operandCount: 1...1_000,
         options: [Kill.time, Kill.power, Kill.torn],
         details: """
-            cluster.yaml decides whether the nodes are restarted. With --for they are restarted when the time is over, or
-            earlier by `start` or `up`. Returns when the processes have exited.
+            Kills the nodes' processes, and returns when they have exited. The restart policy in cluster.yaml decides
+            whether the nodes are restarted. With --for, they stay down for that time, unless you run `start` or `up`
+            earlier.
 
-            A killed node keeps all that it has written. With --power the nodes die at once, and their files lose what was not
-            synchronised. That needs `power_cuts: true` in cluster.yaml.
+            A killed node keeps everything that it has written to its files. With --power, all the nodes die at the same
+            moment, and lose the data that they have not synced to disk. This needs `power_cuts: true` in cluster.yaml.
             """,
         examples: [
             ("kill node-2", "watch node-2 crash and come back"),
@@ -45,23 +51,28 @@ extension Verb {
 
     static let pause = forNodes(
         NodeAction(operation: .pause, participle: "paused") { _, now in .when(now.state == .paused) },
-        "suspend the processes of nodes",
-        details: "A paused node keeps its connections, but answers nobody until `resume`.",
+        "freeze nodes, as if they hung",
+        details: """
+            Suspends the nodes' processes. A paused node keeps its connections open, but does not answer until you run
+            `resume`.
+            """,
         examples: [("pause node-2", "make node-2 hang")]
     )
 
     static let resume = forNodes(
         NodeAction(operation: .resume, participle: "resumed") { _, now in .when(now.state != .paused) },
-        "resume paused nodes",
+        "let paused nodes continue",
         examples: [("resume node-2", "resume node-2"), ("resume all", "resume all paused nodes")]
     )
 
     static let rebind = forNodes(
         NodeAction(operation: .rebind, participle: "rebound") { _, _ in .done },
-        "make the NATs of nodes forget their mappings",
+        "reset the simulated NAT router in front of nodes",
         details: """
-            As when a phone changes networks, the node's connections are reset, and it sends from new ports. Its gateway
-            keeps its address. The node needs a `nat` in cluster.yaml; `all` means all that have one.
+            Makes the NAT forget its port mappings, as happens when a phone changes networks. The node's connections are
+            reset, and its new connections come from other ports. The NAT's public address stays the same.
+
+            The node needs a `nat` in cluster.yaml. `all` selects all nodes that have one.
             """,
         examples: [("rebind node-2", "see whether the others find node-2 again")]
     )
@@ -92,8 +103,8 @@ extension Verb {
         details: "Returns when the nodes are ready again.",
         examples: [
             ("restart node-2", "restart node-2"),
-            ("restart all --update", "with what you have changed in cluster.yaml and the template"),
-            ("restart all --rolling", "one after the other, so that the mesh stays up"),
+            ("restart all --update", "restart all nodes, and apply your changes"),
+            ("restart all --rolling", "restart one node at a time, so that the cluster stays available"),
         ],
         run: Restart.run
     )
@@ -107,7 +118,10 @@ extension NodeAction {
 }
 
 enum Restart {
-    static let rolling = CommandOption("rolling", "one node after the other, each once the mesh has formed again")
+    static let rolling = CommandOption(
+        "rolling",
+        "restart one node at a time, and wait for the mesh to form again after each"
+    )
 
     static let action = NodeAction(operation: .restart, participle: "restarted") { before, now in
         // If the node still has its old process id, the restart has not begun.

@@ -6,13 +6,15 @@ import Supervision
 extension Verb {
     static let restore = Verb(
         name: "restore",
-        summary: "get back the pools from before an endless loop",
+        summary: "restore transactions.json after nodes have forwarded in a loop",
         details: """
-            When nodes send each other the same TRANSACTION without end, the supervisor saves what each transactions.json
-            held before. This command stops the nodes, puts those files back, and starts the nodes again. It also works
-            while the cluster is down. The replaced files stay in .supervisor until `down`.
+            A faulty program can make the nodes send each other the same TRANSACTION message forever. When the
+            supervisor detects such a loop, it saves what each node's transactions.json contained before the loop.
+
+            This command stops the nodes, puts the saved files back, and starts the nodes again. It also works while the
+            cluster is down. The files that it replaces are kept in .supervisor until `down`.
             """,
-        examples: [("restore", "after you have fixed the program")],
+        examples: [("restore", "restore the files, once you have fixed the program")],
         run: Restore.run
     )
 }

@@ -11,7 +11,7 @@ struct FailedRun {
     static let output = CommandOption(
         "output",
         value: "DIR",
-        "where to keep the logs and the page of a failure (\(Layout.failedRunsName))"
+        "the folder for the logs and the page of a failed run (default: \(Layout.failedRunsName))"
     )
     private static let shownLines = 10
     private static let maxNameLength = 100

@@ -21,7 +21,11 @@ import WireCalls
 ///
 /// A request that fails is answered with `error`.
 extension Run {
-    static let fixture = CommandOption("fixture", value: "PID", "serve the fixture of this pytest instead of a command")
+    static let fixture = CommandOption(
+        "fixture",
+        value: "PID",
+        "used by the pytest plugin: provide the cluster to this pytest process instead of running a command"
+    )
 
     func serveFixture() throws(Failure) -> GuardedCommand.Outcome {
         let status = try form()

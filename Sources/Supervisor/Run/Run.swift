@@ -30,21 +30,26 @@ extension Verb {
             Run.fixture,
         ],
         details: """
-            Starts a copy of the cluster with N new nodes, waits until it has formed, runs the command, cleans up, and exits
-            with the command's code. If the command fails or a node crashes, the logs and a recorded page are kept.
-            --timeout limits the start. With roles, N counts as in `up N`.
+            Starts a temporary copy of your cluster with N new nodes, and waits until it is ready. Then it runs COMMAND,
+            deletes the temporary cluster, and exits with the exit code of COMMAND. N means the same as in `up N`.
+            --timeout limits only the time for starting.
 
-            The command finds the nodes in SUPERVISOR_NODES (host:port,…), a named port in a variable such as
-            SUPERVISOR_NODES_CLIENT, and the control socket in SUPERVISOR_SOCKET. Verbs that it runs without -C act on the
-            copy, and an address that a node gives it leads there too.
+            If COMMAND fails or a node crashes, the logs are kept, together with a page that replays the run.
 
-            With --client-faults, `link`, `partition`, `heal` and `messages` know the command as `client`, as in
-            `link client 1 --delay 300ms`. Only faults that name it affect it.
+            COMMAND finds the nodes' addresses in the variable SUPERVISOR_NODES, as host:port,host:port. Each named port
+            has a variable of its own, such as SUPERVISOR_NODES_CLIENT. SUPERVISOR_SOCKET is the path of the control
+            socket.
+
+            If COMMAND runs `supervisor` without -C, that acts on the temporary cluster. An address that COMMAND learns
+            from a node also leads to the temporary cluster.
+
+            With --client-faults, you can use the name `client` for COMMAND in `link`, `partition`, `heal` and
+            `messages`, as in `link client 1 --delay 300ms`. A fault affects COMMAND only if you name `client` in it.
             """,
         examples: [
-            ("run -- go test -count=1 ./...", "Go's cache would miss a changed node"),
-            ("run 5 -- npm test", "with five nodes"),
-            ("run -- bash", "a shell, whose cluster ends with it"),
+            ("run -- go test -count=1 ./...", "run Go tests, without Go's cache of results"),
+            ("run 5 -- npm test", "run tests with five nodes"),
+            ("run -- bash", "open a shell with a temporary cluster"),
         ],
         run: Run.run
     )

@@ -21,7 +21,7 @@ final class RunReview {
 
     static let failOnCrash = CommandOption(
         "fail-on-crash",
-        "exit with 1 if a node crashes, although the command succeeds"
+        "exit with code 1 if a node crashes, even if the command succeeds"
     )
 
     private let mesh: TemporaryMesh

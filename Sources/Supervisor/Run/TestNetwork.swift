@@ -9,8 +9,14 @@ import WireCalls
 
 /// Keeps a test from the user's own cluster: has ``TestCalls`` translate its addresses, or else refuses to start it.
 final class TestNetwork {
-    static let direct = CommandOption("direct", "translate no address for the command, even beside your own cluster")
-    static let clientFaults = CommandOption("client-faults", "let faults reach the command, under the name `client`")
+    static let direct = CommandOption(
+        "direct",
+        "do not redirect the command's connections to the temporary cluster; they may then reach your real cluster"
+    )
+    static let clientFaults = CommandOption(
+        "client-faults",
+        "allow network faults between the nodes and the command, which is then called `client`"
+    )
     /// Larger files are data, and no place for a hard-coded port.
     private static let maxSearchedBytes = 256 << 10
 

@@ -11,7 +11,10 @@ import Supervision
 /// A folder with an id may also be a copy that the user has made, and `down` deletes whatever the state file names. So
 /// this happens only on request.
 struct TakeBack {
-    static let option = CommandOption("recover", "take back the nodes' folders after the state file was lost")
+    static let option = CommandOption(
+        "recover",
+        "use the existing node folders again after the state file in .supervisor was lost"
+    )
 
     let layout: Layout
     let plan: ClusterPlan

@@ -14,22 +14,28 @@ import Posix
 extension Verb {
     static let up = Verb(
         name: "up",
-        summary: "start the cluster, or add nodes to it until there are N",
+        summary: "start the cluster, or add nodes until it has N",
         operands: "[N]",
         operandCount: 0...1,
         options: [Up.nodes, Up.foreground, Up.watch, Up.noWait, ChangeNotes.option, TakeBack.option],
         details: """
-            Starts the daemon if none is running, creates the folders up to node-N, starts the nodes, and returns when all are
-            linked. Without N, cluster.yaml says how many nodes there are. --timeout limits the start; it does not end
-            --foreground. A daemon of another version is replaced, while the nodes keep running.
-            With roles, N is for the only role that has several nodes, together with a seed such as node1.
+            Creates a folder for each node, starts the nodes, and returns when they are ready and connected to each
+            other. Without N, it starts as many nodes as cluster.yaml asks for. `up` never removes a node.
+
+            A background process, the daemon, keeps the nodes running. `up` starts the daemon if necessary. It also
+            replaces a daemon of another version, while the nodes keep running.
+
+            If cluster.yaml has roles, N is the size of the only role that has several nodes. If the first of these
+            nodes is a role of its own, such as node1 beside node2 and node3, N includes it.
+
+            --timeout limits only the time for starting. It does not end --foreground.
             """,
         examples: [
-            ("up 3", "three nodes, linked with each other"),
-            ("up 5 --timeout 1m", "two more"),
+            ("up 3", "start three nodes that are connected to each other"),
+            ("up 5 --timeout 1m", "grow to five nodes, and wait for at most a minute"),
             ("up --update", "restart the nodes whose settings, files or program have changed"),
-            ("up --foreground", "follow the logs; Ctrl-C stops the cluster and keeps its data"),
-            ("up 3 --watch", "the same, and apply each change when you save it"),
+            ("up --foreground", "start the cluster, and show its logs until Ctrl-C"),
+            ("up 3 --watch", "show the logs, and apply each change when you save it"),
         ],
         run: Up.run
     )
@@ -37,10 +43,18 @@ extension Verb {
 
 /// One run of `supervisor up`.
 struct Up {
-    static let nodes = CommandOption("nodes", letter: "n", value: "N", "the same as `up N`")
-    static let foreground = CommandOption("foreground", "follow the logs until Ctrl-C, which acts like `down --keep`")
-    static let watch = CommandOption("watch", "like --foreground, with --update at each save")
-    static let noWait = CommandOption("no-wait", "return before the nodes are linked")
+    static let nodes = CommandOption(
+        "nodes",
+        letter: "n",
+        value: "N",
+        "the number of nodes, the same as `up N` (default: as in cluster.yaml)"
+    )
+    static let foreground = CommandOption(
+        "foreground",
+        "show the logs until Ctrl-C, which stops the cluster and keeps its data"
+    )
+    static let watch = CommandOption("watch", "like --foreground, but also apply each change when you save a file")
+    static let noWait = CommandOption("no-wait", "return without waiting for the nodes to be ready and connected")
 
     /// The daemon that `up` talks to, and what `up` has found before it asked for any nodes.
     struct Daemon {

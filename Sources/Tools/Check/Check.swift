@@ -19,19 +19,21 @@ import WebSocket
 extension Verb {
     package static let checkNode = Verb(
         name: "check",
-        summary: "check a node program against the rules of the protocol",
+        summary: "check that your node program follows the gossip protocol",
         options: [Check.address, Check.only, Check.list, TemporaryMesh.copy],
         details: """
-            Runs the program of cluster.yaml in up to three nodes of a temporary mesh, and plays their clients and
-            peers. Your own nodes and files stay as they are. For each rule that the program breaks it prints what was sent,
-            expected and received, and a hint at the usual cause. Exits with code 1 if a rule is broken.
+            Starts the program from cluster.yaml in a temporary cluster of up to three nodes, and talks to them as a
+            client and as a peer. Your own nodes and files are not changed.
+
+            For each rule that the program breaks, the command prints what it sent, what it expected, what it received,
+            and the usual cause. It exits with code 1 if a rule is broken.
             """,
         examples: [
-            ("check", "the program in cluster.yaml, or the built-in node"),
-            ("check --only 6", "a single rule"),
+            ("check", "check the program in cluster.yaml, or else the built-in node"),
+            ("check --only 6", "check only rule 6"),
             (
                 "check --address ws://localhost:4001",
-                "a node that is running, without the rules that need restarts or its folder"
+                "check a running node; this skips the rules that need a restart or the node's folder"
             ),
         ],
         run: Check.run
@@ -41,7 +43,7 @@ extension Verb {
 enum Check {
     static let address = CommandOption("address", value: "ADDRESS", "check the node that is running at this address")
     static let only = CommandOption("only", value: "RULE", "check only the rule with this number")
-    static let list = CommandOption("list", "print the rules")
+    static let list = CommandOption("list", "list the rules with their numbers")
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let (arguments, console) = (invocation.arguments, invocation.console)

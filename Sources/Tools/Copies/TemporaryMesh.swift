@@ -33,12 +33,12 @@ package struct TemporaryMesh {
     package static let copy = CommandOption(
         "copy",
         value: "PATHS",
-        "copy these files or folders whole, such as data,target"
+        "copy these files or folders into the temporary cluster, however large they are, such as data,target"
     )
 
     package static let freePorts = CommandOption(
         "free-ports",
-        "give the nodes other ports, instead of translating theirs"
+        "give the temporary nodes unused ports, instead of redirecting their usual ports"
     )
 
     package let layout: Layout

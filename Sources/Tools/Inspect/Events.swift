@@ -11,12 +11,15 @@ extension Verb {
         summary: "show what has happened in the cluster",
         options: [Events.follow, Events.since],
         details: """
-            Shows the recorded events, even when the cluster is down. -f shows new events until the cluster is taken down, or
-            until --timeout. --json prints one event per line; --since takes an event's `cursor`.
+            Shows the recorded events, such as starts, crashes and faults. This also works while the cluster is down.
+            With -f, the command keeps showing new events until the cluster is taken down or --timeout has passed.
+
+            With --json, it prints one event per line. Each event has a number in the field `cursor`, which you can pass
+            to --since.
             """,
         examples: [
             ("events -f", "watch what happens"),
-            ("events --json --since 120", "everything after event 120"),
+            ("events --json --since 120", "print the events after number 120"),
         ],
         run: Events.run
     )
@@ -24,7 +27,7 @@ extension Verb {
 
 enum Events {
     static let follow = CommandOption("follow", letter: "f", "show new events as they happen")
-    static let since = CommandOption("since", value: "CURSOR", "only events after this one")
+    static let since = CommandOption("since", value: "CURSOR", "show only the events after the one with this number")
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let follows = invocation.arguments.has(follow)

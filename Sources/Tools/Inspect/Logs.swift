@@ -15,15 +15,16 @@ extension Verb {
         operandCount: 0...1_000,
         options: [Logs.follow, Logs.lines, Logs.since, Logs.grep, Logs.time],
         details: """
-            Merges the logs of all nodes, or of those named, by time. Shows the last 100 lines of each node unless told
-            otherwise. The time is the one that a line begins with, or else when it was written. -f follows the logs until the
-            cluster is taken down, or until --timeout.
+            Shows the last 100 lines of each node's log, merged in order of time. Without NODE, it shows all nodes. If a
+            line begins with a timestamp, that time is used. Otherwise the time at which the line was written is used.
+
+            With -f, the command keeps showing new lines until the cluster is taken down or --timeout has passed.
             """,
         examples: [
             ("logs -f", "follow all nodes, including new ones"),
-            ("logs node-2 -n 20", "the last 20 lines of node-2"),
-            ("logs --since 5m", "the last five minutes"),
-            ("logs --grep 'error|warn'", "lines with one of the words"),
+            ("logs node-2 -n 20", "show the last 20 lines of node-2"),
+            ("logs --since 5m", "show the last five minutes"),
+            ("logs --grep 'error|warn'", "show the lines that contain either word"),
         ],
         run: Logs.run
     )
@@ -31,9 +32,22 @@ extension Verb {
 
 enum Logs {
     static let follow = CommandOption("follow", letter: "f", "show new lines as they are written")
-    static let lines = CommandOption("lines", letter: "n", value: "COUNT", "the last lines of each node, or all (100)")
-    static let since = CommandOption("since", value: "TIME", "only lines written within this time, such as 30s or 5m")
-    static let grep = CommandOption("grep", value: "EXPRESSION", "only lines that match, as with grep -E")
+    static let lines = CommandOption(
+        "lines",
+        letter: "n",
+        value: "COUNT",
+        "how many lines to show for each node, or all (default: 100)"
+    )
+    static let since = CommandOption(
+        "since",
+        value: "TIME",
+        "show only the lines that are newer than this, such as 30s or 5m"
+    )
+    static let grep = CommandOption(
+        "grep",
+        value: "EXPRESSION",
+        "show only the lines that match this regular expression, as with grep -E"
+    )
     static let time = CommandOption("time", letter: "t", "show when each line was written, in UTC")
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {

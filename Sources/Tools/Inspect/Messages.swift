@@ -14,17 +14,21 @@ extension Verb {
         operandCount: 0...1_000,
         options: [Messages.follow, Messages.count, Messages.type, Messages.link, Messages.grep],
         details: """
-            Shows when each message was sent, from whom to whom, its type, size and data. With nodes, only messages that one
-            of them sends or receives. Messages that a fault has dropped or delayed say so.
+            Shows each message with its time, sender, receiver, type, size and data. A message that a fault has dropped
+            or delayed is marked. With NODE, it shows only the messages that these nodes send or receive.
 
-            Nodes report their messages only while somebody watches, and for a minute after that. So begin with -f, which
-            shows new messages until the cluster is taken down, or until --timeout. --json prints one message per line, with
-            its whole text.
+            Messages are collected only while somebody is watching them, and for a minute afterwards. Start with -f,
+            which shows new messages until the cluster is taken down or --timeout has passed.
+
+            With --json, it prints one message per line, with the complete text.
             """,
         examples: [
             ("messages -f", "watch all messages"),
             ("messages -f node-2 --type TRANSACTION", "watch how transactions reach and leave node-2"),
-            ("messages --link 1-2 --grep 'hello|world'", "what nodes 1 and 2 said to each other with these words"),
+            (
+                "messages --link 1-2 --grep 'hello|world'",
+                "show the messages between nodes 1 and 2 that contain either word"
+            ),
         ],
         run: Messages.run
     )
@@ -32,10 +36,19 @@ extension Verb {
 
 enum Messages {
     static let follow = CommandOption("follow", letter: "f", "show new messages as they are sent")
-    static let count = CommandOption("lines", letter: "n", value: "COUNT", "the newest messages, or all (100)")
-    static let type = CommandOption("type", value: "TYPE", "only messages of this type, such as TRANSACTION")
-    static let link = CommandOption("link", value: "A-B", "only messages between two nodes, such as 1-2")
-    static let grep = CommandOption("grep", value: "EXPRESSION", "only messages whose text matches, as with grep -E")
+    static let count = CommandOption(
+        "lines",
+        letter: "n",
+        value: "COUNT",
+        "how many of the newest messages to show, or all (default: 100)"
+    )
+    static let type = CommandOption("type", value: "TYPE", "show only messages of this type, such as TRANSACTION")
+    static let link = CommandOption("link", value: "A-B", "show only the messages between these two nodes, such as 1-2")
+    static let grep = CommandOption(
+        "grep",
+        value: "EXPRESSION",
+        "show only messages that match this regular expression, as with grep -E"
+    )
 
     /// How long to collect new messages, to show them in the order in which they were sent. Nodes report every 5 ms.
     private static let reorderWindow: Duration = .milliseconds(10)

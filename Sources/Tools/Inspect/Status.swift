@@ -10,21 +10,26 @@ extension Verb {
     package static let status = Verb(
         name: "status",
         aliases: ["ps"],
-        summary: "show the nodes and the mesh",
+        summary: "show the state of the nodes and their connections",
         operands: "[NODE…]",
         operandCount: 0...1_000,
         options: [Status.watch, Status.ports],
         details: """
-            --json prints everything that is known, with --watch one document per line. If the window is too small for all
-            nodes, --watch shows those in trouble first and counts the others. It ends when the cluster is taken down, or after
-            --timeout.
+            Prints a table of the nodes, and a line about the mesh, which is the network of their connections. The mesh
+            is "formed" when the nodes are ready and connected. It is "converged" when they also hold the same
+            transactions.
+
+            With --watch, the table is updated until the cluster is taken down or --timeout has passed. If the window is
+            too small for all nodes, those with problems are shown first.
+
+            With --json, the command prints all details. Together with --watch, it prints one JSON document per line.
             """,
         examples: [
-            ("status", "a table of the nodes"),
-            ("status node-1", "only this node"),
-            ("status --ports", "with everything that each node listens on"),
-            ("status --watch", "redrawn whenever something changes"),
-            ("status --json", "for programs"),
+            ("status", "show all nodes"),
+            ("status node-1", "show only node-1"),
+            ("status --ports", "also show every port that the nodes listen on"),
+            ("status --watch", "update the table whenever something changes"),
+            ("status --json", "print all details, for a script"),
         ],
         run: Status.run
     )
@@ -35,7 +40,7 @@ enum Status {
 
     static let ports = CommandOption(
         "ports",
-        "show every listener, and each port that worker.ports in cluster.yaml names"
+        "show every port that the nodes listen on, and the named ports from cluster.yaml"
     )
 
     /// The least time between two drawings, so that a busy cluster does not flicker.

@@ -6,11 +6,11 @@ import Posix
 extension Verb {
     package static let ui = Verb(
         name: "ui",
-        summary: "print the address of the page that shows the mesh",
+        summary: "print the address of the cluster's web page",
         options: [UI.open],
         details: """
-            The page shows nodes, links and messages as they are, and lets you act on them. The address contains a key: whoever
-            has it can do all that with your cluster.
+            The page shows the nodes, links and messages live, and lets you control them. The address contains a secret
+            key. Anybody who has the address and can reach it can control your cluster.
             """,
         examples: [("ui", "print the address"), ("ui --open", "open the page in your browser")],
         run: UI.run

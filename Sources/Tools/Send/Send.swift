@@ -20,39 +20,44 @@ import Workload
 extension Verb {
     package static let send = Verb(
         name: "send",
-        summary: "submit transactions to the mesh",
+        summary: "send transactions or values to the nodes",
         operands: "[JSON]",
         operandCount: 0...1,
         options: [Send.node, Send.trace],
         details: """
-            Prints the id of each transaction once a node has stored it, or once your own program has received it as a
-            TRANSACTION message. `-` reads transactions from standard input, one per line or as the array of a
-            transactions.json; it names those that are refused, and sends the others. Without JSON it sends a valid sample.
-            If a built-in node exits before it has answered, the transactions go to another node, or to the same one after its
-            restart.
-            For nodes that speak Maelstrom's protocol, JSON is the body of a request, and the command prints that of the reply.
+            Sends JSON to a node as a transaction, and prints the transaction's id once the node has stored it. For your
+            own program, the id is printed once the program has received the TRANSACTION message. Without JSON, the
+            command sends a sample. If a built-in node exits before it answers, the command tries another node, or the
+            same node after its restart.
 
-            --trace shows how one transaction spreads: which node has it after how long, and from whom. Times begin with the
-            first message that carries it. The command waits until every node that can be reached has the transaction, or
-            until --timeout (30s).
+            With `-` in place of JSON, it reads transactions from standard input: one per line, or an array as in
+            transactions.json. It reports any that are refused, and sends the others.
 
-            If hunt.yaml says how to write and read, the command writes its argument as {value}, or invents one such as
-            v1234567. --trace then reads each node until it shows the value. WebSocket nodes with a transactions.json still
-            get JSON objects, `-` and the sample as transactions.
+            --trace shows when each node received the transaction, and from which node. Times count from the first
+            message that carries the transaction. The command waits until every reachable node has it, or until
+            --timeout has passed (default: 30s).
+
+            If the nodes speak Maelstrom's protocol, JSON is the body of a request, and the command prints the body of
+            the reply.
+
+            If hunt.yaml says how to write and read, the command uses that `write`, with its argument as {value}.
+            Without an argument, it makes up a value such as v1234567. --trace then reads each node until the value
+            appears. If such nodes also speak WebSocket and have a transactions.json, then JSON objects, `-` and the
+            sample are still sent as transactions.
             """,
         examples: [
-            ("send", "a sample"),
-            ("send '{\"toAddress\":\"04ab\",\"amount\":5}' --node node-2", "your own, to node-2"),
-            ("send - < transactions.jsonl", "all lines of a file"),
-            ("send --trace", "a sample, and its way through the mesh"),
+            ("send", "send a sample transaction"),
+            ("send '{\"toAddress\":\"04ab\",\"amount\":5}' --node node-2", "send your own transaction to node-2"),
+            ("send - < transactions.jsonl", "send each line of a file"),
+            ("send --trace", "send a sample, and show how it spreads"),
         ],
         run: Send.run
     )
 }
 
 enum Send {
-    static let node = CommandOption("node", value: "NODE", "the node to submit to (any)")
-    static let trace = CommandOption("trace", "show how the transaction spreads")
+    static let node = CommandOption("node", value: "NODE", "the node to send to (default: any node)")
+    static let trace = CommandOption("trace", "show when each node receives the transaction, and from which node")
     static let duplicateNote = "already stored: the same content is the same transaction; change it to send a new one"
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {

@@ -12,22 +12,30 @@ import Simulation
 extension Verb {
     package static let simulate = Verb(
         name: "simulate",
-        summary: "run the gossip protocol on a simulated network",
+        summary: "run the built-in nodes on a simulated network",
         options: SimulateOptions.all + [Simulate.record, RunFile.force],
         details: """
-            Runs the production code of the nodes on a network in memory: no cluster, no ports, no files. The same seed and
-            options give the same run, byte for byte. After each step it checks that no transaction was stored twice, invented
-            or lost, and that no limit was exceeded. In the end all running nodes must hold the same transactions. If a check
-            fails, the command exits with code 1 and says how to repeat the run. All times are simulated.
+            Runs the code of the built-in nodes on a network in memory. It needs no cluster, ports or files, and all
+            times are simulated. The same seed and options always give exactly the same run.
 
-            --record saves the run as a page that opens in a browser, also if a check has failed. Of several seeds it saves
+            After each step, the command checks that no transaction was stored twice, made up or lost, and that no limit
+            was exceeded. At the end, all running nodes must hold the same transactions. If a check fails, the command
+            exits with code 1, and tells you how to repeat the run.
+
+            --record saves the run as a page that opens in a browser, even if a check has failed. With --seeds, it saves
             the last run.
             """,
         examples: [
-            ("simulate --nodes 1000 --loss 10% --partition 5s --seed 7", "one mesh with faults, in figures"),
-            ("simulate --nodes 10000 --topology partial --crash 80%", "a mesh that loses most of its nodes"),
-            ("simulate --chaos --seeds 1000", "1,000 small meshes with random faults"),
-            ("simulate --nodes 10 --record run.html", "ten nodes, to look at in a browser"),
+            (
+                "simulate --nodes 1000 --loss 10% --partition 5s --seed 7",
+                "simulate 1,000 nodes with faults, and print statistics"
+            ),
+            (
+                "simulate --nodes 10000 --topology partial --crash 80%",
+                "see whether the mesh survives the crash of most nodes"
+            ),
+            ("simulate --chaos --seeds 1000", "try 1,000 small meshes with random faults"),
+            ("simulate --nodes 10 --record run.html", "simulate ten nodes, and save the run as a page"),
         ],
         run: Simulate.run
     )
@@ -122,29 +130,53 @@ struct SimulateOptions: Sendable {
         isChaos ? .chaos(seed: seed) : load.plan(seed: seed)
     }
 
-    static let nodes = CommandOption("nodes", value: "N", "the number of nodes (100)")
+    static let nodes = CommandOption("nodes", value: "N", "the number of nodes (default: 100)")
     static let topology = CommandOption(
         "topology",
         value: "KIND",
         choices: TopologyName.allCases.map(\.rawValue),
-        "full or partial (full)"
+        "full connects every pair of nodes; partial connects each node to a few others (default: full)"
     )
-    static let degree = CommandOption("degree", value: "N", "neighbours of each node in a partial mesh (8)")
-    static let transactions = CommandOption("transactions", value: "N", "how many to submit (100)")
+    static let degree = CommandOption(
+        "degree",
+        value: "N",
+        "the number of neighbours of each node in a partial mesh (default: 8)"
+    )
+    static let transactions = CommandOption(
+        "transactions",
+        value: "N",
+        "the number of transactions to send (default: 100)"
+    )
     static let origins = CommandOption(
         "origins",
         value: "WHO",
         choices: SimulationLoad.Origins.allCases.map(\.rawValue),
-        "submit to one node, or to random ones (random)"
+        "where the transactions are sent: one for a single node, or random (default: random)"
     )
-    static let latency = CommandOption("latency", value: "TIME", "the median, or an even range such as 1ms-5ms (1ms)")
-    static let loss = CommandOption("loss", value: "SHARE", "messages that get lost, such as 10%")
-    static let duplicate = CommandOption("duplicate", value: "SHARE", "messages that arrive twice")
-    static let reorder = CommandOption("reorder", value: "SHARE", "messages that may overtake earlier ones")
+    static let latency = CommandOption(
+        "latency",
+        value: "TIME",
+        "the median delay of a message, or a range such as 1ms-5ms (default: 1ms)"
+    )
+    static let loss = CommandOption("loss", value: "SHARE", "lose this share of the messages, such as 10%")
+    static let duplicate = CommandOption("duplicate", value: "SHARE", "deliver this share of the messages twice")
+    static let reorder = CommandOption(
+        "reorder",
+        value: "SHARE",
+        "let this share of the messages overtake earlier ones"
+    )
     static let partition = CommandOption("partition", value: "TIME", "cut off half of the nodes for this time")
-    static let crash = CommandOption("crash", value: "SHARE", "nodes that crash at the same time and stay down")
-    static let seed = CommandOption("seed", value: "NUMBER", "the seed of all random choices (1)")
-    static let seeds = CommandOption("seeds", value: "COUNT", "run this many seeds, until one fails")
+    static let crash = CommandOption(
+        "crash",
+        value: "SHARE",
+        "crash this share of the nodes at the same time; they stay down"
+    )
+    static let seed = CommandOption("seed", value: "NUMBER", "the seed for all random choices (default: 1)")
+    static let seeds = CommandOption(
+        "seeds",
+        value: "COUNT",
+        "run with this many different seeds, and stop at the first failure"
+    )
     static let chaos = CommandOption("chaos", "let the seed choose a small mesh and its faults")
 
     static let all = [

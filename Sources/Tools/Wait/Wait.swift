@@ -9,39 +9,52 @@ import Supervision
 extension Verb {
     package static let wait = Verb(
         name: "wait",
-        summary: "wait until the mesh has formed, or until other conditions hold",
+        summary: "wait until the nodes are connected, agree, or reach a state",
         options: [Wait.formed, Wait.converged, Wait.node, Wait.state],
         details: """
-            All the given conditions must hold at the same time; the default is --formed. A long wait says what is
-            missing; after a timeout the command exits with code 5.
+            Waits until all the conditions that you give are true at the same time. The default is --formed. During a
+            long wait, the command prints what is still missing. If it times out, it exits with code 5.
 
-            --formed and --converged are about the nodes that should run: those that are stopped or paused do not count. They
-            fail at once if no wait can help: because a node has failed, or because your own program keeps its transactions
-            elsewhere than in transactions.json. Programs that make no links count as formed once they are ready.
+            --formed and --converged ignore nodes that are stopped or paused. If your programs do not connect to each
+            other, the mesh is formed as soon as they are ready.
 
-            --converged also waits for a removed node to hand over its transactions. If a stopped or paused node was last seen
-            with more transactions than the others, the command succeeds and names that node.
+            The command fails at once if waiting cannot help. This happens if a node has failed. With --converged, it
+            also happens if your program does not keep its transactions in transactions.json.
 
-            If hunt.yaml says how to read, --converged waits until the reads of all ready nodes show the same values, also
-            for the keys that `bench broadcast` has written.
+            --converged also waits for a removed node to hand over its transactions. If a stopped or paused node was
+            last seen with more transactions than the others, the command succeeds, but tells you about that node.
+
+            If hunt.yaml says how to read, --converged waits until all ready nodes return the same values. This includes
+            the keys that `bench broadcast` has written.
             """,
         examples: [
-            ("wait --formed --converged", "until all nodes are linked and hold the same transactions"),
-            ("wait --node node-2 --state stopped --timeout 10s", "until node-2 is stopped"),
+            ("wait --formed --converged", "wait until all nodes are connected and hold the same transactions"),
+            (
+                "wait --node node-2 --state stopped --timeout 10s",
+                "wait until node-2 is stopped, for at most 10 seconds"
+            ),
         ],
         run: Wait.run
     )
 }
 
 enum Wait {
-    static let formed = CommandOption("formed", "until all nodes that should run are ready and linked")
-    static let converged = CommandOption("converged", "until they also hold the same transactions")
-    static let node = CommandOption("node", value: "NODE", choices: ["all"], "until this node, or all, has the state")
+    static let formed = CommandOption("formed", "wait until all nodes that should be running are ready and connected")
+    static let converged = CommandOption(
+        "converged",
+        "wait until the nodes are connected and hold the same transactions"
+    )
+    static let node = CommandOption(
+        "node",
+        value: "NODE",
+        choices: ["all"],
+        "wait until this node, or all nodes, are in the state that --state gives"
+    )
     static let state = CommandOption(
         "state",
         value: "STATE",
         choices: NodeState.allCases.map(\.rawValue),
-        "the state to wait for (ready)"
+        "the state to wait for with --node (default: ready)"
     )
 
     /// The pause between two rounds of reads doubles within this range.

@@ -79,10 +79,10 @@ import Testing
     }
 
     @Test func whatIsUnknownIsRefusedWithTheNearest() {
-        #expect(failure("stauts")?.message == "unknown verb \"stauts\"; did you mean status?")
-        #expect(failure("stat")?.message == "unknown verb \"stat\"; did you mean status?")
-        #expect(failure("hepl")?.message == "unknown verb \"hepl\"; did you mean help?")
-        #expect(failure("--foreground", "up")?.message == "--foreground must come after the verb")
+        #expect(failure("stauts")?.message == "unknown command \"stauts\"; did you mean status?")
+        #expect(failure("stat")?.message == "unknown command \"stat\"; did you mean status?")
+        #expect(failure("hepl")?.message == "unknown command \"hepl\"; did you mean help?")
+        #expect(failure("--foreground", "up")?.message == "--foreground must come after the command")
         #expect(failure("up", "--tiemout", "3s")?.message == "unknown option --tiemout; did you mean --timeout?")
         #expect(failure("up", "-x")?.message == "unknown option -x")
         #expect(failure("up", "--foreground=1")?.message == "--foreground takes no value")
@@ -96,12 +96,12 @@ import Testing
         ("snd", "send"), ("lgos", "logs"), ("partitoin", "partition"), ("LS", "status"), ("par", "partition"),
     ])
     func unknownVerbsHaveANearestOne(typed: String, meant: String) {
-        #expect(failure(typed)?.message == "unknown verb \"\(typed)\"; did you mean \(meant)?")
+        #expect(failure(typed)?.message == "unknown command \"\(typed)\"; did you mean \(meant)?")
     }
 
     @Test(arguments: ["ip", "cat", "get", "xyz", "us", "foo", "tend", "elp", "git"])
     func nonsenseGetsNoSuggestion(typed: String) {
-        #expect(failure(typed)?.message == "unknown verb \"\(typed)\"")
+        #expect(failure(typed)?.message == "unknown command \"\(typed)\"")
     }
 
     @Test func otherWordsLeadToVerbs() {

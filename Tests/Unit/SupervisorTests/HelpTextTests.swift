@@ -27,8 +27,10 @@ import Testing
     }
 
     @Test func aNarrowScreenHasTheMeaningBelow() {
-        #expect(help(50).text(of: .simulate).contains("--duplicate SHARE\n      messages that arrive twice\n"))
-        #expect(help(100).text(of: .simulate).contains("--duplicate SHARE  messages that arrive twice\n"))
+        #expect(
+            help(50).text(of: .simulate).contains("--duplicate SHARE\n      deliver this share of the messages twice\n")
+        )
+        #expect(help(100).text(of: .simulate).contains("--duplicate SHARE  deliver this share of the messages twice\n"))
     }
 
     @Test func whatTakesNodesSaysHowTheyAreNamed() {

@@ -6,18 +6,34 @@ struct BenchOptions {
     static let rate = CommandOption(
         "rate",
         value: "COUNT",
-        "values per second, or max (1000; 5 with a network; 1 if nodes are read)"
+        "values per second, or max (default: 1000; 5 if cluster.yaml has a `network`; 1 if the nodes are polled)"
     )
-    static let seconds = CommandOption("seconds", value: "COUNT", "how long to write values (10; 60 with --churn)")
-    static let size = CommandOption("size", value: "BYTES", "the size of each value (200; 8 with hunt.yaml)")
+    static let seconds = CommandOption(
+        "seconds",
+        value: "COUNT",
+        "how many seconds to write values (default: 10, or 60 with --churn)"
+    )
+    static let size = CommandOption(
+        "size",
+        value: "BYTES",
+        "the size of each value (default: 200, or 8 with hunt.yaml)"
+    )
     static let from = CommandOption(
         "from",
         value: "NODE",
         choices: ["all"],
-        "submit to this node, or to all in turn (all)"
+        "the node to write to, or all for each node in turn (default: all)"
     )
-    static let poll = CommandOption("poll", value: "TIME", "read the nodes, with at least this pause for each (10ms)")
-    static let churn = CommandOption("churn", value: "RATE", "replace nodes in a copy, such as 50%/min")
+    static let poll = CommandOption(
+        "poll",
+        value: "TIME",
+        "poll the nodes for the values, with at least this pause between two reads of a node (default: 10ms)"
+    )
+    static let churn = CommandOption(
+        "churn",
+        value: "RATE",
+        "replace this share of the nodes during the run, such as 50%/min"
+    )
     static let transactionBytes = 200
     private static let maxBytes = 65_536
     private static let maxChurnPercent = 6_000.0

@@ -17,7 +17,7 @@ import Workload
 extension Verb {
     package static let bench = Verb(
         name: "bench",
-        summary: "measure how fast values spread in the running mesh",
+        summary: "measure how fast values spread through the running cluster",
         operands: "broadcast",
         operandCount: 1...1,
         options: [
@@ -26,20 +26,26 @@ extension Verb {
             SpreadPage.output, SpreadPage.label, SpreadPage.beside,
         ],
         details: """
-            Prints the time until half, 90 % and all nodes have a value, the share that never gets it, and the bytes sent for
-            each byte delivered, and saves a page with the curve. Exits with code 1 if a value was lost without churn. The
-            values stay in the nodes.
+            Writes values to the nodes, and prints how long it takes until half, 90 % and all of the nodes have a value.
+            It also prints the share of nodes that never get a value, and the bytes sent for each byte delivered. A page
+            with a chart is saved. The values stay in the nodes afterwards.
 
-            If the nodes take transactions over WebSocket, the bench joins the mesh as a peer to see them arrive; it then also
-            prints throughput, messages per transaction and duplicates. Otherwise it writes as hunt.yaml says, and reads each
-            node until it shows the value.
+            If the nodes accept transactions over WebSocket, the command joins the mesh as a peer to see them arrive. It
+            then also prints the throughput, the messages per transaction and the duplicates. For other programs, it
+            uses `write` and `read` from hunt.yaml, and reads each node until the value appears.
 
-            --churn measures a temporary copy of the cluster, so your nodes keep their data, and need not run.
+            With --churn, nodes are replaced during the measurement. This happens in a temporary copy of the cluster, so
+            your own nodes keep their data and do not have to be running.
+
+            Without --churn, the command exits with code 1 if a value was lost.
             """,
         examples: [
-            ("bench broadcast", "for 10 s, to all nodes in turn"),
-            ("bench broadcast --rate max --seconds 20 --from 1", "as fast as possible, to node-1"),
-            ("bench broadcast --churn 50%/min --beside spread-1.html", "replace nodes meanwhile, and compare"),
+            ("bench broadcast", "write for 10 seconds, to each node in turn"),
+            ("bench broadcast --rate max --seconds 20 --from 1", "write as fast as possible, to node-1 only"),
+            (
+                "bench broadcast --churn 50%/min --beside spread-1.html",
+                "replace nodes during the run, and compare with an earlier run"
+            ),
         ],
         run: BenchVerb.run
     )

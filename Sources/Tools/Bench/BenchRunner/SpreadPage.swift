@@ -11,10 +11,18 @@ struct SpreadPage {
     static let output = CommandOption(
         "output",
         value: "FILE",
-        "where to save the page (spread-1.html, spread-2.html, …)"
+        "where to save the page (default: spread-1.html, then spread-2.html, and so on)"
     )
-    static let label = CommandOption("label", value: "TEXT", "the name of this run on the page (the cluster's)")
-    static let beside = CommandOption("beside", value: "FILE", "also draw the runs of an earlier page; may be repeated")
+    static let label = CommandOption(
+        "label",
+        value: "TEXT",
+        "the name of this run on the page (default: the cluster's name)"
+    )
+    static let beside = CommandOption(
+        "beside",
+        value: "FILE",
+        "also draw the runs from this earlier page; can be given several times"
+    )
     /// The page has colours for so many.
     private static let maxRuns = 8
     private static let maxFileBytes = 16 << 20

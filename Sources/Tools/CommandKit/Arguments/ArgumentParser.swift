@@ -121,7 +121,7 @@ package struct ArgumentParser {
             return .usage("unknown option \(typed); \(hint)", of: verb)
         }
         if verb == nil, verbs.contains(where: { verb in verb.options.contains { $0.isSpelled(typed) } }) {
-            return .usage("\(typed) must come after the verb")
+            return .usage("\(typed) must come after the command")
         }
         let nearest = typed.hasPrefix("--") ? NearestName.find(String(typed.dropFirst(2)), in: known.map(\.name)) : nil
         return .usage("unknown option \(typed)" + (nearest.map { "; did you mean --\($0)?" } ?? ""), of: verb)

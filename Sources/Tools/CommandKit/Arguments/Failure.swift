@@ -23,10 +23,10 @@ package enum ExitCode: Int32, CaseIterable, Sendable {
         case .failed: "failed"
         case .usage: "wrong usage"
         case .noCluster: "no cluster is running here"
-        case .configuration: "cluster.yaml or a template is wrong"
+        case .configuration: "cluster.yaml or a template has an error"
         case .timedOut: "timed out"
-        case .someOnly: "done for some nodes only"
-        case .unknown: "a hunt or a test cannot tell whether a promise holds"
+        case .someOnly: "succeeded for only some of the nodes"
+        case .unknown: "a hunt or a test could not tell whether the program is correct"
         case .interrupted: "interrupted"
         }
     }
@@ -117,7 +117,7 @@ extension Failure {
     package static func usage(_ message: String, of verb: Verb? = nil) -> Failure {
         let advice =
             verb.map { "Usage: \($0.usageLine)\nRead more with: supervisor \($0.name) --help" }
-            ?? "Usage: \(Verb.generalUsageLine)\nList the verbs with: supervisor help"
+            ?? "Usage: \(Verb.generalUsageLine)\nList the commands with: supervisor help"
         return Failure(.usage, message, advice: advice)
     }
 

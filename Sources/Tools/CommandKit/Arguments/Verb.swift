@@ -46,7 +46,7 @@ package struct Verb: Sendable {
         self.run = run
     }
 
-    package static let generalUsageLine = "supervisor [OPTION…] VERB …"
+    package static let generalUsageLine = "supervisor [OPTION…] COMMAND …"
 
     /// The name, then the aliases.
     package var names: [String] { [name] + aliases }
@@ -81,7 +81,7 @@ package struct Verb: Sendable {
         if let verb = verbs.first(where: { $0.names.contains(word) }) { return verb }
         let known = verbs.filter { !$0.isHidden }.flatMap(\.names)
         let nearest = otherWords[word.lowercased()] ?? NearestName.find(word, in: known)
-        throw .usage("unknown verb \"\(word)\"" + (nearest.map { "; did you mean \($0)?" } ?? ""))
+        throw .usage("unknown command \"\(word)\"" + (nearest.map { "; did you mean \($0)?" } ?? ""))
     }
 
     /// What other programs call a verb, for suggestions.
@@ -137,15 +137,15 @@ package struct CommandOption: Equatable, Sendable {
         "directory",
         letter: "C",
         value: "DIR",
-        "the cluster's directory (this one)"
+        "the cluster's directory (default: the current directory)"
     )
-    package static let file = CommandOption("file", value: "FILE", "the configuration (cluster.yaml)")
-    static let json = CommandOption("json", "print JSON")
+    package static let file = CommandOption("file", value: "FILE", "the configuration file (default: cluster.yaml)")
+    static let json = CommandOption("json", "print the result as JSON")
     static let quiet = CommandOption("quiet", letter: "q", "print only results and errors")
     package static let noColor = CommandOption("no-color", "print without colours, as with NO_COLOR=1")
     package static let timeout = CommandOption("timeout", value: "TIME", "give up after this time, such as 2m")
-    package static let help = CommandOption("help", letter: "h", "explain the verb")
-    package static let version = CommandOption("version", letter: "v", "print the version; takes no verb")
+    package static let help = CommandOption("help", letter: "h", "explain the command")
+    package static let version = CommandOption("version", letter: "v", "print the version; use it without a command")
 
     /// The options of every verb.
     package static let global = [directory, file, json, quiet, noColor, timeout, help, version]

@@ -31,34 +31,43 @@ import Workload
 extension Verb {
     package static let hunt = Verb(
         name: "hunt",
-        summary: "find the faults under which a program breaks its promise",
+        summary: "search for bugs by running your program under random faults",
         operands: "[again [STORY…] | judge FILE…]",
         operandCount: 0...Int.max,
         options: Hunt.searchOptions + Hunt.againOptions + [HistoryFiles.keep] + Hunt.runOptions + [
             Hunt.junit, Hunt.schema,
         ],
         details: """
-            Runs temporary copies of your cluster through many short lives, in which clients write while nodes die, links break
-            and messages come late. The first life that breaks a promise is shrunk to a short story, and saved in the folder
-            hunt. `hunt again` runs saved stories, and `hunt judge` checks recorded histories. Exits with code 1 if a promise is
-            broken, and with 7 if the hunt cannot tell. Your own nodes and files stay as they are.
+            Runs temporary copies of your cluster many times. In each short run, which the output calls a life, clients
+            write while nodes are killed, links break and messages are delayed. Your own nodes and files are not
+            changed.
 
-            Programs that speak HANDSHAKE and TRANSACTION need no file. For others, hunt.yaml has three lines, such as
-            `write: {http: "PUT /kv/{value}"}`, `read: {http: GET /kv}` and `keep: acknowledged`.
+            After each run, the hunt checks a promise, such as "every acknowledged write reaches every node". When a run
+            breaks the promise, the hunt reduces it to the few steps that matter. It saves these steps in the folder
+            `hunt`, as a file called a story.
 
-            The usual faults are \(ReadableText.list(Fault.Kind.usual.map(\.name))). The hunt tries
-            \(ReadableText.list(Fault.Kind.allCases.filter { !$0.isUsual }.map(\.name))) only if you or hunt.yaml name them. The faults
-            duplicate and reorder affect only datagrams, power takes unsynchronised data from files, and race lets the
-            messages of a type through in a chosen order.
+            `hunt again` replays saved stories. `hunt judge` checks recorded histories of reads and writes. The exit
+            code is 1 if a promise is broken, and 7 if the hunt cannot tell.
+
+            A program that speaks the gossip protocol (HANDSHAKE and TRANSACTION) needs no setup. For any other program,
+            hunt.yaml says how to write, how to read and what to check, as in `write: {http: "PUT /kv/{value}"}`, `read:
+            {http: GET /kv}` and `keep: acknowledged`.
+
+            The default faults, which you can select as `usual`, are \(ReadableText.list(Fault.Kind.usual.map(\.name))).
+
+            Other faults are used only if you list them in --faults or in hunt.yaml. They are \(ReadableText.list(Fault.Kind.allCases.filter { !$0.isUsual }.map(\.name))).
+
+            The faults duplicate and reorder affect only UDP datagrams. The fault power loses data that was not synced
+            to disk. The fault race delivers the messages of one type in a chosen order.
             """,
         examples: [
             ("hunt", "search for two minutes"),
-            ("hunt --seconds 600 --faults kill,cut", "longer, with two kinds of fault"),
-            ("hunt --faults usual,join,leave", "while nodes come and go"),
-            ("hunt --from 'python3 ../old.py'", "during a rolling upgrade"),
-            ("hunt --seconds 28800 --keep-going", "for a night, and beyond the first finding"),
-            ("hunt again 1", "does hunt/1.story still break the promise?"),
-            ("hunt judge history.json", "is this history linearizable?"),
+            ("hunt --seconds 600 --faults kill,cut", "search for ten minutes, with only two kinds of fault"),
+            ("hunt --faults usual,join,leave", "also add and remove nodes"),
+            ("hunt --from 'python3 ../old.py'", "test a rolling upgrade from an old version"),
+            ("hunt --seconds 28800 --keep-going", "search for eight hours, and do not stop at the first bug"),
+            ("hunt again 1", "see whether hunt/1.story still breaks the promise"),
+            ("hunt judge history.json", "check whether a history is linearizable"),
         ],
         run: Hunt.run
     )
@@ -66,22 +75,45 @@ extension Verb {
 
 /// The verb `hunt`, while it runs.
 final class Hunt {
-    static let seconds = CommandOption("seconds", value: "N", "how long to search (120)")
-    static let seed = CommandOption("seed", value: "N", "what faults and writes are drawn from (random)")
-    static let faults = CommandOption("faults", value: "KINDS", "only these faults, such as kill,cut or usual,power")
-    static let nodes = CommandOption("nodes", value: "N", "the number of nodes, as for `up N` (as in cluster.yaml)")
+    static let seconds = CommandOption("seconds", value: "N", "how many seconds to search (default: 120)")
+    static let seed = CommandOption(
+        "seed",
+        value: "N",
+        "the random seed that chooses the faults and writes (default: a new one each time)"
+    )
+    static let faults = CommandOption(
+        "faults",
+        value: "KINDS",
+        "the kinds of fault to use, such as kill,cut or usual,power (default: as in hunt.yaml, or else usual)"
+    )
+    static let nodes = CommandOption(
+        "nodes",
+        value: "N",
+        "the number of nodes, as in `up N` (default: as in cluster.yaml)"
+    )
     static let from = CommandOption(
         "from",
         value: "COMMAND",
-        "upgrade the nodes from this old program; 'ROLE: COMMAND' for one role"
+        "start the nodes with this old program, and upgrade them during the run; write 'ROLE: COMMAND' for one role"
     )
-    static let keepGoing = CommandOption("keep-going", "search on after a finding, and group those that look alike")
-    static let times = CommandOption("times", value: "N", "with again: how often to run each story (10)")
-    static let slow = CommandOption("slow", "with again: show the story step by step on a page")
-    static let shrink = CommandOption("shrink", "with again: look for a shorter story, and save it as a new one")
-    static let clusters = CommandOption("clusters", value: "N", "how many run side by side (as many as fit)")
+    static let keepGoing = CommandOption("keep-going", "keep searching after the first bug, and group similar failures")
+    static let times = CommandOption(
+        "times",
+        value: "N",
+        "for `hunt again`: how many times to replay each story (default: 10)"
+    )
+    static let slow = CommandOption("slow", "for `hunt again`: show the story step by step in the browser")
+    static let shrink = CommandOption(
+        "shrink",
+        "for `hunt again`: search for a shorter story, and save it as a new file"
+    )
+    static let clusters = CommandOption(
+        "clusters",
+        value: "N",
+        "how many temporary clusters run at the same time (default: as many as the machine can handle)"
+    )
     static let schema = CommandOption("schema", "print the JSON Schema of hunt.yaml, for editors")
-    static let junit = CommandOption("junit", value: "FILE", "also write the result as JUnit XML")
+    static let junit = CommandOption("junit", value: "FILE", "also write the result to this file as JUnit XML")
     fileprivate static let searchOptions = [seconds, seed, faults, nodes, keepGoing]
     fileprivate static let againOptions = [times, slow, shrink]
     /// A finding with a longer story says how to shrink it further.

@@ -16,30 +16,33 @@ import Supervision
 extension Verb {
     package static let record = Verb(
         name: "record",
-        summary: "save what happened as a page that opens without a server",
+        summary: "save what has happened as an HTML page that replays it",
         operands: "FILE.html",
         operandCount: 1...1,
         options: [Record.last, Record.follow, RunFile.force],
         details: """
-            The page shows nodes, links, messages, events and faults like the live one, at any speed, and also contains the
-            nodes' logs and cluster.yaml, but no variables of the environment. The file holds at most 20 MB: of a longer run
-            it has the newest part, and the page says what is missing.
+            Writes a page that replays the nodes, links, messages, events and faults at any speed. It opens in a browser
+            without a server. The page also contains the nodes' logs and cluster.yaml, but no environment variables.
 
-            Nodes report their messages only while somebody watches, and for a minute after that. --follow watches from now
-            on, and writes the file when you press Ctrl-C, when the cluster is taken down, or after --timeout.
+            The file can be up to 20 MB. If the run is too long for that, the page has the newest part, and says what is
+            missing.
+
+            Messages are collected only while somebody is watching them, and for a minute afterwards. To record them
+            from now on, use --follow. The file is then written when you press Ctrl-C, when the cluster is taken down,
+            or when --timeout has passed.
             """,
         examples: [
-            ("record run.html", "everything that is still known"),
-            ("record --last 5m run.html", "the last five minutes"),
-            ("record --follow run.html", "what happens from now on"),
+            ("record run.html", "save everything that is still available"),
+            ("record --last 5m run.html", "save the last five minutes"),
+            ("record --follow run.html", "record from now until Ctrl-C"),
         ],
         run: Record.run
     )
 }
 
 package enum Record {
-    static let last = CommandOption("last", value: "TIME", "only what happened in this time, such as 5m")
-    static let follow = CommandOption("follow", letter: "f", "watch until Ctrl-C or `down`, then save")
+    static let last = CommandOption("last", value: "TIME", "save only the most recent part, such as 5m")
+    static let follow = CommandOption("follow", letter: "f", "keep recording until Ctrl-C or `down`, and then save")
 
     /// The most lines that are read of each node's log.
     static let linesPerNode = 5_000

@@ -5,7 +5,7 @@ import Posix
 
 /// The file that a run is saved in.
 package struct RunFile {
-    package static let force = CommandOption("force", "replace the file if it exists")
+    package static let force = CommandOption("force", "replace the HTML file if it exists")
     /// Only the owner may read what nodes and logs say.
     private static let mode: UInt32 = 0o600
 

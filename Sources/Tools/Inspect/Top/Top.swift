@@ -15,11 +15,13 @@ import Posix
 extension Verb {
     package static let top = Verb(
         name: "top",
-        summary: "watch the nodes and their messages, and act on them",
+        summary: "watch and control the nodes in a full-screen view",
         details: """
-            Fills the window with the nodes: state, peers, messages a second, bytes, processor time, memory and restarts. Below
-            them are the newest messages, the bytes on each link, or the log of one node. Press ? for the keys, such as r to
-            restart the chosen node and x to kill it. q quits; so does the end of the cluster.
+            Shows each node's state, peers, messages per second, bytes, processor time, memory and restarts. The lower
+            part of the window shows the newest messages, the traffic on each link, or the log of one node.
+
+            Press r to restart the selected node, x to kill it, ? to list all keys, and q to quit. The command also
+            exits when the cluster is taken down.
             """,
         examples: [("top", "watch the cluster in this directory")],
         run: Top.run

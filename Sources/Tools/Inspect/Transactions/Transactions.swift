@@ -13,32 +13,46 @@ import Posix
 extension Verb {
     package static let transactions = Verb(
         name: "transactions",
-        summary: "show the transactions that the mesh has stored",
+        summary: "show the transactions that the nodes have stored",
         operands: "[ID]",
         operandCount: 0...1,
         options: [Transactions.node, Transactions.lines, Transactions.follow],
         details: """
-            Prints one transaction on each line, in the order in which one node has stored them. `send -` can read this
-            output. With an id that `send` has printed, the command prints only that transaction, and fails if no ready node
-            has it. With --json, each line of the list also has the transaction's id and its cursor.
+            Prints the transactions of one node, one per line, in the order in which that node stored them. You can pipe
+            this output into `send -`. With --json, each line also has the transaction's id and its position, called
+            `cursor`.
 
-            -f goes on with new transactions until the cluster is taken down, or until --timeout. If the node goes away or
-            falls behind, the command continues with another one, and prints nothing twice. With --node, it waits for a stopped
-            node to return, and changes to another one only after `remove`. It fails if the cluster is taken down before it has
-            printed every transaction.
+            With an ID that `send` has printed, the command prints only that transaction. It fails if no ready node has
+            it.
+
+            With -f, it keeps printing new transactions until the cluster is taken down or --timeout has passed. If the
+            node stops or falls behind, the command continues with another node, and prints no transaction twice. It
+            fails if the cluster is taken down before it has printed every transaction.
+
+            With both -f and --node, the command waits for a stopped node to return. It switches to another node only if
+            you remove the node.
             """,
         examples: [
-            ("transactions", "all of them"),
-            ("transactions -n 5 -f", "the last five, then each new one"),
-            ("transactions --node node-2", "those that node-2 has"),
+            ("transactions", "print all transactions"),
+            ("transactions -n 5 -f", "print the last five, and then each new one"),
+            ("transactions --node node-2", "print the transactions of node-2"),
         ],
         run: Transactions.run
     )
 }
 
 enum Transactions {
-    static let node = CommandOption("node", value: "NODE", "the node to read from (the one with the most transactions)")
-    static let lines = CommandOption("lines", letter: "n", value: "COUNT", "only the last transactions (all)")
+    static let node = CommandOption(
+        "node",
+        value: "NODE",
+        "the node to read from (default: the one with the most transactions)"
+    )
+    static let lines = CommandOption(
+        "lines",
+        letter: "n",
+        value: "COUNT",
+        "print only this many of the newest transactions (default: all)"
+    )
     static let follow = CommandOption("follow", letter: "f", "show new transactions as they are stored")
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {

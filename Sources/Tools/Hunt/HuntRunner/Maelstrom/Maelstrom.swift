@@ -22,25 +22,31 @@ import Posix
 extension Verb {
     package static let maelstrom = Verb(
         name: "maelstrom",
-        summary: "test a node that speaks Maelstrom's protocol, as in Gossip Glomers",
+        summary: "test a program that speaks Maelstrom's protocol (Gossip Glomers)",
         operands: "test [ARGUMENT…] | serve",
         operandCount: 1...Int.max,
         options: TestSetup.options + StoreServer.options,
         details: """
-            Takes the command lines of Maelstrom, and needs no cluster.yaml. Starts your program several times, carries the
-            JSON lines that the nodes write, and plays their clients. Arguments go to your program. Exits with code 0 if the
-            nodes' replies are valid, with 1 if they are not, and with 7 if the test cannot tell. The logs, results.edn, and a
-            page that shows a failure are saved in store/latest. `maelstrom serve` lists the saved tests for a browser.
+            `maelstrom test` accepts Maelstrom's command line, and needs no cluster.yaml. It starts your program once
+            for each node, delivers the JSON messages between the nodes, and sends them client requests. Each ARGUMENT
+            is passed to your program.
+
+            The exit code is 0 if the nodes' replies are valid, 1 if they are not, and 7 if the test cannot tell. The
+            logs, results.edn and a page that shows any failure are saved in store/latest. `maelstrom serve` shows the
+            saved tests in your browser.
 
             The workloads are \(ReadableText.list(MaelstromPlan.Workload.allCases.map(\.rawValue))).
 
-            With `maelstrom: WORKLOAD` in cluster.yaml, `up` and `hunt` run the same program.
+            To run the same program with `up` and `hunt`, write `maelstrom: WORKLOAD` in cluster.yaml.
             """,
         examples: [
-            ("maelstrom test -w echo --bin ./node.py --node-count 1 --time-limit 10", "the first challenge"),
+            (
+                "maelstrom test -w echo --bin ./node.py --node-count 1 --time-limit 10",
+                "run the first challenge of Gossip Glomers"
+            ),
             (
                 "maelstrom test -w broadcast --bin ./node.py --time-limit 20 --nemesis partition",
-                "with a failing network"
+                "test a broadcast during network partitions"
             ),
             ("maelstrom serve", "list the saved tests at http://localhost:8080"),
         ],

@@ -13,49 +13,93 @@ struct TestSetup {
         letter: "w",
         value: "NAME",
         choices: MaelstromPlan.Workload.names,
-        "what clients ask (lin-kv)"
+        "the kind of requests that the clients send (default: lin-kv)"
     )
-    private static let bin = CommandOption("bin", value: "FILE", "your program")
-    private static let nodeCount = CommandOption("node-count", value: "N", "how many nodes, from n0 on (5, from n1 on)")
-    private static let nodes = CommandOption("nodes", value: "NAMES", "the nodes by name, such as n1,n2,n3")
-    private static let testCount = CommandOption("test-count", value: "N", "repeat the test while it is valid (1)")
-    private static let timeLimit = CommandOption("time-limit", value: "SECONDS", "how long clients ask (60)")
-    private static let rate = CommandOption("rate", value: "N", "requests a second, of all clients together (5)")
+    private static let bin = CommandOption("bin", value: "FILE", "the program to test")
+    private static let nodeCount = CommandOption(
+        "node-count",
+        value: "N",
+        "the number of nodes, named n0, n1 and so on (default: five nodes, n1 to n5)"
+    )
+    private static let nodes = CommandOption("nodes", value: "NAMES", "the names of the nodes, such as n1,n2,n3")
+    private static let testCount = CommandOption(
+        "test-count",
+        value: "N",
+        "run the test this many times, or until it fails (default: 1)"
+    )
+    private static let timeLimit = CommandOption(
+        "time-limit",
+        value: "SECONDS",
+        "how long the clients send requests (default: 60)"
+    )
+    private static let rate = CommandOption(
+        "rate",
+        value: "N",
+        "requests per second, for all clients together (default: 5)"
+    )
     private static let concurrency = CommandOption(
         "concurrency",
         value: "N",
-        "how many clients; 2n is two for each node (1n)"
+        "the number of clients; 2n means two for each node (default: 1n)"
     )
-    private static let latency = CommandOption("latency", value: "MS", "the mean time between two nodes (0)")
+    private static let latency = CommandOption(
+        "latency",
+        value: "MS",
+        "the mean delay of a message between two nodes, in milliseconds (default: 0)"
+    )
     private static let distribution = CommandOption(
         "latency-dist",
         value: "KIND",
         choices: MaelstromPlan.Distribution.names,
-        "constant, uniform or exponential (constant)"
+        "how the delay varies: constant, uniform or exponential (default: constant)"
     )
     private static let topology = CommandOption(
         "topology",
         value: "KIND",
         choices: MaelstromPlan.Topology.names,
-        "grid, line, tree2 to tree4, or total (grid)"
+        "the neighbours suggested to the nodes: grid, line, tree2 to tree4, or total (default: grid)"
     )
-    private static let nemesis = CommandOption("nemesis", value: "FAULTS", "some of partition,kill,pause (none)")
-    private static let interval = CommandOption("nemesis-interval", value: "SECONDS", "the mean length of a fault (10)")
+    private static let nemesis = CommandOption(
+        "nemesis",
+        value: "FAULTS",
+        "the faults to inject, any of partition,kill,pause (default: none)"
+    )
+    private static let interval = CommandOption(
+        "nemesis-interval",
+        value: "SECONDS",
+        "how long a fault lasts on average (default: 10)"
+    )
     private static let availability = CommandOption(
         "availability",
         value: "SHARE",
-        "how many requests must succeed: 0 to 1, or total"
+        "the share of requests that must succeed: a number from 0 to 1, or total"
     )
     private static let models = CommandOption(
         "consistency-models",
         value: "MODELS",
-        "the isolation level (strict-serializable)"
+        "the isolation level to check (default: strict-serializable)"
     )
-    private static let keyCount = CommandOption("key-count", value: "N", "how many keys are in use at a time (10)")
-    private static let maxWrites = CommandOption("max-writes-per-key", value: "N", "how many writes a key gets (16)")
-    private static let maxLength = CommandOption("max-txn-length", value: "N", "the most steps of a transaction (4)")
+    private static let keyCount = CommandOption(
+        "key-count",
+        value: "N",
+        "how many keys are in use at a time (default: 10)"
+    )
+    private static let maxWrites = CommandOption(
+        "max-writes-per-key",
+        value: "N",
+        "the maximum number of writes to one key (default: 16)"
+    )
+    private static let maxLength = CommandOption(
+        "max-txn-length",
+        value: "N",
+        "the maximum number of operations in a transaction (default: 4)"
+    )
     static let logs = CommandOption("log-stderr", "print the nodes' logs while they run")
-    static let seed = CommandOption("seed", value: "N", "what requests and faults are drawn from (random)")
+    static let seed = CommandOption(
+        "seed",
+        value: "N",
+        "the random seed that chooses the requests and faults (default: a new one each time)"
+    )
     static let options = [
         workload, bin, nodeCount, nodes, timeLimit, testCount, rate, concurrency, latency, distribution, topology,
         nemesis, interval,

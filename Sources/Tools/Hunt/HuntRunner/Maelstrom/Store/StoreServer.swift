@@ -11,8 +11,18 @@ import Workload
 
 /// Serves the folder `store` on the loopback, to this user and for reading only.
 final class StoreServer: ConnectionDelegate {
-    private static let port = CommandOption("port", letter: "p", value: "N", "the port of `serve`; 0 for any (8080)")
-    private static let host = CommandOption("host", letter: "b", value: "NAME", "the host of `serve`; only localhost")
+    private static let port = CommandOption(
+        "port",
+        letter: "p",
+        value: "N",
+        "for `serve`: the port to listen on, or 0 for any free port (default: 8080)"
+    )
+    private static let host = CommandOption(
+        "host",
+        letter: "b",
+        value: "NAME",
+        "for `serve`: the host to listen on; only localhost is allowed"
+    )
     static let options = [port, host]
 
     /// A browser opens up to six connections.

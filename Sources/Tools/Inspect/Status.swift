@@ -151,7 +151,8 @@ enum Status {
         var table = StatusTable(status, invocation.console)
         table.selection = try selection(in: status, invocation)
         table.showsNamedPorts = invocation.arguments.has(ports)
-        table.showsGuards = true
+        // The hint is always true for a server such as PostgreSQL, so it appears only if the user names the node.
+        table.showsGuards = table.selection != .all
         return table
     }
 

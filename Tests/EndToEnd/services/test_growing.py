@@ -111,6 +111,13 @@ def test_workers_are_no_twins(shop):
     assert labels(shop) == ["db", "worker-1", "worker-2", "worker-3"]
 
 
+def test_a_second_worker_without_a_port_is_no_twin(shop):
+    worker = {"command": "sleep 600", "health": {"check": "none"}}
+    shop.configure(roles={"db": {"port": 7100}, "worker": worker}, mesh={"links": "none"})
+    shop.say("up")
+    assert "same command" not in shop.say("add", "worker")
+
+
 def test_a_new_order_that_changes_ports_is_reported(shop):
     fixed = {"port": shop.cluster.port(10)}
     shop.configure(hosts="shared", roles={"web": {}, "db": fixed}, mesh={"links": "none"})

@@ -13,10 +13,12 @@ from eventually import eventually
 LINKED = {"db": {"port": 6379}, "web": {"command": "python3 service.py db:6379", "after": "db"}}
 
 
-def test_a_node_that_nobody_calls_is_a_remark_unless_links_are_demanded(shop):
+def test_a_node_that_nobody_calls_is_a_remark_on_request_unless_links_are_demanded(shop):
     shop.configure(roles=LINKED | {"dashboard": {}})
     result = shop.cluster.run("up")
-    assert result.returncode == 0 and "dashboard has no link with the other nodes" in result.stdout
+    assert result.returncode == 0 and "no link with" not in result.stdout + shop.cluster.do("status")
+    assert "dashboard has no link with the other nodes" in shop.cluster.do("status", "dashboard")
+    assert "dashboard has no link with the other nodes" in shop.say("wait")
     assert "connected" not in result.stdout + result.stderr
     shop.configure(mesh={"links": "connected"})
     assert "dashboard has no links" in shop.say("up", "--update", "--timeout", "4s", code=5)

@@ -167,10 +167,11 @@ def test_status_names_the_way_by_which_a_debugger_gets_a_guarded_node(server):
     (cluster.directory / "server.py").write_text(SERVER.replace("exec(sys.argv[1])", "exec(sys.argv[1]); print('handles', flush=True)"))
     cluster.do("up")
     pid = cluster.node(1)["pid"]
-    assert f"supervisor exec node-1 gdb -p {pid}" in cluster.do("status")
+    assert f"supervisor exec node-1 gdb -p {pid}" in cluster.do("status", 1)
+    assert "gdb" not in cluster.do("status")
     assert subprocess.run([sys.executable, "-c", DEBUGGER, str(pid)], check=False).returncode == 1
     cluster.do("exec", 1, sys.executable, "-c", DEBUGGER, pid)
-    assert cluster.node(1)["pid"] == pid and "gdb" not in cluster.do("status")
+    assert cluster.node(1)["pid"] == pid and "gdb" not in cluster.do("status", 1)
     cluster.do("down")
     cluster.do("run", "--", sys.executable, "-c", DEBUGGER, SUPERVISOR)
 

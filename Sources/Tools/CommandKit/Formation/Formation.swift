@@ -114,6 +114,7 @@ package struct Formation {
             cluster = try FormedCluster(document: document, duration: formed.duration)
             pause = min(pause * 2 + .milliseconds(1), Self.maxPauseForPools)
         }
+        cluster.hasWaitedForPools = true
         return cluster
     }
 
@@ -199,12 +200,20 @@ package struct Formation {
 /// A cluster whose mesh has formed.
 package struct FormedCluster {
     private static let mendedAfterSeconds: Double = 30
+    /// Fewer transactions than this usually arrive before the user could read a note about them.
+    private static let minNotableBacklog = 100
 
     /// The status as the daemon sent it.
     let document: [UInt8]
     package let status: ClusterStatus
     /// How long the mesh took to form.
     let duration: Duration
+    /// Whether the command has given the new nodes time to fetch the mesh's transactions.
+    var hasWaitedForPools = false
+
+    var noteOnCatchingUp: String? {
+        status.noteOnCatchingUp(NodeLabels(status), minMissing: hasWaitedForPools ? 0 : Self.minNotableBacklog)
+    }
 
     package init(document: [UInt8], duration: Duration) throws(Failure) {
         self.document = document
@@ -216,7 +225,7 @@ package struct FormedCluster {
     package func show(_ invocation: Invocation) throws(Failure) {
         let console = invocation.console
         if invocation.wantsJSON {
-            if let note = status.noteOnCatchingUp(NodeLabels(status)) { console.note(note) }
+            if let note = noteOnCatchingUp { console.note(note) }
             return try console.write(document + [UInt8(ascii: "\n")])
         }
         var table = StatusTable(status, console)
@@ -259,7 +268,7 @@ package struct FormedCluster {
                     + "Clear the faults with: supervisor heal"
             )
         }
-        if let note = status.noteOnCatchingUp(NodeLabels(status)) { console.note(note) }
+        if let note = noteOnCatchingUp { console.note(note) }
     }
 }
 

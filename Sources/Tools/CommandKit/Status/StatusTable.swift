@@ -30,7 +30,8 @@ package struct StatusTable {
         guard !nodes.isEmpty else { return summary }
         let labels = NodeLabels(status)
         let notesOfDaemon = status.notes.map { TextFallback.labelling($0, with: labels) }
-        let notes = (notesOfDaemon + [status.noteOnIdleNodes(labels)].compactMap(\.self)).flatMap(wrapped)
+        let noteOnIdleNodes = status.noteOnIdleNodes(labels, includingWholeRoles: selection != .all)
+        let notes = (notesOfDaemon + [noteOnIdleNodes].compactMap(\.self)).flatMap(wrapped)
         let hints = (showsGuards ? noteOnGuards(labels) : nil).map(wrapped) ?? []
         var end = (showsSummary ? [summary] : []) + faults + notes.map { style(.caution, $0) }
         end += explanations + hints.map { style(.faint, $0) }
@@ -47,7 +48,7 @@ package struct StatusTable {
         let guarded = nodes.filter { $0.guardedPID != nil }
         guard let first = guarded.first, let pid = first.guardedPID else { return nil }
         return
-            "the signal guard traces \(labels.text(of: guarded.map(\.name))), so start a debugger through exec, as in:\n"
+            "the signal guard traces \(labels.text(of: guarded.map(\.name))), so a debugger can attach only through `exec`:\n"
             + "supervisor exec \(labels.label(of: first.name)) gdb -p \(pid)"
     }
 
@@ -249,9 +250,12 @@ extension ClusterStatus {
     }
 
     /// Names the nodes that are still fetching the transactions of their peers; nil if there are none.
-    func noteOnCatchingUp(_ labels: NodeLabels) -> String? {
+    ///
+    /// - Parameter minMissing: if fewer transactions are missing, there is no note.
+    func noteOnCatchingUp(_ labels: NodeLabels, minMissing: Int = 0) -> String? {
         let behind = nodes.filter { $0.catchingUpTo != nil }
-        guard let count = behind.compactMap(\.transactions).min(), let goal = behind.compactMap(\.catchingUpTo).max()
+        guard let count = behind.compactMap(\.transactions).min(), let goal = behind.compactMap(\.catchingUpTo).max(),
+            minMissing == 0 || goal - count >= minMissing
         else { return nil }
         let state = behind.count == 1 ? "is still catching up, and has" : "are still catching up, and the last has"
         return
@@ -260,12 +264,17 @@ extension ClusterStatus {
     }
 
     /// Names the ready nodes that a formed mesh does without, and the links that they have lost; nil if there are none.
-    package func noteOnIdleNodes(_ labels: NodeLabels) -> String? {
+    ///
+    /// - Parameter includingWholeRoles: whether to name the nodes of a role in which no node is linked. That is normal
+    ///   for a server that connects only on demand.
+    package func noteOnIdleNodes(_ labels: NodeLabels, includingWholeRoles: Bool = true) -> String? {
         guard mesh.isFormed, mesh.faults.isEmpty else { return nil }
         var sentences: [String] = []
         if mesh.idle > 0, mesh.links > 0 {
             let largest = linkedParts.max { $0.count < $1.count } ?? []
-            let idle = nodes.filter { $0.state == .ready && !largest.contains($0.name) }.map(\.name)
+            let linkedRoles = Set(nodes.filter { largest.contains($0.name) }.map(\.role))
+            let unlinked = nodes.filter { $0.state == .ready && !largest.contains($0.name) }
+            let idle = unlinked.filter { includingWholeRoles || linkedRoles.contains($0.role) }.map(\.name)
             let have = idle.count == 1 ? "has" : "have"
             if !idle.isEmpty {
                 sentences.append("\(labels.few(idle)) \(have) no link with the other nodes at the moment")

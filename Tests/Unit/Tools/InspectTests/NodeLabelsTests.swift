@@ -2,6 +2,7 @@ import ClusterConfig
 import ClusterFiles
 import Basics
 import ControlAPI
+import JSON
 import Posix
 import TestSupport
 import Testing
@@ -118,6 +119,29 @@ import Testing
         let shown = lines.text(of: [topMessage(1, 2)], width: 80)[0]
         #expect(shown.hasPrefix("db                   → notification-servic…"))
         #expect(shown.count <= 80)
+    }
+
+    @Test func anUnlinkedNodeIsNamedIfAnotherOfItsRoleIsLinked() {
+        var status = clusterStatus(of: 4)
+        for (index, role) in ["db", "peer", "peer", "web"].enumerated() {
+            status.nodes[index].role = role
+            status.nodes[index].peers = [["node-2"], ["node-1"], [], []][index]
+        }
+        status.mesh.idle = 2
+        status.mesh.links = 1
+        let usual = status.noteOnIdleNodes(NodeLabels(), includingWholeRoles: false)
+        #expect(usual == "node-3 has no link with the other nodes at the moment")
+        #expect(status.noteOnIdleNodes(NodeLabels())?.hasPrefix("node-3 and node-4 have no link") == true)
+    }
+
+    @Test(arguments: [(1, false, false), (1, true, true), (100, false, true)])
+    func aSmallBacklogIsNamedOnlyAfterAWait(missing: Int, hasWaited: Bool, isNamed: Bool) throws {
+        var status = clusterStatus(of: 2)
+        status.nodes[1].transactions = 0
+        status.nodes[1].catchingUpTo = missing
+        var cluster = try FormedCluster(document: status.json.bytes(), duration: .zero)
+        cluster.hasWaitedForPools = hasWaited
+        #expect((cluster.noteOnCatchingUp != nil) == isNamed)
     }
 
     @Test func topShowsJobsPortsAndIdleNodes() {

@@ -27,15 +27,15 @@ enum GrowthNotes {
                 }),
                 haveSameFiles(twin, node)
             else { return nil }
-            return "\(node.name) starts with the same command and variables as \(twin.name). If these contain an id, "
-                + "two members now share it\nTo give each node its own value, write "
+            return "\(node.name) starts with the same command and variables as \(twin.name). If they contain an id, "
+                + "both nodes now have the same id\nTo give each node its own value, write "
                 + "\(role.name == nil ? "{{number}}" : "{{index}}") in place of the number in cluster.yaml"
         }
     }
 
     private static func areAlike(_ one: NodeSettings, _ other: NodeSettings) -> Bool {
-        // A node without a health check may never use its port.
-        (one.port == other.port || one.lifecycle.health == nil) && one.worker.directory?.contains("{{") != true
+        // Nodes with different ports can tell themselves apart, and a worker that uses no port rarely has an id.
+        one.port == other.port && one.worker.directory?.contains("{{") != true
             && (try? one.filled(among: []).worker) == (try? other.filled(among: []).worker)
     }
 

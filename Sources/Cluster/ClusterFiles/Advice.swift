@@ -144,6 +144,15 @@ package struct Advice {
         return Advice(command: command, consequences: [loss] + effect("lets a later `up` repeat", onJobsIn: unexpected))
     }
 
+    /// Removes running built-in nodes while others stay. No transaction is lost, because the nodes hand theirs over.
+    package static func removeAfterHandover(_ nodes: [any AdvisedNode], labels: NodeLabels) -> Advice {
+        var advice = remove(nodes, labels: labels)
+        let folders = nodes.count == 1 ? "folder" : "folders"
+        advice.consequences[0] =
+            "deletes the \(folders) of \(labels.text(of: nodes.map(\.name))), but the other nodes keep all transactions"
+        return advice
+    }
+
     /// Removes a node by its bare number, for a caller that knows nothing else about it.
     package static func remove(number: Int) -> Advice {
         Advice(command: "supervisor remove \(number)", consequences: ["deletes the node's data"])

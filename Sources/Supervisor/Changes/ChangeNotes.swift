@@ -180,19 +180,23 @@ struct ChangeNotes {
         return roles.compactMap { role, nodes in
             let ofRole = comparison.roles.first { $0.name == role }?.nodes
             guard let configured = role == nil ? comparison.configuredNodes : ofRole else {
-                return "\(comparison.file) no longer has the role \(role ?? "") of \(text(of: nodes)); "
+                return
+                    "\(comparison.file) no longer has the role \(role ?? "") (\(NodeName.text(of: nodes.map(\.name)))), "
                     + Advice.remove(nodes, labels: labels).offered(
-                        "`up` removes no node\nPut the role back into the file, or remove its \(nodes.count == 1 ? "node" : "nodes")"
+                        "but `up` never removes nodes\nPut the role back into the file, or remove its \(nodes.count == 1 ? "node" : "nodes")"
                     )
             }
             let wanted = count ?? configured
             guard nodes.count > wanted, !nodes[0].isJob, count == nil || roles.count == 1 else { return nil }
-            let source = count == nil ? "and \(comparison.file) asks for" : "not"
+            let source = count == nil ? "but \(comparison.file) asks for" : "not"
+            let extra = Array(nodes.dropFirst(wanted))
+            let handsOver = role == nil && wanted > 0 && nodes.allSatisfy(\.comesWithSupervisor)
+            let removal =
+                handsOver ? Advice.removeAfterHandover(extra, labels: labels) : Advice.remove(extra, labels: labels)
             return
                 "the \(role.map { "role \($0)" } ?? "cluster") has \(ReadableText.count(nodes.count, "node")), \(source) \(wanted); "
-                + Advice.remove(Array(nodes.dropFirst(wanted)), labels: labels).offered(
-                    "`up` removes none\nTo remove the others"
-                )
+                + "`up` never removes nodes\n"
+                + removal.offered("To remove the extra \(extra.count == 1 ? "node" : "nodes")")
         }
     }
 

@@ -114,9 +114,9 @@ enum Remove {
             let labels = invocation.console.labels
             throw Failure(
                 .usage,
-                "remove deletes data, so it takes nodes and no role; \(role) has \(labels.text(of: nodes))",
+                "\(role) is a role with several nodes (\(labels.text(of: nodes))); nothing was removed",
                 advice:
-                    "Name the nodes whose data is to be deleted, as in: supervisor remove \(labels.label(of: nodes[nodes.count - 1]))"
+                    "`remove` deletes data, so name each node that you mean, as in: supervisor remove \(labels.label(of: nodes[nodes.count - 1]))"
             )
         }
         let selection = try NodeSelection(invocation)

@@ -37,10 +37,15 @@ enum Down {
         let withVolumes = invocation.arguments.has(volumes)
         if keeps, withVolumes { throw .usage("--keep contradicts --volumes; nothing was changed", of: invocation.verb) }
         let client = try connect(layout, invocation, needsMarks: withVolumes || !keeps && layout.mentionsKeptData)
-        try report(try client.shutDown(keep: keeps, withVolumes: withVolumes), keep: keeps, invocation)
+        let nodeCount = (try? StateFile.load(layout))?.nodes.count
+        let result = try client.shutDown(keep: keeps, withVolumes: withVolumes)
+        try report(result, keep: keeps, nodeCount: nodeCount, invocation)
     }
 
-    static func report(_ result: DownResult, keep: Bool, _ invocation: Invocation) throws(Failure) {
+    /// - Parameter nodeCount: how many nodes the cluster had, running or not; nil if that is unknown.
+    static func report(_ result: DownResult, keep: Bool, nodeCount: Int? = nil, _ invocation: Invocation)
+        throws(Failure)
+    {
         if invocation.wantsJSON { try invocation.console.print(result.json) }
         for path in result.left { invocation.console.note("left: \(path)") }
         let labels = invocation.console.labels
@@ -70,15 +75,19 @@ enum Down {
         if !invocation.wantsJSON {
             let count = result.stopped.count
             let stopped = count == 0 ? "no node was running" : "stopped \(ReadableText.count(count, "node"))"
-            invocation.console.note("\(stopped); \(fate(of: result, keep: keep, labels))")
+            invocation.console.note("\(stopped); \(fate(of: result, keep: keep, nodeCount: nodeCount, labels))")
         }
     }
 
     /// What became of the nodes' folders.
-    private static func fate(of result: DownResult, keep: Bool, _ labels: NodeLabels) -> String {
+    private static func fate(of result: DownResult, keep: Bool, nodeCount: Int?, _ labels: NodeLabels) -> String {
         if keep { return "kept the nodes' data for the next `supervisor up`" }
         if !result.kept.isEmpty {
-            return "kept only the folders of \(labels.text(of: result.kept)), because of `keep_data`"
+            if result.kept.count == nodeCount { return "kept all folders, because of `keep_data`" }
+            let folders = result.kept.count == 1 ? "folder" : "folders"
+            let others = result.left.isEmpty ? "the others" : "the others that the supervisor had made"
+            return
+                "kept the \(folders) of \(labels.text(of: result.kept)) because of `keep_data`, and deleted \(others)"
         }
         return result.left.isEmpty ? "deleted the nodes' folders" : "deleted only what the supervisor had made"
     }

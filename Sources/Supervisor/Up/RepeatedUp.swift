@@ -53,10 +53,17 @@ struct RepeatedUp {
             owner = "the role \(role.name ?? "")"
         }
         guard nodes.count > count else { return }
+        let extra = Array(nodes.dropFirst(count))
+        let handsOver = all.allSatisfy {
+            $0.role == nil && $0.state == .ready && plan?.node($0.number).isBuiltIn == true
+        }
+        let removal =
+            handsOver
+            ? Advice.removeAfterHandover(extra, labels: console.labels) : Advice.remove(extra, labels: console.labels)
         throw Failure(
             .failed,
-            "\(owner) already has \(ReadableText.count(nodes.count, "node")), and `up` removes none",
-            advice: Advice.remove(Array(nodes.dropFirst(count)), labels: console.labels).offered("To remove some")
+            "\(owner) already has \(ReadableText.count(nodes.count, "node")), and `up` never removes nodes",
+            advice: removal.offered("To remove the extra \(extra.count == 1 ? "node" : "nodes")")
         )
     }
 

@@ -101,17 +101,21 @@ struct TakeBack {
     /// Returns the end of a sentence about a folder that belongs to the cluster again.
     static func warning(in layout: Layout) -> String {
         layout.mentionsKeptData
-            ? "; `down` deletes it unless its role has `keep_data`" : "; the next `down` deletes it, too"
+            ? "; `down` will delete its folder unless its role has `keep_data`"
+            : "; the next `down` will delete its folder"
     }
 
     private func note(on node: NodeRecord) -> String {
         let label = console.labels.label(of: node.name)
-        let taken = "took \(label) back\(node.role.map { " as \($0.name)" } ?? "")"
-        guard node.isDone else { return "\(taken) with its data" + Self.warning(in: layout) }
+        let taken = "took \(node.name) back\(node.role.map { " as \($0.name)" } ?? "")"
+        guard node.isDone else {
+            let isProtected = plan.node(node.number, as: node.role).keepsData == true
+            return "\(taken) with its data" + (isProtected ? "; `keep_data` protects it" : Self.warning(in: layout))
+        }
         // The other kinds of job do not depend on the record of their last run.
         guard plan.role(named: node.role?.name)?.job == .whenChanged else { return taken }
         return
-            "\(taken), and counts it as done. If the job had not finished, run it with: supervisor start \(label)"
+            "\(taken), and assumes that the job is done. If the job had not finished, run it with: supervisor start \(label)"
     }
 
     private func converting<Value>(_ body: @autoclosure () throws(APIError) -> Value) throws(Failure) -> Value {

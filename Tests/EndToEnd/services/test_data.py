@@ -42,7 +42,7 @@ def filled(project):
 
 
 def test_marked_data_and_its_job_outlast_down_but_not_volumes(filled):
-    assert "kept only the folders of db and seed" in filled.say("down")
+    assert "kept the folders of db and seed because of `keep_data`, and deleted the others" in filled.say("down")
     assert not filled.path("node-2").exists()
     filled.say("up")
     filled.say("down", "--volumes", "--keep", code=2)

@@ -263,7 +263,7 @@ def test_a_job_without_after_belongs_to_the_roles_with_keep_data(shop):
     shop.change("web", after=["migrate", "seed"])
     shop.say("up")
     shop.project.write("node-1/rows", "mine")
-    assert "kept only the folders of db, migrate and seed" in shop.say("down")
+    assert "kept the folders of db, migrate and seed because of `keep_data`, and deleted the others" in shop.say("down")
     assert "the job seed" not in shop.say("up")
     assert shop.rows == "mine"
     shop.say("remove", 1, "--force")
@@ -396,6 +396,21 @@ def test_a_plain_up_names_the_files_that_job_true_may_need(shop):
     said = shop.say("up")
     assert "migrations/2.sql has changed; the supervisor cannot tell whether migrate uses it" in said
     assert "under `sources` in the role migrate" in said
+
+
+def test_down_says_so_if_it_has_kept_all_folders(shop):
+    shop.change("web", keep_data=True)
+    shop.fill()
+    assert "kept all folders, because of `keep_data`" in shop.say("down")
+
+
+def test_recover_says_that_keep_data_protects_a_folder(shop):
+    shop.fill()
+    shop.say("down", "--keep")
+    shutil.rmtree(shop.path(".supervisor"))
+    said = shop.say("up", "--recover")
+    assert "took node-1 back as db with its data; `keep_data` protects it" in said
+    assert "took node-4 back as web with its data; `down` will delete" in said
 
 
 def test_another_word_is_refused(shop):

@@ -36,10 +36,12 @@ struct DataMarks {
     func checkRemoval(of chosen: [Node]) throws(APIError) {
         let protected = protectedNodes().filter { node in chosen.contains { $0 === node } }
         if protected.isEmpty { return }
+        let (nodesAndFolders, their) =
+            chosen.count == 1 ? ("the node but keep its folder", "its") : ("the nodes but keep their folders", "their")
         let lines = [
             "`keep_data` protects \(NodeName.text(of: protected.map(\.name))); nothing was removed",
-            Advice.remove(chosen, keepingFolders: true).offered("To keep the folders"),
-            Advice.remove(chosen, isForced: true).offered("To remove them too"),
+            Advice.remove(chosen, keepingFolders: true).offered("To remove \(nodesAndFolders)"),
+            Advice.remove(chosen, isForced: true).offered("To remove \(their) data as well"),
         ]
         throw APIError(.conflict, lines.joined(separator: "\n"))
     }

@@ -41,7 +41,9 @@ struct ChangeNotes {
         if !comparison.unresolved.isEmpty {
             let words = ReadableText.few(comparison.unresolved.map(ReadableText.harmless))
             return
-                "restarted no node, but cannot follow \(words) in the command; name the nodes' files under \(comparison.placeOfSources)"
+                "restarted no node, but may have missed an edit: the supervisor cannot follow \(words) in a command\n"
+                + "List the files that the command uses under \(comparison.placeOfSources). "
+                + "If it uses none of your files, write `sources: []`"
         }
         return "found no change" + (doubts.isEmpty ? "" : ", but " + doubts.joined(separator: ", and "))
     }
@@ -76,8 +78,8 @@ struct ChangeNotes {
             let (keep, their) = nodes.count == 1 ? ("keeps", "its") : ("keep", "their")
             let restart = Advice.restart(nodes, of: comparison.nodes.count, updating: true, labels: labels)
             return
-                "this shell \(Self.differences(in: items)); \(text(of: nodes)) \(keep) the variables of \(their) start\n"
-                + restart.offered("To pass on those of this shell")
+                "this shell \(Self.differences(in: items)); \(text(of: nodes)) \(keep) \(their) old variables\n"
+                + restart.offered("To use this shell's variables")
         }
     }
 
@@ -93,14 +95,16 @@ struct ChangeNotes {
 
     /// What these nodes have got with their start.
     func renewals(of names: [String]) -> [String] {
-        groups(of: names, by: \.changesOfServer).map { "\(text(of: $0)) took over the new \(ReadableText.few($1))" }
+        groups(of: names, by: \.changesOfServer).map {
+            "started \(text(of: $0)) with the changes to \(ReadableText.few($1))"
+        }
     }
 
     /// The same as the end of a sentence that names these nodes.
     func suffix(for names: [String]) -> String {
         let all = groups(of: names, by: \.changed)
         if all.count == 1, all[0].nodes.count == names.count {
-            return " with the new \(ReadableText.few(all[0].items))"
+            return " with the changes to \(ReadableText.few(all[0].items))"
         }
         return renewals(of: names).map { "; " + $0 }.joined()
     }
@@ -109,8 +113,10 @@ struct ChangeNotes {
     func keptFiles(of names: [String]?) -> [String] {
         groups(of: names, by: \.kept).map { nodes, items in
             let (keep, folder) = nodes.count == 1 ? ("keeps its", "its folder") : ("keep their", "their folders")
-            return "\(text(of: nodes)) \(keep) own \(ReadableText.few(items)), changed in \(folder). "
-                + "To give up those changes, delete the copy and any journal of it, then type: supervisor up --update"
+            let were = items.count == 1 ? "was" : "were"
+            return "\(text(of: nodes)) \(keep) own \(ReadableText.few(items)), which \(were) changed in \(folder). "
+                + "To use the template's version instead, delete the node's copy and any journal file that belongs to it, "
+                + "then type: supervisor up --update"
         }
     }
 
@@ -158,7 +164,23 @@ struct ChangeNotes {
                 + (items.count > 5 ? " and \(items.count - 5) more" : "")
                 + advice.offered(". To restart \(them)")
         }
-        return lines + [noteOnRestartingAtOnce(paused: paused)].compactMap(\.self)
+        return lines
+            + [noteOnRestartingAtOnce(paused: paused) ?? adviceOnSparingJobs(paused: paused)].compactMap(\.self)
+    }
+
+    /// Says how to update the servers without running a job; nil unless both are out of date.
+    private func adviceOnSparingJobs(paused: [String]) -> String? {
+        let behind = comparison.nodes.filter { !$0.outOfDate.isEmpty }
+        let servers = behind.filter { !$0.isJob }
+        guard !servers.isEmpty, servers.count < behind.count, canRestartOneByOne(servers, paused: paused) else {
+            return nil
+        }
+        return Advice.restart(servers, updating: true, labels: labels).offered("To restart only the servers")
+    }
+
+    /// Nodes get new ports or a new role only together, and a paused node would hold up the others.
+    private func canRestartOneByOne(_ servers: [Comparison.Node], paused: [String]) -> Bool {
+        paused.isEmpty && servers.allSatisfy { Set($0.outOfDate).isDisjoint(with: ["port", "ports", "role"]) }
     }
 
     /// Warns that an update would restart several members of a role at once; nil if it would not, or if that is harmless.
@@ -166,10 +188,8 @@ struct ChangeNotes {
         let servers = comparison.nodes.filter { !$0.outOfDate.isEmpty && !$0.isJob }
         if Advice.peers(among: servers).allSatisfy(\.comesWithSupervisor) { return nil }
         let warning =
-            "that update restarts several members of a role at once, so data that is only in memory may be lost"
-        // Nodes get new ports or a new role only together, and a paused node would hold up the others.
-        let mustRestartTogether = servers.contains { !Set($0.outOfDate).isDisjoint(with: ["port", "ports", "role"]) }
-        if mustRestartTogether || !paused.isEmpty { return warning }
+            "`up --update` restarts several nodes of the same role at once, so data that is only in memory may be lost"
+        guard canRestartOneByOne(servers, paused: paused) else { return warning }
         let rolling = Advice.restart(servers, of: comparison.nodes.count, updating: true, labels: labels)
         return "\(warning)\n" + rolling.offered("Or restart one at a time")
     }
@@ -203,7 +223,7 @@ struct ChangeNotes {
     /// What an update that has started no node has done, if this comparison was made before it; nil if nothing.
     var appliedSettings: String? {
         if comparison.settings.isEmpty { return nil }
-        let ports = "; base_port moves no node that has a `port` in `worker`, its role or `overrides`"
+        let ports = "; base_port does not affect a node that has its own `port` in `worker`, its role or `overrides`"
         return "applied \(ReadableText.few(comparison.settings)) without a restart"
             + (comparison.settings.contains("base_port") ? ports : "")
     }

@@ -26,10 +26,12 @@ struct UnexplainedEdits {
             return (notesOnPatterns, nil)
         }
         let (project, record) = (ProjectSources(around: layout.directory), KnownSourceFiles(layout))
-        var doubt = record.exists ? nil : "cannot tell this time whether a source was deleted"
+        var doubt =
+            record.exists
+            ? nil : "would not have noticed a deleted file, because this is the first search of the project"
         if project.tree.isCut {
             doubt =
-                "\(project.root) is too large to be searched; name the nodes' files under \(comparison.placeOfSources)"
+                "\(project.root) is too large to be searched; list the files that the nodes use under \(comparison.placeOfSources)"
         }
         do {
             let changes = try record.update(to: project, findingChangesAfter: Int64(start)).filter { path, time in
@@ -40,7 +42,7 @@ struct UnexplainedEdits {
             let outputs = ReadableText.few(outputs(among: project).map(layout.name))
             if !outputs.isEmpty {
                 doubt =
-                    "left out \(outputs), which the nodes seem to write; \(comparison.placeOfSources) overrides that"
+                    "ignored \(outputs), which the nodes seem to write. If that is wrong, list your files under \(comparison.placeOfSources)"
             }
             return (notesOnPatterns + notes(about: changes), doubt)
         } catch {
@@ -78,20 +80,21 @@ struct UnexplainedEdits {
         let nodes = guessedNodes.filter { $0.guessedSince ?? .max < latest }
         // Suggest a separate `restart` for each job. Running a job again may overwrite data, so the user has to be able
         // to restart the servers without it.
-        let groups = [nodes.filter { !$0.isJob }] + nodes.filter(\.isJob).map { [$0] }
+        let groups = nodes.filter(\.isJob).map { [$0] } + [nodes.filter { !$0.isJob }]
         let labels = console.labels
         let advice = groups.filter { !$0.isEmpty }.map {
-            Advice.restart($0, of: comparison.nodes.count, labels: labels).offered("\nOr type")
+            Advice.restart($0, of: comparison.nodes.count, labels: labels)
+                .offered($0[0].isJob ? "\nOr run \(labels.label(of: $0[0].name)) now" : "\nOr restart now")
         }
         let names = others.keys.map { ReadableText.harmless(layout.name(of: $0)) }.sorted()
         let (have, them) = names.count == 1 ? ("has", "it") : ("have", "them")
         let choice =
             nodes.contains { $0.jobKind == .whenChanged }
-            ? "\nA job with `job: once` or `job: always` needs no such list" : ""
+            ? "\nA job with `job: once` or `job: always` does not need `sources`" : ""
         return [
             "\(ReadableText.few(names)) \(have) changed; the supervisor cannot tell whether \(labels.text(of: nodes.map(\.name))) "
                 + "\(nodes.count == 1 ? "uses" : "use") \(them)\n"
-                + "In \(comparison.file), list each file under \(comparison.placeOfSources(for: nodes))"
+                + "If so, edit \(comparison.file) and list \(them) under \(comparison.placeOfSources(for: nodes))"
                 + advice.joined() + choice
         ]
     }

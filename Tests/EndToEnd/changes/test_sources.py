@@ -259,7 +259,7 @@ def test_a_variable_of_the_shell_that_does_not_arrive_is_named(project):
     project.say("up")
     said = project.say("up", "--update", DATABASE="test", LOG_LEVEL="debug")
     assert "`env_file` overrides this shell's DATABASE" in said and "do not inherit this shell's LOG_LEVEL" in said
-    assert "To pass on those of this shell" not in said
+    assert "To use this shell's variables" not in said
     assert "`env_file` overrides this shell's DATABASE" in project.say("restart", "all", "--update", DATABASE="test")
 
 
@@ -278,7 +278,7 @@ def test_a_wildcard_is_followed_and_a_word_that_cannot_be_is_named(project):
 def test_a_state_file_that_a_variable_names_restarts_no_node(project, name):
     project.worker(command='echo $$ > "$STATE"; exec python3 ../server.py', env={"STATE": f"../{name}"})
     project.say("up", 1)
-    assert f"found no change, but left out {name}" in project.say("up", 1, "--update")
+    assert f"found no change, but ignored {name}" in project.say("up", 1, "--update")
 
 
 def test_a_file_that_a_failed_node_has_lacked_is_not_its_output(project):

@@ -345,7 +345,7 @@ def test_kept_nodes_say_what_they_have_got(running):
     running.say("down", "--keep")
     running.worker(env={"LEVEL": "debug"})
     running.write("templates/node/server.conf", "two")
-    assert "node-1 to node-3 took over the new env.LEVEL and server.conf" in running.say("up", "--update")
+    assert "started node-1 to node-3 with the changes to env.LEVEL and server.conf" in running.say("up", "--update")
 
 
 def test_a_paused_node_stays_paused_and_is_named(running):

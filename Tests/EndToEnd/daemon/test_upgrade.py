@@ -110,7 +110,7 @@ def test_a_changed_template_is_named_and_copied_only_on_request(own_program):
         assert "node-1 is out of date: conf" in cluster.run(*words.split()).stderr
         assert copy.read_text() == before
         cluster.do("stop", 1)
-        assert "the new conf" in cluster.run(*words.split(), "--update").stderr
+        assert "with the changes to conf" in cluster.run(*words.split(), "--update").stderr
         assert copy.read_text() == words
 
 

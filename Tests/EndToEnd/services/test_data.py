@@ -62,7 +62,7 @@ def test_verbs_and_routes_refuse_to_delete_it(filled):
     assert is_intact(filled)
     filled.say("remove", 1, "--force")
     assert filled.cluster.processes() == []
-    assert "again, because db is made anew" in filled.say("up")
+    assert "again, because db was created again" in filled.say("up")
 
 
 @pytest.mark.parametrize("roles", [{"db": SERVER}, {"other": SERVER | {"command": "tail -f /dev/null"}}], ids=["key", "role"])
@@ -131,10 +131,10 @@ def test_a_role_is_renamed_once_it_keeps_its_host_name(project):
     project.configure(hosts="separate", worker={"hostname": "{{role}}-{{index}}"}, roles=roles)
     project.say("up")
     rename(project, "db", "store")
-    assert 'give store the old one: hostname: "db-{{index}}"' in project.say("up", "--update", code=1)
+    assert 'give store the old host name, with hostname: "db-{{index}}"' in project.say("up", "--update", code=1)
     change(project, "store", hostname="db-{{index}}")
     said = project.say("up", "--update")
-    assert "the nodes of db now have the role store" in said and "has moved" not in said
+    assert "the nodes of db now have the role store" in said and "the roles above" not in said
 
 
 def test_only_the_roles_that_down_deletes_are_said_to_move(project):
@@ -142,7 +142,7 @@ def test_only_the_roles_that_down_deletes_are_said_to_move(project):
     project.configure(worker={}, roles={"db": SERVER | {"keep_data": True}, "web": web})
     project.say("up")
     project.configure(roles={"cache": SERVER | {"command": "sleep 800"}} | project.settings["roles"])
-    moves = re.findall(r"the role (\w+) has moved .* gets the port (\d+)", project.say("up", "--update"))
+    moves = re.findall(r"after `down` the role (\w+) gets the port (\d+)", project.say("up", "--update"))
     project.say("down")
     project.say("up")
     assert moves == [("web", str(node["port"])) for node in project.cluster.status()["nodes"] if node["role"] == "web"]

@@ -124,7 +124,7 @@ def test_a_new_order_that_changes_ports_is_reported(shop):
     shop.say("up")
     shop.configure(roles={"db": fixed, "web": {}})
     said = shop.say("up", "--update")
-    assert f"the role web has moved in cluster.yaml, so after `down` it gets the port {shop.cluster.port(2)}" in said
+    assert f"the roles above web in cluster.yaml have changed, so after `down` the role web gets the port {shop.cluster.port(2)}" in said
     assert "role db" not in said
 
 

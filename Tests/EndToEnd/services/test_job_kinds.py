@@ -125,7 +125,7 @@ def test_a_requested_run_that_fails_is_not_repeated(shop):
 def test_a_new_store_gets_the_seed_again(shop):
     shop.fill()
     shop.say("remove", 1, "--force")
-    assert "running the job seed again, because db is made anew" in shop.say("add", "db")
+    assert "running the job seed again, because db was created again" in shop.say("add", "db")
     eventually(lambda: shop.project.cluster.node(3)["done"], "the seed is done")
     assert (shop.runs(), shop.rows) == (["migrate", "seed"], "samples")
 
@@ -384,7 +384,7 @@ def test_a_save_runs_the_migration_only_before_a_later_role(shop):
 def test_job_true_beside_kept_data_is_told_of_the_alternatives_once(shop):
     shop.change("seed", job=True)
     (line,) = [line for line in shop.say("up").splitlines() if "`job: true`" in line]
-    assert "edits will run seed again" in line and "`job: once`" in line and "`job: always`" in line
+    assert "seed runs again whenever you edit it" in line and "`job: once`" in line and "`job: always`" in line
     assert "`job: true`" not in shop.say("up")
 
 
@@ -411,6 +411,24 @@ def test_recover_says_that_keep_data_protects_a_folder(shop):
     said = shop.say("up", "--recover")
     assert "took node-1 back as db with its data; `keep_data` protects it" in said
     assert "took node-4 back as web with its data; `down` will delete" in said
+
+
+def test_a_job_is_offered_before_the_servers(shop):
+    shop.change("migrate", job=True)
+    shop.change("web", sources=None)
+    shop.fill()
+    shop.project.write("migrations/2.sql", "two")
+    assert re.findall(r"supervisor restart (\w+)", shop.say("up", "--update"))[0] == "migrate"
+
+
+def test_the_advice_for_the_servers_runs_no_job(shop):
+    shop.change("migrate", job=True)
+    shop.fill()
+    shop.change("migrate", command='echo migrate >> "$RUNS"; true')
+    shop.change("web", env={"LEVEL": "debug"})
+    said = shop.say("start", "web")
+    shop.say(*re.search(r"To restart only the servers: supervisor (.*)", said)[1].split())
+    assert shop.runs() == ["web"]
 
 
 def test_another_word_is_refused(shop):

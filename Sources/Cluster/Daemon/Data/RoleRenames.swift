@@ -104,20 +104,21 @@ struct RoleRenames {
         let (name, old) = (new.role?.name ?? "", members[0].role ?? "")
         let places = ReadableText.few(members.map { $0.lastStart.settings.workingPath(in: layout) }.distinct)
         var way =
-            "To carry the nodes over, rename one role at a time, and change its command afterwards. It must not use {{role}}"
+            "To keep the data, rename only one role, with its old command, and type `supervisor up --update`. "
+            + "Change the command after that. This does not work if the role uses {{role}}"
         let earlier = members[0].lastStart.settings
         if let pattern = earlier.worker.hostName, new.worker.command == earlier.worker.command,
             new.configuredHostName != earlier.configuredHostName
         {
             let kept = pattern.replacing("{{role}}", with: old)
             way =
-                "Some servers store their data under their host name. To carry the nodes over, give \(name) the old one: hostname: \"\(kept)\""
+                "Some servers store their data under their host name. To keep the data, give \(name) the old host name, with hostname: \"\(kept)\""
         }
         let lines = [
             "the role \(name) is new, and may replace \(old), whose data is in \(places); nothing was changed",
             way,
             Advice.remove(members, keepingFolders: true).offered(
-                "To set them aside, so that \(name) can start without them"
+                "To start \(name) without that data, and keep the old folders"
             ),
         ]
         return APIError(.conflict, lines.joined(separator: "\n"))

@@ -75,8 +75,8 @@ enum GrowthNotes {
             if plan.overrides[new.number] != plan.overrides[present.number] { changes.append("other `overrides`") }
             if changes.isEmpty { return nil }
             return
-                "the role \(role.name ?? "") has moved in cluster.yaml, so after `down` it gets \(ReadableText.list(changes)); "
-                + "to prevent that, keep the order, and add new roles at the end"
+                "the roles above \(role.name ?? "") in cluster.yaml have changed, so after `down` the role \(role.name ?? "") gets "
+                + "\(ReadableText.list(changes))\nTo prevent that, keep the roles in their order, and add new ones at the end"
         }
     }
 

@@ -20,8 +20,8 @@ struct JobNotes {
             if let note = announceDecision(on: job) { notes.append(note) }
             if plan.jobs[job.number] == .first, job.jobKind == .whenChanged, nodes.all.contains(where: \.isMarked) {
                 notes.append(
-                    "with `job: true`, edits will run \(role) again over the kept data; "
-                        + "write `job: once` for a seed, or `job: always` for a migration"
+                    "with `job: true`, \(role) runs again whenever you edit it, which may overwrite kept data. "
+                        + "Write `job: once` if it loads initial data, or `job: always` if it is a migration"
                 )
             }
         }

@@ -78,7 +78,7 @@ extension Init {
         console.note("wrote \(layout.configFile) with \(ReadableText.list(counts))")
         for gap in draft.gaps { console.note("  " + (gap.role.map { "\($0): " } ?? "") + gap.text) }
         console.note(gitAdvice)
-        let start = draft.gaps.isEmpty ? "Start" : "Fill each gap and delete its `todo`, then start"
+        let start = draft.gaps.isEmpty ? "Start" : "Do what each `todo` in the file says, and delete it. Then start"
         let option = layout.file.map { " --file \(ReadableText.forShell($0))" } ?? ""
         console.note("\(start) the cluster with: supervisor up\(option)")
     }

@@ -42,7 +42,7 @@ enum Init {
         "translate this compose file or Procfile into a draft of cluster.yaml"
     )
 
-    static let gitAdvice = "These belong in .gitignore: /node-*/ /\(Layout.failedRunsName)/"
+    static let gitAdvice = "Add these two lines to your .gitignore: /node-*/ and /\(Layout.failedRunsName)/"
     private static let huntFile = "hunt.yaml"
     private static let defaultFiles: [(path: String, contents: [UInt8])] =
         [("cluster.yaml", Array(DefaultConfiguration.text.utf8))]

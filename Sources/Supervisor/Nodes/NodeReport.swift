@@ -95,7 +95,8 @@ struct NodeReport {
         guard let status else { return [] }
         guard let news else {
             let isBehind = status.unappliedConfiguration != nil || status.nodes.contains { !$0.outdated.isEmpty }
-            return isBehind ? ["the nodes lack changes of their files. To apply them: supervisor up --update"] : []
+            return isBehind
+                ? ["your latest changes have not been applied to the nodes. To apply them: supervisor up --update"] : []
         }
         return news.newVariables(of: done + failures.map(\.node)) + news.keptFiles(of: done + failures.map(\.node))
             + news.unapplied(paused: status.pausedNodes)

@@ -67,7 +67,7 @@ struct Run {
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let (count, request) = try operands(of: invocation)
-        if let request { check(request, invocation.console) }
+        if let request { check(request, invocation) }
         let run = try Run(nodes: count, invocation)
         let result = Result { () throws(Failure) in
             if let request { try run.perform(request) } else { try run.serveFixture() }
@@ -104,17 +104,26 @@ struct Run {
     }
 
     /// Exits as a shell does if the command cannot run, before a cluster is started for it.
-    private static func check(_ request: SpawnRequest, _ console: Console) {
+    private static func check(_ request: SpawnRequest, _ invocation: Invocation) {
         do {
             try request.checkExecutable()
         } catch {
-            report(error, console, advice: error.exitCode == 127 ? advice(onMissing: request) : nil)
+            report(
+                error,
+                invocation.console,
+                advice: error.exitCode == 127 ? advice(onMissing: request, invocation) : nil
+            )
             CurrentProcess.exit(error.exitCode)
         }
     }
 
-    private static func advice(onMissing request: SpawnRequest) -> String? {
+    private static func advice(onMissing request: SpawnRequest, _ invocation: Invocation) -> String? {
         let rest = request.arguments.map { " " + ReadableText.forShell($0) }.joined()
+        // In Compose, `run web` runs a command in a service.
+        if (try? invocation.layout().loadPlan())?.roleNames.contains(request.command) == true {
+            return "\(request.command) is a role. To run a command in one of its nodes: "
+                + "supervisor exec \(request.command)\(rest.isEmpty ? " COMMAND" : rest)"
+        }
         guard request.command.contains(where: \.isWhitespace) else {
             return request.command.contains("=")
                 ? "To set a variable, write: supervisor run -- env \(request.command)\(rest)" : nil

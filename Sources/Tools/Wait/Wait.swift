@@ -95,7 +95,9 @@ enum Wait {
             for pool in status.otherPools { invocation.console.noteFinishedText(pool.note) }
         }
         if condition.needsConverged, !status.hasPools {
-            invocation.console.note("no values were compared; for that, say in hunt.yaml how to write and read")
+            invocation.console.note(
+                "the nodes' data was not compared; to compare it, say in hunt.yaml how to write and read"
+            )
         }
         if invocation.wantsJSON { try invocation.console.print(status.json) }
     }

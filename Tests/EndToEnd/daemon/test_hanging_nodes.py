@@ -55,7 +55,7 @@ def test_a_worker_that_hangs_is_named_by_those_who_wait_for_its_pool(new_cluster
     os.kill(pid, signal.SIGSTOP)
     result = cluster.run("wait", "--converged", "--timeout", "100ms")
     assert result.returncode == TIME_RAN_OUT
-    assert "node-2 did not answer when asked for its pool" in result.stderr
+    assert "node-2 did not answer when asked for its transactions" in result.stderr
     os.kill(pid, signal.SIGCONT)
     cluster.wait_until_converged()
 

@@ -223,7 +223,7 @@ def test_a_known_finding_fails_only_hunt_again(steps):
 def test_a_mended_story_sets_nothing_aside(steps):
     store = steps(more="known: [hunt/1.story]\n")
     store.story(*AT_COMPACT, nodes=1)
-    assert "hunt/1.story sets nothing aside" in "".join(brief_hunt(store)["notes"])
+    assert "hunt/1.story did not fail in" in "".join(brief_hunt(store)["notes"])
 
 
 @pytest.mark.long

@@ -117,7 +117,7 @@ def test_a_hunt_that_is_cut_short_says_what_it_has(store):
         assert re.search(r"\? no verdict after \d+ lives .* pauses", hunt.stdout.read())
         assert hunt.wait() == 130
     store.write("cluster.yaml", "template: none\nworker: {command: [sleep, '600']}\n")
-    assert "no verdict: the first cluster" in store.run("hunt", "--timeout", "1s", code=5).stdout
+    assert "no verdict: the hunt was still trying the program" in store.run("hunt", "--timeout", "1s", code=5).stdout
 
 
 def test_a_promise_that_no_life_could_break_is_unknown(store):

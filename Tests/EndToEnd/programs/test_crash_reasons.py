@@ -104,7 +104,7 @@ def test_a_reason_is_told_once_and_only_of_its_own_process(own_program: MakeClus
 
 def test_an_end_with_code_0_is_no_crash(own_program: MakeCluster) -> None:
     said = python(own_program, "print('hello')", "restart: {limit: {count: 1, within: 30s}}\n").run("up", 2).stderr
-    assert "ended by itself, and does not listen" in said and "Does it wait for anything?" in said
+    assert "ended by itself, and does not listen" in said and "A node has to start a server" in said
     assert "node-1 | hello" in said and "crash" not in said
 
 

@@ -431,6 +431,10 @@ def test_the_advice_for_the_servers_runs_no_job(shop):
     assert shop.runs() == ["web"]
 
 
+def test_run_with_a_role_for_a_command_points_to_exec(shop):
+    assert "supervisor exec migrate ls -l" in shop.say("run", "migrate", "ls", "-l", code=127)
+
+
 def test_another_word_is_refused(shop):
     shop.change("seed", job="twice")
     assert "roles.seed.job is 'twice'; expected once, always, true or false" in shop.say("up", code=4)

@@ -34,7 +34,7 @@ extension LastExit.Explanation {
     static func finished(beforeServing port: Int) -> Self {
         Self(
             "ended by itself, and does not listen on its PORT \(port)",
-            advice: "Does it wait for anything? A node has to start a server and keep running in the foreground"
+            advice: "A node has to start a server and keep running in the foreground"
         )
     }
 
@@ -46,10 +46,11 @@ extension LastExit.Explanation {
 
     /// Adds the way to say that a role is meant to end.
     func suggestingJob(for role: String) -> Self {
-        Self(
+        let otherwise = advice.map { ". Otherwise, " + $0.prefix(1).lowercased() + $0.dropFirst() } ?? ""
+        return Self(
             summary,
             advice:
-                "If it is meant to end, add `job: once` or `job: always` to the role \(role). Or else: \(advice ?? "")"
+                "If it is meant to end, add `job: once` or `job: always` to the role \(role)\(otherwise)"
         )
     }
 

@@ -14,7 +14,7 @@ extension CrashReason {
         (["econnreset", "connection reset", "epipe", "broken pipe"], "A peer can leave at any time: handle the error"),
         (
             ["no such file", "nosuchfile"],
-            "A node runs in its own folder, or in its `directory`: put the file there, or let the program create it"
+            "A node runs in its own folder, or in its `directory`. Put the file there, or let the program create it"
         ),
         (
             ["end of json input", "not valid json", "json at position", "jsondecodeerror"],

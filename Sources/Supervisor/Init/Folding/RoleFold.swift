@@ -173,7 +173,8 @@ struct RoleFold {
             role.addComment(comment.text)
         }
         for gap in merged(\.gaps, by: \.text) {
-            let hint = "; the number differs from node to node, so write it with {{index}}"
+            let hint =
+                "; the number differs from node to node, so write {{index}} in its place, as in data{{index}} for data1"
             let needsHint = Self.hasOtherNumber(gap, thanIn: sections[1])
             role.addGap(gap.advice + (needsHint ? hint : ""), quoting: gap.quotation)
         }

@@ -50,13 +50,17 @@ struct ServiceFamily {
         var result = draft
         do throws(FoldObstacle) {
             // In commands, `node-1` always means the cluster's first node, so a role must not begin with `node-0`.
-            if first.name == "node-0" { throw FoldObstacle("commands take node-1 for the first node of the cluster") }
+            if first.name == "node-0" {
+                throw FoldObstacle("the numbers begin at 0, and in commands node-1 always means the first node")
+            }
             return try RoleFold(self, seedCount: 0, in: draft).folded()
         } catch let obstacle {
             do throws(FoldObstacle) {
                 guard members.count > 2 else { throw obstacle }
                 result = try RoleFold(self, seedCount: 1, in: draft).folded()
-                result[first.role].addComment("\(first.name) stays a role of its own, because \(obstacle.reason).")
+                result[first.role].addComment(
+                    "\(first.name) stays a role of its own, because \(obstacle.reason). You need not change this."
+                )
             } catch {
                 let names = ReadableText.few(members.map(\.service.name))
                 result[first.role].addComment("\(names) are not one role, because \(error.reason).")

@@ -87,14 +87,18 @@ extension Invocation {
                 let host = console.labels.number(ofHostNamed: word)
             else { continue }
             let problem =
-                "`\(word)` means the node with the number \(number), but the host of that name has the number \(host)"
-            guard isDestructive else { return console.note(problem) }
+                "`\(word)` could mean two nodes: node number \(number), or node number \(host), whose host name is \(word)"
+            guard isDestructive else {
+                return console.note(
+                    "\(problem)\nThis command uses node number \(number). For the other node, type \(host)"
+                )
+            }
             guard verb.name == "remove" else {
                 throw Failure(
                     .usage,
                     "\(problem); nothing was changed",
                     advice:
-                        "Type the bare number instead: \(host) for the node with that host name, or \(number) for the other"
+                        "Type only the number: \(host) for the node with that host name, or \(number) for the other node"
                 )
             }
             throw Failure(

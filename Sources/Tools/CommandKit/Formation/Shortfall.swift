@@ -191,7 +191,7 @@ package struct Shortfall {
         let groups = status.mesh.faults.partition
         if !groups.isEmpty { return groupDifferences(groups) }
         let silent = readyNodes.filter { $0.transactions == nil }
-        guard silent.isEmpty else { return silent.map { "\($0.name) did not answer when asked for its pool" } }
+        guard silent.isEmpty else { return silent.map { "\($0.name) did not answer when asked for its transactions" } }
         let counts = status.nodes.compactMap(\.transactions)
         guard status.mesh.isConverged == false, let most = counts.max() else { return [] }
         let behind = status.nodes.filter { ($0.transactions ?? most) < most }

@@ -29,7 +29,7 @@ extension Hunt {
     func playKnownStories(_ hunter: Hunter) throws(Failure) {
         for (index, entry) in report.known.enumerated() {
             if let obstacle = obstacle(to: entry.story, hunter.profile) {
-                tell("\(entry.file.path) sets nothing aside, because this hunt cannot play it: \(obstacle)")
+                tell("\(entry.file.path) has no effect in `known`, because this hunt cannot replay it: \(obstacle)")
                 continue
             }
             var lives = 0
@@ -46,8 +46,8 @@ extension Hunt {
             }
             guard wantsMore else { continue }
             tell(
-                "\(entry.file.path) sets nothing aside, because it has kept the promise in \(ReadableText.lives(lives)); "
-                    + "if its bug is mended, take it out of `known`"
+                "\(entry.file.path) did not fail in \(ReadableText.lives(lives)), so its entry in `known` has no effect. "
+                    + "If the bug is fixed, remove the entry"
             )
         }
         if report.known.contains(where: { $0.evidence == nil }) { hunter.profile.points.reopenEarlierBreaches() }

@@ -22,11 +22,11 @@ struct HuntSummary {
         guard let profile = report.profile else {
             return "\(noVerdict): "
                 + (report.seed == nil
-                    ? "no life had ended" : "the first cluster, without faults, was still being tried")
+                    ? "no life had ended" : "the hunt was still trying the program without faults")
         }
         guard hasDetails else {
             let start = ReadableText.span(profile.startTime)
-            return "\(noVerdict): the program starts and takes a write in \(start), but no life with faults had ended"
+            return "\(noVerdict): the program starts and accepts a write in \(start), but no life with faults had ended"
         }
         let points = PointSummary(profile, after: report.duration)
         let isClean = report.conclusion == .notBroken
@@ -45,7 +45,7 @@ struct HuntSummary {
 
     private func gaps(_ profile: Profile, _ points: PointSummary) -> [String] {
         let further = profile.furtherKinds.map {
-            $0 == .power ? "power cuts, which lose what was not synchronised" : "NATs that forget their mappings"
+            $0 == .power ? "power cuts, which lose data that was not synced to disk" : "NATs that forget their mappings"
         }
         let kindsInFindings = report.stories.flatMap(\.story.faults).map(\.kind)
         let betweenWrites = points.hasTriedFileCalls ? ["a plain kill between two writes to a file"] : []

@@ -178,7 +178,7 @@ package struct Coverage: Sendable {
     private var interrupted: Doubt? {
         guard let (lives, reason) = setAside else { return nil }
         return Doubt(
-            "what went wrong in \(ReadableText.lives(lives)) accuses nobody: \(reason)",
+            "what went wrong in \(ReadableText.lives(lives)) may not be the program's fault: \(reason)",
             advice: "Remove that cause, or let the program repeat an interrupted call, and hunt again"
         )
     }
@@ -219,7 +219,7 @@ package struct Coverage: Sendable {
         guard let kind = profile.kinds.first(where: { $0.isLasting && faults[$0] == nil }) else { return nil }
         return Doubt(
             "no \(kind.noun) was completed",
-            advice: hookFailure.map { "Mend this: \($0)" } ?? "Hunt for longer, with --seconds"
+            advice: hookFailure.map { "Fix this: \($0)" } ?? "Hunt for longer, with --seconds"
         )
     }
 
@@ -246,7 +246,7 @@ package struct Coverage: Sendable {
         guard crashedLives >= Self.minCrashedLives, 2 * crashedLives > lives else { return nil }
         return Doubt(
             "the nodes kept crashing, in \(crashedLives) of \(lives) lives",
-            advice: "Mend the crash, and hunt again"
+            advice: "Fix the crash, and hunt again"
         )
     }
 

@@ -25,7 +25,7 @@ package struct SurveyFindings: Sendable {
 
     package mutating func sawMissingKey(_ read: Call, besides successes: [Call] = []) throws(Flaw) {
         if traits.usesClientProgram {
-            let advice = "Let the client acknowledge such a read, with an empty list"
+            let advice = #"For a missing key, the client must answer {"outcome":"acknowledged","values":[]}"#
             throw Flaw(problem: "a read of a key without values fails", call: read, advice: advice)
         }
         profile.missingKeyAnswer = read.answer

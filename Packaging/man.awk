@@ -46,7 +46,7 @@ function list(    width, i, line) {
 }
 
 # This refers to the first part of the same page.
-/^Options of every verb, / { next }
+/^Options of every command, / { next }
 
 # The help begins with a summary, a man page with the usage.
 NR == 1 && !/^Usage: / { summary = $0; next }

@@ -126,7 +126,7 @@ extension Verb {
         ("Work with nodes", [.send, .transactions, .exec, .attach, .start, .stop, .restart, .restore]),
         ("Break it", [.kill, .pause, .resume, .partition, .link, .rebind, .heal]),
         ("Test and measure", [.runCommand, .checkNode, .hunt, .maelstrom, .bench, .simulate]),
-        ("Other verbs", [.export, .completions, .help, .version]),
+        ("Other commands", [.export, .completions, .help, .version]),
     ]
 
     static let all: [Verb] =

@@ -70,7 +70,7 @@ struct HelpText {
         }
         let end = [
             wrapped(Self.nodes),
-            section("Options of every verb:", CommandOption.global.map { ($0.synopsis, $0.summary) }),
+            section("Options of every command:", CommandOption.global.map { ($0.synopsis, $0.summary) }),
             section("Exit codes:", ExitCode.allCases.map { ("\($0.rawValue)", $0.meaning) }),
             section("Control socket:", [Self.socketExample]),
             section("Examples:", examples),
@@ -90,7 +90,7 @@ struct HelpText {
         }
         let examples = verb.examples.map { ("supervisor \($0.command)", $0.meaning) }
         sections.append(section(examples.count == 1 ? "Example:" : "Examples:", examples))
-        sections.append("Options of every verb, such as -C and --json: supervisor help")
+        sections.append("Options of every command, such as -C and --json: supervisor help")
         return sections.joined(separator: "\n\n")
     }
 

@@ -37,7 +37,7 @@ enum Down {
         let withVolumes = invocation.arguments.has(volumes)
         if keeps, withVolumes { throw .usage("--keep contradicts --volumes; nothing was changed", of: invocation.verb) }
         let client = try connect(layout, invocation, needsMarks: withVolumes || !keeps && layout.mentionsKeptData)
-        let nodeCount = (try? StateFile.load(layout))?.nodes.count
+        let nodeCount = invocation.console.recordedLabels?.nodeCount
         let result = try client.shutDown(keep: keeps, withVolumes: withVolumes)
         try report(result, keep: keeps, nodeCount: nodeCount, invocation)
     }

@@ -14,6 +14,8 @@ package final class RecordedLabels {
     /// Whether a change of the state file can change the labels. This is false once nodes without roles were found, so
     /// that a large mesh's file is not parsed at each change.
     private var followsState = true
+    /// How many nodes the state file had at the last reading; nil if it could not be read.
+    package private(set) var nodeCount: Int?
 
     /// - Parameter includingPast: whether the labels are for recorded events, whose nodes may have been replaced since.
     package init(_ layout: Layout, includingPast: Bool = false) {
@@ -41,7 +43,9 @@ package final class RecordedLabels {
     package func read() -> NodeLabels {
         guard followsState, let current = try? FileInfo(at: layout.statePath), current != file else { return labels }
         file = current
-        let nodes = (try? StateFile.load(layout))?.aliases ?? [:]
+        let record = try? StateFile.load(layout)
+        nodeCount = record?.nodes.count
+        let nodes = record?.aliases ?? [:]
         followsState = nodes.isEmpty || nodes.values.contains { $0.role != nil }
         labels.update(from: NodeLabels(nodes))
         return labels

@@ -144,12 +144,13 @@ package struct Advice {
         return Advice(command: command, consequences: [loss] + effect("lets a later `up` repeat", onJobsIn: unexpected))
     }
 
-    /// Removes running built-in nodes while others stay. No transaction is lost, because the nodes hand theirs over.
+    /// Removes built-in nodes while others stay. Each node hands its transactions to another node. If it cannot, for
+    /// example during a partition, the daemon keeps its pool file and `remove` says how to send that file again.
     package static func removeAfterHandover(_ nodes: [any AdvisedNode], labels: NodeLabels) -> Advice {
         var advice = remove(nodes, labels: labels)
         let folders = nodes.count == 1 ? "folder" : "folders"
         advice.consequences[0] =
-            "deletes the \(folders) of \(labels.text(of: nodes.map(\.name))), but the other nodes keep all transactions"
+            "deletes the \(folders) of \(labels.text(of: nodes.map(\.name))), but saves all transactions first"
         return advice
     }
 

@@ -25,8 +25,9 @@ extension Verb {
             A background process, the daemon, keeps the nodes running. `up` starts the daemon if necessary. It also
             replaces a daemon of another version, while the nodes keep running.
 
-            If cluster.yaml has roles, N is the size of the only role that has several nodes. If the first of these
-            nodes is a role of its own, such as node1 beside node2 and node3, N includes it.
+            If cluster.yaml has roles, and exactly one of them has several nodes, N sets the size of that role. A
+            role of one node that is named like that role plus a number is included in N. For example, with the roles
+            peer1 and peer, `up 5` starts peer1 and four nodes of peer.
 
             --timeout limits only the time for starting. It does not end --foreground.
             """,

@@ -15,8 +15,10 @@ extension Verb {
         operandCount: 0...1_000,
         options: [Logs.follow, Logs.lines, Logs.since, Logs.grep, Logs.time],
         details: """
-            Shows the last 100 lines of each node's log, merged in order of time. Without NODE, it shows all nodes. If a
-            line begins with a timestamp, that time is used. Otherwise the time at which the line was written is used.
+            Shows the last 100 lines of each node's log. Without NODE, it shows the logs of all nodes.
+
+            The lines of different nodes are sorted by time. A line that begins with a timestamp is sorted by that
+            timestamp. Any other line is sorted by the time at which the node wrote it.
 
             With -f, the command keeps showing new lines until the cluster is taken down or --timeout has passed.
             """,

@@ -15,9 +15,9 @@ extension Verb {
         operandCount: 0...1_000,
         options: [Status.watch, Status.ports],
         details: """
-            Prints a table of the nodes, and a line about the mesh, which is the network of their connections. The mesh
-            is "formed" when the nodes are ready and connected. It is "converged" when they also hold the same
-            transactions.
+            Prints a table of the nodes, followed by a summary of the mesh. The mesh consists of the nodes and the
+            connections between them. It is "formed" when all nodes are ready and connected. It is "converged" when
+            all nodes also hold the same transactions.
 
             With --watch, the table is updated until the cluster is taken down or --timeout has passed. If the window is
             too small for all nodes, those with problems are shown first.

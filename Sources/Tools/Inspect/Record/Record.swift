@@ -21,8 +21,11 @@ extension Verb {
         operandCount: 1...1,
         options: [Record.last, Record.follow, RunFile.force],
         details: """
-            Writes a page that replays the nodes, links, messages, events and faults at any speed. It opens in a browser
-            without a server. The page also contains the nodes' logs and cluster.yaml, but no environment variables.
+            Writes an HTML file that replays what has happened in the cluster: its nodes, links, messages, events and
+            faults. You can open the file in a browser without a server, and choose the speed of the replay.
+
+            The file also contains the nodes' logs, and cluster.yaml without its `env` keys and comments. Check the
+            logs and the rest of cluster.yaml for passwords before you share the file.
 
             The file can be up to 20 MB. If the run is too long for that, the page has the newest part, and says what is
             missing.

@@ -65,7 +65,7 @@ package struct Advice {
     package static func stop(_ nodes: [any AdvisedNode]) -> Advice {
         Advice(
             command: "supervisor stop \(operands(nodes, NodeLabels()))",
-            consequences: effect("cuts short", onJobsIn: nodes)
+            consequences: effect("interrupts", onJobsIn: nodes)
         )
     }
 
@@ -141,7 +141,10 @@ package struct Advice {
         // The store, not the job's own folder, decides whether a job with `job: once` runs again.
         let repeated = nodes.filter { $0.jobKind != .once } + nodes.flatMap(\.laterJobs)
         let unexpected = repeated.filter { $0.jobKind != .always }
-        return Advice(command: command, consequences: [loss] + effect("lets a later `up` repeat", onJobsIn: unexpected))
+        return Advice(
+            command: command,
+            consequences: [loss] + effect("makes the next `up` repeat", onJobsIn: unexpected)
+        )
     }
 
     /// Removes built-in nodes while others stay. Each node hands its transactions to another node. If it cannot, for

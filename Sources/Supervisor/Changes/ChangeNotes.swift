@@ -36,14 +36,17 @@ struct ChangeNotes {
         var doubts = [doubt].compactMap(\.self)
         let adopted = comparison.nodes.filter { !$0.areVariablesKnown }
         if !adopted.isEmpty {
-            doubts.append("cannot compare the variables of \(text(of: adopted)), which an earlier daemon has started")
+            doubts.append(
+                "cannot tell whether the variables of \(text(of: adopted)) have changed, "
+                    + "because an earlier daemon did not record them"
+            )
         }
         if !comparison.unresolved.isEmpty {
             let words = ReadableText.few(comparison.unresolved.map(ReadableText.harmless))
             return
-                "restarted no node, but may have missed an edit: the supervisor cannot follow \(words) in a command\n"
-                + "List the files that the command uses under \(comparison.placeOfSources). "
-                + "If it uses none of your files, write `sources: []`"
+                "restarted no node, but may have missed an edit. The supervisor cannot tell which files a command "
+                + "uses, because of \(words)\nList the files that the command uses under "
+                + "\(comparison.placeOfSources). If it uses none of your files, write `sources: []`"
         }
         return "found no change" + (doubts.isEmpty ? "" : ", but " + doubts.joined(separator: ", and "))
     }
@@ -68,7 +71,8 @@ struct ChangeNotes {
     /// Which inherited variables these nodes have lost with their start, or got anew.
     func newVariables(of names: [String]) -> [String] {
         groups(of: names, by: \.changedVariables).map { nodes, items in
-            "\(text(of: nodes)) now \(nodes.count == 1 ? "has" : "have") the variables of this shell, which \(Self.differences(in: items))"
+            "\(text(of: nodes)) now \(nodes.count == 1 ? "has" : "have") the variables of your current shell. "
+                + "That shell \(Self.differences(in: items))"
         }
     }
 
@@ -78,8 +82,9 @@ struct ChangeNotes {
             let (keep, their) = nodes.count == 1 ? ("keeps", "its") : ("keep", "their")
             let restart = Advice.restart(nodes, of: comparison.nodes.count, updating: true, labels: labels)
             return
-                "this shell \(Self.differences(in: items)); \(text(of: nodes)) \(keep) \(their) old variables\n"
-                + restart.offered("To use this shell's variables")
+                "your current shell \(Self.differences(in: items)), "
+                + "but \(text(of: nodes)) \(keep) \(their) old variables\n"
+                + restart.offered("To use the variables of this shell")
         }
     }
 
@@ -87,7 +92,7 @@ struct ChangeNotes {
     private static func differences(in variables: [String]) -> String {
         let shell = CurrentProcess.environment()
         let parts = [
-            ("lacks", variables.filter { shell[$0] == nil }),
+            ("does not set", variables.filter { shell[$0] == nil }),
             ("has a new value for", variables.filter { shell[$0] != nil }),
         ]
         return parts.filter { !$1.isEmpty }.map { "\($0) \(ReadableText.list($1))" }.joined(separator: ", and ")
@@ -115,8 +120,8 @@ struct ChangeNotes {
             let (keep, folder) = nodes.count == 1 ? ("keeps its", "its folder") : ("keep their", "their folders")
             let were = items.count == 1 ? "was" : "were"
             return "\(text(of: nodes)) \(keep) own \(ReadableText.few(items)), which \(were) changed in \(folder). "
-                + "To use the template's version instead, delete the node's copy and any journal file that belongs to it, "
-                + "then type: supervisor up --update"
+                + "To use the template's version instead, delete the file in the node's folder (for a database, "
+                + "also its journal), then type: supervisor up --update"
         }
     }
 
@@ -126,8 +131,8 @@ struct ChangeNotes {
         let nodes = comparison.nodes.filter { !$0.oldLists.isEmpty }
         if nodes.isEmpty { return [] }
         let lists = ReadableText.few(nodes.flatMap(\.oldLists).distinct)
-        let problem = "\(text(of: nodes)) still \(nodes.count == 1 ? "has" : "have") the earlier members in \(lists)"
-        let purpose = "Unless your program finds its members itself, renew the lists with"
+        let problem = "\(text(of: nodes)) still \(nodes.count == 1 ? "has" : "have") the old list of nodes in \(lists)"
+        let purpose = "If your program does not discover other nodes by itself, update the list with"
         return ["\(problem)\n" + Advice.restart(nodes, updating: true, labels: labels).offered(purpose)]
     }
 
@@ -140,7 +145,7 @@ struct ChangeNotes {
         } catch {
             // The nodes have been added or removed, so a daemon that no longer answers must not fail the command.
             console.noteFinishedText(
-                "cannot tell whether the running nodes still list the earlier members: \(error.message)"
+                "cannot tell whether the running nodes still have the old list of nodes: \(error.message)"
             )
         }
     }
@@ -148,7 +153,7 @@ struct ChangeNotes {
     /// What the files say and the cluster does not do, with the command that applies it.
     func unapplied(paused: [String] = []) -> [String] {
         if let problem = comparison.problem {
-            return ["the nodes keep their settings and files: \(TextFallback.labelling(problem, with: labels))"]
+            return ["did not apply any changes to the nodes: \(TextFallback.labelling(problem, with: labels))"]
         }
         let behind = groups(of: nil, by: \.outOfDate)
         guard !behind.isEmpty else {
@@ -223,7 +228,7 @@ struct ChangeNotes {
     /// What an update that has started no node has done, if this comparison was made before it; nil if nothing.
     var appliedSettings: String? {
         if comparison.settings.isEmpty { return nil }
-        let ports = "; base_port does not affect a node that has its own `port` in `worker`, its role or `overrides`"
+        let ports = ". Nodes that have their own `port` in cluster.yaml are not affected by base_port"
         return "applied \(ReadableText.few(comparison.settings)) without a restart"
             + (comparison.settings.contains("base_port") ? ports : "")
     }

@@ -28,7 +28,7 @@ struct UnexplainedEdits {
         let (project, record) = (ProjectSources(around: layout.directory), KnownSourceFiles(layout))
         var doubt =
             record.exists
-            ? nil : "would not have noticed a deleted file, because this is the first search of the project"
+            ? nil : "cannot tell whether a file was deleted, because there is no earlier list of the project's files"
         if project.tree.isCut {
             doubt =
                 "\(project.root) is too large to be searched; list the files that the nodes use under \(comparison.placeOfSources)"
@@ -42,7 +42,8 @@ struct UnexplainedEdits {
             let outputs = ReadableText.few(outputs(among: project).map(layout.name))
             if !outputs.isEmpty {
                 doubt =
-                    "ignored \(outputs), which the nodes seem to write. If that is wrong, list your files under \(comparison.placeOfSources)"
+                    "ignored \(outputs), which the nodes seem to write themselves. "
+                    + "If that is wrong, list your source files under \(comparison.placeOfSources)"
             }
             return (notesOnPatterns + notes(about: changes), doubt)
         } catch {
@@ -106,10 +107,14 @@ struct UnexplainedEdits {
             let patterns = SourcePatterns(texts, in: layout.directory)
             let tree = SourceTree(patterns)
             if tree.isCut {
-                return ["`sources` names over \(SourceTree.maxFiles) files; changes of the others are not noticed"]
+                return [
+                    "`sources` matches more than \(SourceTree.maxFiles) files, "
+                        + "so changes to some of them will not be noticed"
+                ]
             }
             return patterns.unmatched(among: tree.files.keys).map {
-                "\"\(ReadableText.harmless($0))\" in `sources` matches no file; paths begin at \(layout.directory)"
+                "\"\(ReadableText.harmless($0))\" in `sources` matches no file; "
+                    + "paths are relative to \(layout.directory)"
             }
         }.distinct
     }

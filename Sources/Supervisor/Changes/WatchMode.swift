@@ -121,7 +121,7 @@ final class WatchMode {
         else { return }
         usesOwnShell = false
         comparison = other
-        console.note("an update has given the nodes the variables of another shell; the watch keeps them")
+        console.note("the nodes were updated from another shell; from now on, --watch uses the variables of that shell")
     }
 
     /// Returns the nodes that are being started; nil if the daemon has refused.
@@ -147,7 +147,9 @@ final class WatchMode {
         let new = added.names.filter { name in before.problem == nil && !before.nodes.contains { $0.name == name } }
         var notes = news.restarts(of: added.names.filter { !new.contains($0) })
         notes += news.newVariables(of: added.names)
-        if added.names.isEmpty, hasBuilt { notes.append("built; no program of a running node has changed") }
+        if added.names.isEmpty, hasBuilt {
+            notes.append("the build succeeded, but did not change the program of any running node")
+        }
         if !new.isEmpty { notes.append("added \(console.labels.text(of: new))") }
         if added.names.isEmpty, after.settings.isEmpty, let note = ChangeNotes(before, console).appliedSettings {
             notes.append(note)

@@ -28,6 +28,9 @@ enum WithheldVariables {
         }
         return [("`env_file` overrides", overridden), ("the nodes do not inherit", withheld)]
             .filter { !$1.isEmpty }
-            .map { "\($0) this shell's \(ReadableText.list($1.sorted())); set what the nodes need in cluster.yaml" }
+            .map {
+                "\($0) \(ReadableText.list($1.sorted())) from your shell. "
+                    + "If the nodes need your value, set it under `env` in cluster.yaml"
+            }
     }
 }

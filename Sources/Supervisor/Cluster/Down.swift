@@ -13,8 +13,8 @@ extension Verb {
             Stops all nodes and the daemon. Then it deletes the folders that the supervisor created, with everything in
             them. It does not delete a folder that you created, and tells you what it has left.
 
-            Nodes with `keep_data` in cluster.yaml keep their folders. The jobs that run before or after these nodes are
-            kept too, so that they are still done at the next `up`.
+            Nodes with `keep_data` in cluster.yaml keep their folders. So do the jobs that run before or after these
+            nodes, so that the next `up` knows that they have already run.
 
             The command also stops nodes that are still running after their daemon was killed.
             """,

@@ -10,7 +10,8 @@ struct ComposeFile {
     static let fileVariables = ["COMPOSE_FILE", "COMPOSE_ENV_FILES", "COMPOSE_DISABLE_ENV_FILE"]
     static let profilesVariable = "COMPOSE_PROFILES"
     private static let dataWarning =
-        "`supervisor down` keeps only the folders of the roles with `keep_data`; `supervisor down --keep` keeps all"
+        "`supervisor down` deletes the data of all roles without `keep_data`. "
+        + "To keep all data, use `supervisor down --keep`"
     private static let defaultStems = ["compose", "docker-compose"]
     private static let maxQuotationLength = 100
     private static let maxExtensions = 8
@@ -40,7 +41,8 @@ struct ComposeFile {
         topLevelKeys = ComposeKeys(topLevel: isFlat ? [] : top)
         guard (1...DraftInput.maxRoles).contains(written.count) else {
             throw YAMLError(
-                "expected `services` with a mapping of 1 to \(DraftInput.maxRoles) services, or a file named Procfile",
+                "expected a compose file with 1 to \(DraftInput.maxRoles) services under `services`, "
+                    + "or a file named Procfile",
                 at: (root["services"] ?? root).position
             )
         }
@@ -61,7 +63,7 @@ struct ComposeFile {
         let hostName = Draft.Setting(
             key: "hostname",
             value: .text("{{role}}-{{index}}"),
-            comment: "whatever the order of the roles"
+            comment: "so that host names do not depend on the order of the roles"
         )
         draft.top.set("worker", entries: [hostName])
         draft.top.set("stop", "{timeout: 10s}", comment: "the default of Compose")
@@ -69,7 +71,9 @@ struct ComposeFile {
         topLevelKeys.report(in: &draft.top, of: self)
         reportOtherFiles(in: &draft.top)
         if !hasDefaultServices {
-            draft.top.addGap("each service has `profiles`: delete the roles that you do not need")
+            draft.top.addGap(
+                "every service has `profiles`, so the draft starts all of them: delete the roles that you do not need"
+            )
         }
         var roles: [ComposeRole] = []
         for service in services {
@@ -84,7 +88,7 @@ struct ComposeFile {
             draft.top.addGap(gap)
         }
         for service in services where service.role != service.name {
-            draft[service.role].addComment("A role cannot be named \(service.name).")
+            draft[service.role].addComment("This is the service \(service.name), which is not a valid name for a role.")
         }
         return draft
     }
@@ -166,11 +170,14 @@ struct ComposeFile {
         let stem = source.name.split(separator: ".").dropLast().joined(separator: ".")
         let stems = Self.defaultStems.contains(stem) ? Self.defaultStems : [stem]
         for name in stems.flatMap({ ["\($0).override.yaml", "\($0).override.yml"] }) where source.hasNeighbour(name) {
-            top.addGap("\(name) was not read: add its settings")
+            top.addGap("\(name) was not read: copy its settings into this draft yourself")
         }
         let names = variables.values.keys.filter { $0.hasPrefix("COMPOSE_") && $0 != Self.profilesVariable }.sorted()
         for name in names where Self.fileVariables.contains(name) {
-            top.addGap(".env sets \(name), which this draft ignores: add the settings of the files that Compose reads")
+            top.addGap(
+                ".env sets \(name), which was ignored: if it selects other compose files, "
+                    + "copy their settings into this draft"
+            )
         }
         top.addLeftOut(names.filter { !Self.fileVariables.contains($0) }, of: ".env")
     }
@@ -200,7 +207,10 @@ struct ComposeFile {
             let base = all.first(where: { $0.key == (link["service"] ?? link).scalarText })
         else { return own }
         guard depth < maxExtensions else {
-            throw YAMLError("`extends` leads in a circle, or through over \(maxExtensions) services", at: link.position)
+            throw YAMLError(
+                "`extends` forms a cycle, or a chain of more than \(maxExtensions) services",
+                at: link.position
+            )
         }
         return try entries(of: base, among: all, depth: depth + 1) + own.filter { $0.key != "extends" }
     }

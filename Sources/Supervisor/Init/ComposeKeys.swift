@@ -66,15 +66,18 @@ struct ComposeKeys {
         ),
     ]
     private static let adviceByPath = [
-        "file.include": "this was not read, so add the roles that it stands for",
-        "file.volumes.driver_opts": "nothing is mounted, so copy any data that the program needs from this volume",
-        "file.volumes.external": "nothing is mounted, so copy any data that the program needs from this volume",
-        "service.configs": "nothing is mounted, so tell the program where the files are",
-        "service.extends": "that service was not read, so add its settings",
-        "service.extra_hosts": "these names do not resolve, so give the program their addresses",
-        "service.network_mode": "each node has its own localhost, so dial other nodes by their role's name",
-        "service.secrets": "nothing is mounted in /run/secrets, so tell the program where the files are",
-        "service.user": "the program runs as you, so check that it can",
+        "file.include": "included files are not read, so add a role for each of their services",
+        "file.volumes.driver_opts":
+            "the supervisor does not mount volumes, so copy any data that the program needs from this volume",
+        "file.volumes.external":
+            "the supervisor does not mount volumes, so copy any data that the program needs from this volume",
+        "service.configs": "the supervisor does not mount files, so give the program their real paths",
+        "service.extends": "that service was not read, so copy its settings into this role",
+        "service.extra_hosts": "these host names will not resolve, so give the program the addresses instead",
+        "service.network_mode": "each node has its own localhost, so connect to other nodes by the name of their role",
+        "service.secrets":
+            "the supervisor does not mount secrets in /run/secrets, so give the program their real paths",
+        "service.user": "the program will run under your own user, so check that it works that way",
     ]
 
     private var leftOut: [String] = []
@@ -98,7 +101,13 @@ struct ComposeKeys {
                 let name = String(path.drop { $0 != "." }.dropFirst())
                 if !leftOut.contains(name) { leftOut.append(name) }
             } else if !level.read.contains(entry.key) {
-                gaps.append((entry, Self.adviceByPath[path] ?? "this is not translated, so check whether you need it"))
+                gaps.append(
+                    (
+                        entry,
+                        Self.adviceByPath[path]
+                            ?? "this setting was left out of the draft, so check whether you need it"
+                    )
+                )
             }
             for item in entry.value.items ?? [entry.value] { classify(item.entries ?? [], at: path) }
         }

@@ -22,7 +22,8 @@ extension ComposeRole {
             section.set(
                 "port",
                 "\(port)",
-                comment: Set(declared).count > 1 ? "a guess: `up` waits for this one of its ports" : nil
+                comment: Set(declared).count > 1
+                    ? "a guess among the service's ports; `up` waits until it is open" : nil
             )
         }
         if let command = translateHealthCheck() {
@@ -32,8 +33,9 @@ extension ComposeRole {
         section.set("health", "{check: none}", comment: "delete this line if the program listens on `port`")
         guard port == nil else { return }
         section.addGap(
-            "\(source.name):\(service.position.line) names no port for \(service.name): a server needs `port` in place of "
-                + "`health`, a task that ends needs `job: once` or `job: always`, and a worker needs no change"
+            "\(source.name):\(service.position.line) has no port for \(service.name): if it is a server, replace "
+                + "`health` with `port`. If it is a task that ends, add `job: once` or `job: always`. "
+                + "If it is a background worker, change nothing"
         )
     }
 
@@ -48,14 +50,16 @@ extension ComposeRole {
             if let port = ComposePort.range(file.variables.resolved(variable.value ?? "$PORT")[...])?.first {
                 return (port, known.contains(port))
             }
-            addGap(variable.origin, "PORT has the number in `port`, so check that")
+            addGap(variable.origin, "the supervisor sets PORT to the role's `port`, so check that `port` is right")
         }
         // Several services often share these files, so their PORT may be meant for another one.
         let shared = (variablesOfFiles["PORT"] ?? dockerfile.environment["PORT"] ?? portInCopiedDotEnv).flatMap {
             ComposePort.range($0[...])?.first
         }
         let port = known.first { $0 == shared } ?? known.first ?? shared
-        if let shared, shared != port { section.addComment("PORT has the number in `port`, but \(shared) in Compose.") }
+        if let shared, shared != port {
+            section.addComment("In Compose, PORT is \(shared). Here the supervisor sets it to the role's `port`.")
+        }
         return (port, !known.isEmpty)
     }
 
@@ -65,7 +69,7 @@ extension ComposeRole {
         var published: [String] = []
         for item in service.items("ports") + service.items("expose") {
             guard let port = ComposePort(item.value, file.variables) else {
-                addGap(item, "write its numbers in `publish`, as in \"8080:80\"")
+                addGap(item, "these ports could not be read, so add them to `publish`, as in \"8080:80\"")
                 continue
             }
             inner.append(port.inner.lowerBound)
@@ -77,21 +81,29 @@ extension ComposeRole {
 
     private mutating func publish(_ port: ComposePort, of item: YAMLEntry) -> [String] {
         guard let outer = port.outer, !isJob else {
-            addComment(item, "reach it at the node's address, which `status` shows")
+            addComment(item, "this port is not published; connect to the node's address, which `status` shows")
             return []
         }
         let pairs = Array(zip(outer, port.inner).prefix(Self.maxPublishedRange))
         let needed = pairs.flatMap { $0.0..<$0.0 + nodeCount }
         if !port.isTCP {
-            addGap(item, "only TCP is published, so send your own datagrams to the address that `status` shows")
+            addGap(item, "UDP ports cannot be published, so use the node's own address, which `status` shows")
         } else if pairs.count < port.inner.count {
-            addGap(item, "add the ports that you need to `publish`")
+            addGap(item, "this range is too large, so list only the ports that you need under `publish`")
         } else if Set(needed).subtracting(claims.publishedPorts).count(where: { $0 <= 65535 }) < needed.count {
-            addGap(item, "each node needs its own port of this machine, so add it to `publish` with another number")
+            addGap(
+                item,
+                "each node needs its own port on your machine, and this one is taken, "
+                    + "so add a different one to `publish`"
+            )
         } else {
             claims.publishedPorts.formUnion(needed)
-            if outer.lowerBound < 1024 { addGap(item, "unless you are root, `publish` it at a port above 1023") }
-            if !Self.localAddresses.contains(port.address) { addComment(item, "it is published at localhost instead") }
+            if outer.lowerBound < 1024 {
+                addGap(item, "only root may use ports below 1024, so choose a higher port in `publish`")
+            }
+            if !Self.localAddresses.contains(port.address) {
+                addComment(item, "this port is published only at localhost")
+            }
             return pairs.map { "\($0):\($1)" }
         }
         return []
@@ -107,9 +119,12 @@ extension ComposeRole {
                 hostName = name
                 resolving.append(name.lowercased())
             } else if entry.key == "container_name", file.mentionedHosts[name.lowercased()] == nil {
-                addComment(entry, "this name does not resolve")
+                addComment(entry, "other nodes cannot use this as a host name")
             } else {
-                addGap(entry, "\(name) does not lead to this role, so make the other programs dial \(service.role)")
+                addGap(
+                    entry,
+                    "the host name \(name) will not resolve, so make the other programs connect to \(service.role)"
+                )
             }
         }
         if let hostName { section.set("hostname", text: hostName) }
@@ -130,7 +145,11 @@ extension ComposeRole {
                 names += (entry.value.items ?? []).compactMap(file.text).map { ($0, entry) }
             } else if entry.key.hasPrefix("ipv") {
                 identity.insert(file.text(entry.value) ?? "")
-                addGap(entry, "a node cannot choose its address, so write \(service.role) or {{host}} where it is used")
+                addGap(
+                    entry,
+                    "a node cannot have a fixed IP address, so replace the address with \(service.role) or "
+                        + "{{host}} wherever it is used"
+                )
             }
         }
         for link in file.dependencies where link.origin.key == "links" && link.name == service.name {

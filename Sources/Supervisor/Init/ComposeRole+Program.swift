@@ -32,12 +32,16 @@ extension ComposeRole {
             if let path = file.path(item.value["path"] ?? item.value), source.read(path) != nil {
                 paths.append(path)
                 if item.value["format"] != nil {
-                    addGap(item, "quotes and ${NAME} in the file count, so check its values")
+                    addGap(
+                        item,
+                        "`format` is not supported. "
+                            + "The supervisor removes quotes and expands ${NAME} in this file, so check its values"
+                    )
                 }
             } else if file.flag(item.value["required"]) == false {
-                addComment(item, "add it to `env_file` once it exists")
+                addComment(item, "this file does not exist; if you create it, add it to `env_file`")
             } else {
-                addGap(item, "create that file, and add it to `env_file`")
+                addGap(item, "this file does not exist, so create it, and add it to `env_file`")
             }
         }
         for path in paths { reportVariables(inFile: path) }
@@ -67,7 +71,10 @@ extension ComposeRole {
         let needsImage = stockImage?.command.isEmpty == true
         if isAwaited, !isJob, !needsImage { return command.map { translate($0, of: entry) } }
         let origin = entry.key == "build" ? "The Dockerfile has a HEALTHCHECK" : file.quote(entry)
-        let remark = isJob ? "a job has no health check" : "to make `up` wait for such a check, set `health.ready`"
+        let remark =
+            isJob
+            ? "a job has no health check"
+            : "this check was left out. If `up` should wait for it, put its command in `health.ready`"
         section.addComment("\(origin): \(remark).")
         return nil
     }
@@ -96,14 +103,14 @@ extension ComposeRole {
             translateWords(of: "command") ?? translate(fromDockerfile: entrypoint == nil ? dockerfile.command : [])
         if let path = command.first.flatMap({ pathOfCopiedProgram(named: $0) }) { command[0] = path }
         if entrypoint == nil, let stockImage { command = stockImage.command(with: command) }
-        var advice = "install its program"
+        var advice = "install the program on this machine"
         if command.first.map({ $0.isEmpty || $0.hasPrefix("-") }) ?? true {
             command.insert(Self.unknownProgram, at: 0)
-            advice += ", and write it in place of \(Self.unknownProgram) in `command`"
+            advice += ", and replace \(Self.unknownProgram) in `command` with its name"
         } else if service["build"] != nil, stockImage == nil {
             return command
         } else if entrypoint == nil, stockImage == nil {
-            advice += ", and put the image's entrypoint, if it has one, at the start of `command`"
+            advice += ". If the image has an entrypoint, put it at the start of `command`"
         } else {
             advice += ", and check `command`"
         }
@@ -120,15 +127,23 @@ extension ComposeRole {
         guard let entry = service[key] else { return nil }
         if let items = entry.value.items { return items.map { translate($0.quotation, of: entry) } }
         guard let text = entry.value.scalarText, let words = ComposeVariables.words(of: text) else {
-            addGap(entry, "write it as a list of words in `command`")
+            addGap(entry, "this command could not be split into arguments, so write `command` as a list")
             return []
         }
         if words.contains(where: ["&&", "||", "|", ";", ">", "&"].contains) {
-            addGap(entry, "no shell reads these words, so write `command` as one text if it needs one")
+            addGap(
+                entry,
+                "this command contains shell syntax, but does not run in a shell. "
+                    + "If it needs a shell, write `command` as a single string"
+            )
         } else if ComposeVariables.words(of: file.variables.resolved(text))?.map(\.isEmpty)
             != words.map({ file.variables.resolved($0).isEmpty })
         {
-            addGap(entry, "a variable is empty or has several words, but is one argument here, so check `command`")
+            addGap(
+                entry,
+                "a variable in this command is empty or contains spaces. "
+                    + "The supervisor passes it as exactly one argument, so check `command`"
+            )
         }
         return words.map { translate($0, of: entry) }
     }
@@ -157,7 +172,10 @@ extension ComposeRole {
         for variable in service.environment.keepingLast(ofEach: \.name) where variable.name != "PORT" {
             let name = variable.name
             if name.isEmpty || name.contains("$") {
-                addGap(variable.origin, "write it as NAME: value in `env`")
+                addGap(
+                    variable.origin,
+                    "the name of this variable could not be read, so add it to `env` as NAME: value"
+                )
             } else if let value = variable.value ?? file.variables.values[name].map({ _ in "${\(name)}" }) {
                 result.append((name, translate(value, of: variable.origin)))
             } else if Self.fitsEnv(name) {
@@ -165,10 +183,15 @@ extension ComposeRole {
                 guard variablesOfFiles[name] != nil else { continue }
                 addGap(
                     variable.origin,
-                    "if your shell lacks \(name), Compose removes it, but here `env_file` still sets it"
+                    "if your shell does not set \(name), Compose leaves it unset, "
+                        + "but the supervisor uses the value from `env_file`"
                 )
             } else {
-                addGap(variable.origin, "`env` cannot take this name, so begin `command` with `env \(name)=VALUE`")
+                addGap(
+                    variable.origin,
+                    "this variable name is not allowed under `env`, "
+                        + "so put `env \(name)=VALUE` at the start of `command`"
+                )
             }
         }
         return result

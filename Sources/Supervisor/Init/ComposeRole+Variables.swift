@@ -12,7 +12,11 @@ extension ComposeRole {
     /// Translates the variables and the paths in an argument or a value.
     mutating func translate(_ text: String, of entry: YAMLEntry) -> String {
         if ComposeVariables.hasUnknownForm(text) {
-            addGap(entry, "the program gets this form of variable as it is written, so check that")
+            addGap(
+                entry,
+                "the supervisor does not expand this kind of ${…} expression, "
+                    + "so replace it with the value that you want"
+            )
         }
         for reference in ComposeVariables.references(in: text) {
             let name = reference.name
@@ -22,7 +26,7 @@ extension ComposeRole {
             }
             if file.variables.values[name] != nil { usesDotEnv = true }
             if file.variables.lacksValue(for: reference) {
-                addGap(entry, "no .env gives \(name) a value, so export it in your shell, or write its value")
+                addGap(entry, "\(name) is not set in .env, so export it in your shell, or replace it with its value")
             }
         }
         return Self.withPlaceholder(file.variables.translated(translatePaths(in: text, of: entry)))
@@ -51,8 +55,8 @@ extension ComposeRole {
                 own != shared
             {
                 section.addGap(
-                    "\(source.rebased(path)) both sets and uses \(name). Compose takes ${\(name)} from .env, "
-                        + "but here it has the file's own value: rename one of the two"
+                    "\(source.rebased(path)) both sets and uses \(name). Compose fills in ${\(name)} from .env, "
+                        + "but the supervisor uses the value from the same file: rename one of the two variables"
                 )
             }
             section.addComment(
@@ -64,9 +68,13 @@ extension ComposeRole {
     private mutating func reportFixed(_ reference: VariableReference, of entry: YAMLEntry) {
         if reference.name == "PWD" { return }
         if file.variables.lacksValue(for: reference) {
-            addGap(entry, "no .env gives \(reference.name) a value, so write this setting yourself")
+            addGap(entry, "\(reference.name) is not set in .env, so add this setting to the draft yourself")
         } else {
-            addComment(entry, "the draft takes \(reference.name) from .env or the default, never from your shell")
+            addComment(
+                entry,
+                "the value of \(reference.name) was copied from .env or from its default, "
+                    + "so setting it in your shell has no effect"
+            )
         }
     }
 }

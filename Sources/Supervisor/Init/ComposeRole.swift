@@ -78,17 +78,22 @@ struct ComposeRole {
             if let count = file.text(entry.value).flatMap({ Int($0) }), (0...room).contains(count) {
                 nodeCount = count
             } else {
-                addGap(entry, "set `nodes` to a number; a cluster may have \(ConfigLimits.nodes)")
+                addGap(entry, "set `nodes` to a number; a cluster can have up to \(ConfigLimits.nodes) nodes")
             }
         }
         if let entry = service["profiles"], file.isOptional(service) {
-            addComment(entry, "start it with `supervisor add \(service.role)`, or set `nodes: \(max(nodeCount, 1))`")
+            addComment(
+                entry,
+                "`up` does not start this role. Start it with `supervisor add \(service.role)`, or set `nodes: "
+                    + "\(max(nodeCount, 1))`"
+            )
             nodeCount = 0
         }
         if claims.nodeCount + nodeCount > ConfigLimits.nodes {
             nodeCount = 0
             section.addGap(
-                "the earlier roles have all \(ConfigLimits.nodes) nodes that a cluster may have: change `nodes`"
+                "a cluster can have only \(ConfigLimits.nodes) nodes, and the roles above use all of them: "
+                    + "lower their `nodes`"
             )
         }
         if nodeCount != 1 { section.set("nodes", "\(nodeCount)") }
@@ -99,8 +104,8 @@ struct ComposeRole {
     private mutating func translateJob() {
         section.set("job", "once")
         section.addGap(
-            "\(source.name):\(service.position.line) has the job \(service.name): keep `job: once` if it must run only "
-                + "on a new store, like a seed, or write `job: always` to run it at every `up`, like a migration"
+            "\(source.name):\(service.position.line) has the job \(service.name): if it loads initial data into a new "
+                + "database, keep `job: once`. If it should run at every `up`, as a migration does, write `job: always`"
         )
     }
 
@@ -109,16 +114,23 @@ struct ComposeRole {
         for dependency in service.dependencies {
             let entry = dependency.origin
             guard let other = file.services.first(where: { $0.name == dependency.name }) else {
-                addGap(entry, "the file has no such service, so add its role, and name that in `after`")
+                addGap(
+                    entry,
+                    "the compose file has no such service, so add a role for it, and list that role in `after`"
+                )
                 continue
             }
             if !roles.contains(other.role) { roles.append(other.role) }
             let isRequired = nodeCount > 0 && file.flag(entry.value[other.name]?["required"]) != false
             if isRequired, file.isOptional(other) || file.text(other.replicas?.value) == "0" {
-                addGap(entry, "\(other.role) has no nodes, so set its `nodes`, or remove it from `after`")
+                addGap(entry, "\(other.role) has `nodes: 0`, so give it at least one node, or remove it from `after`")
             }
             if entry.key == "depends_on", let condition = dependency.value, !Self.conditions.contains(condition) {
-                addGap(entry, "this condition is unknown, so check that `after` waits for the right thing")
+                addGap(
+                    entry,
+                    "this condition is not supported. "
+                        + "`after` waits until the other role is ready, so check that this is enough"
+                )
             }
         }
         section.set("after", list: roles)
@@ -135,7 +147,7 @@ struct ComposeRole {
             default: addGap(entry, "set `restart.policy` to always, on-failure or never")
             }
             if text.contains(":") {
-                addComment(entry, "`restart.limit` applies instead of this number")
+                addComment(entry, "the number of retries was left out; `restart.limit` sets it")
             }
         }
         if let policy { section.set("restart", "{policy: \(policy)}") }

@@ -34,7 +34,7 @@ extension Init {
     static func writeDraft(from file: String, _ invocation: Invocation) throws(Failure) {
         if file.isEmpty { throw .usage("--from takes the path of a file, not \"\"", of: invocation.verb) }
         if invocation.arguments[example] != nil || invocation.arguments.has(list) {
-            throw .usage("--from cannot go with --example or --list", of: invocation.verb)
+            throw .usage("--from cannot be combined with --example or --list", of: invocation.verb)
         }
         let layout = try invocation.exactLayout()
         let source = try source(file, layout)
@@ -63,7 +63,7 @@ extension Init {
         }
         for name in ComposeFile.fileVariables + [ComposeFile.profilesVariable]
         where !source.isProcfile && CurrentProcess.environment()[name] != nil {
-            console.note("your shell sets \(name), which the draft ignores")
+            console.note("\(name) is set in your shell, but was not used for the draft")
         }
         if invocation.wantsJSON {
             let gaps = draft.gaps.map { gap -> JSONValue in
@@ -74,7 +74,9 @@ extension Init {
                 "roles": .array(draft.roles.map { .string($0.name) }), "gaps": .array(gaps),
             ])
         }
-        let counts = [ReadableText.count(draft.roles.count, "role"), ReadableText.count(draft.gaps.count, "gap")]
+        let counts = [
+            ReadableText.count(draft.roles.count, "role"), ReadableText.count(draft.gaps.count, "`todo` item"),
+        ]
         console.note("wrote \(layout.configFile) with \(ReadableText.list(counts))")
         for gap in draft.gaps { console.note("  " + (gap.role.map { "\($0): " } ?? "") + gap.text) }
         console.note(gitAdvice)

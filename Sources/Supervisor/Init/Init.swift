@@ -95,7 +95,7 @@ enum Init {
         throw Failure(
             .usage,
             "no example '\(name)'\(suggestion)",
-            advice: "There are \(ReadableText.list(names)).\nRead what they are with: supervisor init --list"
+            advice: "The examples are \(ReadableText.list(names)).\nRead about them with: supervisor init --list"
         )
     }
 

@@ -64,7 +64,8 @@ struct Procfile {
         let names = source.variables(in: source.dotEnvPath).filter { $1.contains("$") && ours[$0] != $1 }.keys.sorted()
         if names.isEmpty { return }
         top.addGap(
-            ".env has a `$` in \(ReadableText.few(names)), which foreman passes on as it is: put such a value in single quotes"
+            ".env has a `$` in \(ReadableText.few(names)), which foreman does not expand, but the supervisor does: "
+                + "put the value in single quotes"
         )
     }
 
@@ -89,7 +90,7 @@ struct Procfile {
             }
         }
         let base = max(1, first - Self.portDistance)
-        top.set("base_port", "\(base)", comment: "for the page, and for roles without `port`")
+        top.set("base_port", "\(base)", comment: "for the web page, and for roles without `port`")
         let servers = processes.prefix { $0.name != Self.release }
         var ports = servers.indices.map { first + $0 * Self.portDistance }
         for index in servers.indices {

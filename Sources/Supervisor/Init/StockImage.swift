@@ -18,7 +18,7 @@ struct StockImage {
         "redismod": redis("redis-server"),
         "redis-stack": redis("redis-server"),
         "valkey": redis("valkey-server"),
-        "memcached": StockImage(port: 11211, command: ["memcached"], advice: "root has to add `-u nobody`"),
+        "memcached": StockImage(port: 11211, command: ["memcached"], advice: "if you run it as root, add `-u nobody`"),
         "nats": StockImage(port: 4222, command: ["nats-server"]),
         "mongo": StockImage(port: 27017, advice: "mongod needs `--dbpath . --bind_ip_all`"),
         "postgres": postgreSQL,
@@ -26,7 +26,7 @@ struct StockImage {
         "postgis": postgreSQL,
         "mysql": mySQL,
         "mariadb": mySQL,
-        "rabbitmq": StockImage(port: 5672, advice: "the user guest needs `loopback_users = none`"),
+        "rabbitmq": StockImage(port: 5672, advice: "to log in as guest from other nodes, set `loopback_users = none`"),
         "nginx": StockImage(port: 80, advice: "\(Draft.guide) has a command for nginx"),
     ]
     private static let postgreSQL = StockImage(port: 5432, advice: "\(Draft.guide) has a script for PostgreSQL")

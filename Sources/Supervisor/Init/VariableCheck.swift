@@ -59,8 +59,9 @@ struct VariableCheck {
             if !extra.isEmpty { services.append(role.service.name) }
         }
         if names.isEmpty { return nil }
-        return "Compose uses .env only to fill in the compose file, but here its variables "
-            + "(\(ReadableText.few(names.sorted()))) also reach \(ReadableText.few(services)): check that this does no harm"
+        return "Compose uses .env only to fill in the compose file. Here its variables "
+            + "(\(ReadableText.few(names.sorted()))) are also passed to \(ReadableText.few(services)): "
+            + "check that this does no harm"
     }
 
     private func node(of section: Draft.Section) -> NodeSettings? {
@@ -93,8 +94,9 @@ struct VariableCheck {
             return inScript.contains(name) && (hasSyntax || assigned.contains(name[...]))
         }
         if misread.isEmpty { return nil }
-        return "Compose writes the value of \(ReadableText.few(misread)) into the script of `\(command.key)`, but here "
-            + "the script's shell fills it in: check that the script still does the same"
+        return
+            "Compose writes the value of \(ReadableText.few(misread)) into the script of `\(command.key)` before it "
+            + "runs. Here the shell expands the variable while the script runs: check that the result is the same"
     }
 
     private func gap(aboutDifferenceIn key: String, using names: [String], _ own: [String: String]) -> String? {
@@ -102,13 +104,15 @@ struct VariableCheck {
         let overridden = names.filter { own[$0] != ofCompose[$0] }
         if !overridden.isEmpty {
             return
-                "`\(key)` would get the service's own value of \(ReadableText.few(overridden)), but Compose takes that "
-                + "variable only from your shell or .env: write the value that you want, or rename the variable"
+                "`\(key)` uses \(ReadableText.few(overridden)), which the service also sets itself. Compose fills in "
+                + "the value from your shell or .env, but the supervisor would use the service's value: "
+                + "write the value that you want, or rename the variable"
         }
         // Another gap asks for a required variable that has no value.
         if names.isEmpty || names.contains(where: { ofCompose[$0] == nil }) { return nil }
         return
-            "`\(key)` would get another value of \(ReadableText.few(names)) than in Compose: write the value that you want"
+            "`\(key)` would get a different value of \(ReadableText.few(names)) than in Compose: "
+            + "write the value that you want"
     }
 
     /// Returns the variables that a node's process has, apart from those of the user's shell.

@@ -78,8 +78,8 @@ struct Foreground {
         let isDeleted = !news.hasSeenShutdown && (try? FileInfo(at: client.layout.daemonLogPath)) == nil
         let end = isDeleted ? "the cluster has stopped, because .supervisor was deleted" : "the cluster was taken down"
         let death =
-            "the daemon was killed, and has left the nodes running\n"
-            + "Take them over with: supervisor up\nStop them with: supervisor down --keep"
+            "the daemon was killed, but the nodes are still running\n"
+            + "Start a new daemon for them with: supervisor up\nStop them with: supervisor down --keep"
         console.note(client.layout.hasSocket ? death : end)
     }
 

@@ -72,9 +72,9 @@ struct RepeatedUp {
         let layout = up.layout
         guard let file = layout.file else { return }
         if Directory.resolved(layout.configFile) == Directory.resolved(layout.path(of: runningFile)) { return }
-        let problem = "the running cluster follows \(runningFile), not \(file)"
+        let problem = "the running cluster was started with \(runningFile), not with \(file)"
         let advice =
-            "Change the file with: supervisor down --keep && supervisor up --file \(ReadableText.forShell(file))"
+            "To switch to \(file), type: supervisor down --keep && supervisor up --file \(ReadableText.forShell(file))"
         if up.mode == .update { throw Failure(.failed, problem, advice: advice) }
         console.note("\(problem)\n\(advice)")
     }

@@ -26,7 +26,7 @@ struct TakeBack {
         case .held:
             throw Failure(
                 .failed,
-                "folders can be taken back only while the cluster is down",
+                "--recover works only while the cluster is down",
                 advice: "Type: supervisor down --keep && supervisor up --recover"
             )
         case .acquired(let lock):
@@ -62,12 +62,14 @@ struct TakeBack {
         }
         record.nodes = record.nodes.sorted(on: \.number)
         try reporting(StateFile.save(record, layout))
-        if found.isEmpty { console.note("found no folder to take back") }
+        if found.isEmpty { console.note("found no node folder to recover") }
         // The labels come from the state file, so they are known only now.
         for (node, twin) in found {
             if let twin {
                 let label = console.labels.label(of: twin.name)
-                console.note("skipped \(node.name): its folder is a copy of \(label), or the other way round")
+                console.note(
+                    "skipped \(node.name), because its folder and the folder of \(label) are copies of each other"
+                )
             } else {
                 console.note(note(on: node))
             }
@@ -101,7 +103,7 @@ struct TakeBack {
     /// Returns the end of a sentence about a folder that belongs to the cluster again.
     static func warning(in layout: Layout) -> String {
         layout.mentionsKeptData
-            ? "; `down` will delete its folder unless its role has `keep_data`"
+            ? "; the next `down` will delete its folder, unless `keep_data` is set for its role"
             : "; the next `down` will delete its folder"
     }
 

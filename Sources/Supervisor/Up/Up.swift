@@ -25,9 +25,9 @@ extension Verb {
             A background process, the daemon, keeps the nodes running. `up` starts the daemon if necessary. It also
             replaces a daemon of another version, while the nodes keep running.
 
-            If cluster.yaml has roles, and exactly one of them has several nodes, N sets the size of that role. A
-            role of one node that is named like that role plus a number is included in N. For example, with the roles
-            peer1 and peer, `up 5` starts peer1 and four nodes of peer.
+            If cluster.yaml has roles, and exactly one of them has several nodes, N sets the size of that role.
+            Numbered roles of the same name count towards N. For example, with the roles peer1 and peer, `up 5`
+            starts peer1 and four nodes of peer.
 
             --timeout limits only the time for starting. It does not end --foreground.
             """,
@@ -210,7 +210,9 @@ struct Up {
         let answer = try daemon.client.addNodes(AddNodes(amount, environment: shell), mode)
         for name in answer.takenBack {
             let label = console.labels.label(of: name)
-            console.note("took \(label) back with the data that was kept" + TakeBack.warning(in: daemon.client.layout))
+            console.note(
+                "\(label) starts with the data that was kept in its folder" + TakeBack.warning(in: daemon.client.layout)
+            )
         }
         answer.notes.forEach(console.noteFinishedText)
         return StartingNodes(amount: amount, answer: answer, formation: formation)
@@ -260,7 +262,7 @@ struct Up {
         throw Failure(
             .failed,
             "\(layout.directory) looks like the folder of a single node",
-            advice: "Rename it to \(layout.directory[..<slash])/node-1; the other nodes become its clones"
+            advice: "Rename it to \(layout.directory[..<slash])/node-1, and the other nodes will be copies of it"
         )
     }
 }

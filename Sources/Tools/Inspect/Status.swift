@@ -121,7 +121,10 @@ enum Status {
         if invocation.wantsJSON { return try console.print(document(status, invocation)) }
         try console.print(text(status, client.layout, invocation))
         if let version = status.supervisor?.version, version != Version.current {
-            console.note("the daemon has version \(version), this command \(Version.current)\n\(Failure.replaceDaemon)")
+            console.note(
+                "the running daemon is version \(version), but this command is version \(Version.current)\n"
+                    + "\(Failure.replaceDaemon)"
+            )
         }
     }
 

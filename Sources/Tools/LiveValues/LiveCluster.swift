@@ -170,7 +170,7 @@ extension ClusterStatus {
         let labels = NodeLabels(self)
         let problem =
             chosen.count == 1
-            ? "\(labels.label(of: chosen[0].name)) is \(chosen[0].state.rawValue), not ready" : "no node is ready"
+            ? "\(labels.label(of: chosen[0].name)) \(chosen[0].state.predicate)" : "no node is ready"
         throw Failure(.failed, problem, advice: "Check the nodes with: supervisor status")
     }
 }

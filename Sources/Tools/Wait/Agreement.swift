@@ -21,7 +21,7 @@ struct Agreement {
         hasValues = reads.contains { $0.found != nil }
         differences = reads.filter { !$0.isAcknowledged && !$0.answer.isMissingKey }
             .map {
-                "a read of \(labels.label(of: $0.node)) fails: \(TextFallback.labelling($0.answer.text, with: labels))"
+                "cannot read from \(labels.label(of: $0.node)): \(TextFallback.labelling($0.answer.text, with: labels))"
             }
         let byKey = Dictionary(grouping: reads.filter { $0.isAcknowledged || $0.answer.isMissingKey }, by: \.key)
         for (key, reads) in byKey.sorted(on: \.key) {
@@ -41,7 +41,8 @@ struct Agreement {
         guard lacks.isEmpty, isOrdered else { return lacks }
         return reads.filter { $0.answer.values != reads[0].answer.values }
             .map {
-                "\(labels.label(of: $0.node)) has the values in another order than \(labels.label(of: reads[0].node))"
+                "\(labels.label(of: $0.node)) has the same values, "
+                    + "but in a different order than \(labels.label(of: reads[0].node))"
             }
     }
 
@@ -57,10 +58,13 @@ extension LiveCluster {
     /// Why equal reads may not mean equal data; nil if a redirect would have been noticed.
     var doubtAboutAgreement: String? {
         if plan.traits.usesClientProgram {
-            return "the reads agree; if the client asks other nodes than its own, the data may still differ"
+            return
+                "all nodes returned the same values. "
+                + "Their data may still differ if your client program reads from other nodes"
         }
         return plan.dialect.valueTraits.readsByCommand
-            ? "the reads agree; if their command asks other nodes, as `redis-cli -c` does, the data may still differ"
+            ? "all nodes returned the same values. Their data may still differ if the `read` command follows redirects "
+                + "to other nodes, as `redis-cli -c` does"
             : nil
     }
 
@@ -99,7 +103,8 @@ extension LiveCluster {
         let successes = answers.joined().filter { $0.found != nil }.map(\.answer)
         if plan.traits.isAdjustable, let line = error?.matchingLine("missing", unlike: successes) {
             agreement.advice =
-                "Each node has to answer `read` itself. If its error means no value, add `\(line)` to read in hunt.yaml"
+                "Every node has to answer the `read` of hunt.yaml. "
+                + "If this error only means that the value is missing, add `\(line)` to `read`"
         }
         return agreement
     }

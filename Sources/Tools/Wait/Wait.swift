@@ -48,7 +48,7 @@ enum Wait {
         "node",
         value: "NODE",
         choices: ["all"],
-        "wait until this node, or all nodes, are in the state that --state gives"
+        "wait for this node to reach the state given by --state; `all` means every node"
     )
     static let state = CommandOption(
         "state",
@@ -96,7 +96,7 @@ enum Wait {
         }
         if condition.needsConverged, !status.hasPools {
             invocation.console.note(
-                "the nodes' data was not compared; to compare it, say in hunt.yaml how to write and read"
+                "the nodes' data was not compared. To compare it, add `write` and `read` to hunt.yaml"
             )
         }
         if invocation.wantsJSON { try invocation.console.print(status.json) }
@@ -127,10 +127,14 @@ enum Wait {
             if agreement.hasValues { hasValues = true }
             if missing.isEmpty, uncompared.count > keys.count {
                 uncompared.removeFirst(keys.count)
-                missing = ["\(uncompared.count) of the \(benchKeys.count) keys of the bench are not compared yet"]
+                missing = [
+                    "\(uncompared.count) of the \(benchKeys.count) keys that `bench` wrote have not been compared yet"
+                ]
                 pause = .zero
             } else if missing.isEmpty {
-                let doubt = hasValues ? cluster.doubtAboutAgreement : "the nodes agree, but no read shows a value"
+                let doubt =
+                    hasValues
+                    ? cluster.doubtAboutAgreement : "the nodes agree, but only because none of them returned a value"
                 if let doubt { invocation.console.note(doubt) }
                 status.mesh.isConverged = true
                 if invocation.wantsJSON { try invocation.console.print(status.json) }
@@ -265,7 +269,8 @@ struct WaitCondition: Equatable, Sendable {
         let labels = NodeLabels(status)
         return nodes.names(outOf: status.nodes.map(\.name)).compactMap { name in
             guard let found = states[name] else { return "there is no \(name)" }
-            return found == state ? nil : "\(labels.label(of: name)) is \(found.rawValue), not \(state.rawValue)"
+            return found == state
+                ? nil : "the state of \(labels.label(of: name)) is \(found.rawValue), not \(state.rawValue)"
         }
     }
 }

@@ -65,7 +65,7 @@ def test_a_build_ends_with_its_time_or_with_ctrl_c(project):
     project.configure(hooks={"build": build})
     with subprocess.Popen(project.cluster.command("up"), stderr=subprocess.PIPE) as up:
         eventually(project.path("begun").exists, "the build has begun")
-        assert "waiting for the build of another command" in project.say("up", "--timeout", "200ms", code=5)
+        assert "waiting for another supervisor command to finish its build" in project.say("up", "--timeout", "200ms", code=5)
         up.send_signal(signal.SIGINT)
         up.communicate(timeout=20)
     assert up.returncode == 130 and project.cluster.processes() == []
@@ -74,7 +74,7 @@ def test_a_build_ends_with_its_time_or_with_ctrl_c(project):
 def test_mistakes_in_the_hook_are_named(project):
     for build, code, words in [
         (["no-such-compiler"], 4, "cannot run hooks.build"),
-        (["make", "{{port}}"], 4, "has no placeholders"),
+        (["make", "{{port}}"], 4, "cannot use placeholders"),
         (project.cluster.command("up"), 1, "would run hooks.build again"),
     ]:
         project.configure(hooks={"build": build})

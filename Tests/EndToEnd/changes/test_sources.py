@@ -154,7 +154,7 @@ def test_an_inherited_variable_is_named_before_and_when_it_changes(project):
     project.say("restart", "all", "--update", LEVEL="two")
     assert project.seen("LEVEL") == ["two"] * 3
     project.write("server.py", program(2))
-    assert "now have the variables of this shell, which lacks LEVEL" in project.say("up", "--update")
+    assert "now have the variables of your current shell. That shell does not set LEVEL" in project.say("up", "--update")
 
 
 def test_moved_and_linked_folders_count(project):
@@ -186,7 +186,7 @@ def test_an_edit_that_keeps_size_and_time_is_a_change(running):
 def test_a_new_daemon_says_that_it_cannot_compare_variables(running):
     running.kill_daemon()
     running.say("up")
-    assert "cannot compare the variables of node-1 to node-3" in running.say("up", "--update")
+    assert "cannot tell whether the variables of node-1 to node-3 have changed" in running.say("up", "--update")
 
 
 def test_sources_include_a_folder_that_is_only_named_like_a_node(project):
@@ -259,7 +259,7 @@ def test_a_variable_of_the_shell_that_does_not_arrive_is_named(project):
     project.say("up")
     said = project.say("up", "--update", DATABASE="test", LOG_LEVEL="debug")
     assert "`env_file` overrides this shell's DATABASE" in said and "do not inherit this shell's LOG_LEVEL" in said
-    assert "To use this shell's variables" not in said
+    assert "To use the variables of this shell" not in said
     assert "`env_file` overrides this shell's DATABASE" in project.say("restart", "all", "--update", DATABASE="test")
 
 

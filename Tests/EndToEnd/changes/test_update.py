@@ -281,7 +281,7 @@ def test_add_starts_what_the_files_say_or_refuses(running):
     assert running.seen("LEVEL")[0] == "info", "a crash applies nothing"
     running.configure(nodes="many")
     running.say("add", code=4)
-    assert "the nodes keep their settings" in running.say("up")
+    assert "did not apply any changes to the nodes" in running.say("up")
 
 
 def test_variables_are_those_of_the_present_command(project):

@@ -184,7 +184,7 @@ def test_it_keeps_the_variables_of_an_update_in_a_second_terminal(project, monke
         output.expect("3 nodes ready")
         monkeypatch.setenv("MODE", "prod")
         project.say("up", "--update")
-        output.expect("the variables of another shell")
+        output.expect("were updated from another shell")
         project.write("server.py", program(2))
         output.expect("version 2", 3)
         eventually(lambda: project.seen("LEVEL") == ["prod"] * 3, "the value has stayed")
@@ -243,7 +243,7 @@ def test_it_tells_of_a_failed_hook_and_of_a_killed_daemon(project):
     with project.watching() as output:
         output.expect("the hook `ready` failed in node-1")
         project.kill_daemon()
-        output.expect("has left the nodes running")
+        output.expect("but the nodes are still running")
 
 
 def test_a_save_starts_a_node_that_has_ended_by_itself(project):
@@ -264,7 +264,7 @@ def test_the_mending_save_is_built_after_many_failures(project):
             project.write("parser.y", "wrong" * attempt)
             output.expect("the build failed", attempt)
         project.write("parser.y", "right")
-        output.expect("built; no program")
+        output.expect("but did not change the program of any running node")
 
 
 def test_a_tracked_file_that_a_node_has_open_for_writing_causes_no_build(project):
@@ -276,5 +276,5 @@ def test_a_tracked_file_that_a_node_has_open_for_writing_causes_no_build(project
     with project.watching() as output:
         output.expect("1 node ready")
         project.write("dev.db", "a row")
-        output.expect("not acting on changes of dev.db")
+        output.expect("ignoring changes to dev.db")
     assert output.text.count("building") == 1

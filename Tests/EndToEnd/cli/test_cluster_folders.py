@@ -74,12 +74,12 @@ def test_of_two_clusters_below_none_is_chosen(own):
     shutil.copytree(own.directory, own.directory.parent / "other")
     own.do("up")
     assert run_in(own.directory.parent, "down").returncode == 3
-    assert "not the cluster in mesh and other" in run_in(own.directory.parent, "config").stderr
+    assert "Did you mean the cluster in mesh and other?" in run_in(own.directory.parent, "config").stderr
 
 
 def test_what_lies_about_unused_is_named(cluster):
     (cluster.directory / "index.js").touch()
-    assert "built-in ones, not `node index.js`" in cluster.run("up", 1).stderr
+    assert "the built-in program, not `node index.js`" in cluster.run("up", 1).stderr
     (cluster.directory / "cluster.yaml").rename(cluster.directory / "cluster.yml")
     assert "mv cluster.yml cluster.yaml" in cluster.run("config").stderr
 
@@ -119,7 +119,7 @@ def test_a_folder_that_is_no_true_clone_is_refused_with_the_reason(own, file, re
     clone(own, 2)
     (own.folder(2) / file).write_text("PORT=1")
     up = own.run("up")
-    assert up.returncode == 1 and f"node-2 cannot run as a clone: {reason}" in up.stderr
+    assert up.returncode == 1 and f"node-2 cannot be used as a copy of node-1: {reason}" in up.stderr
     assert (own.folder(2) / file).read_text() == "PORT=1"
 
 

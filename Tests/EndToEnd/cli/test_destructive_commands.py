@@ -102,7 +102,7 @@ def test_what_destroys_nothing_still_ignores_unknown_members(mesh):
 @pytest.mark.parametrize(
     ("line", "said"),
     [
-        ("down -v", "unless you say --keep"),
+        ("down -v", "To keep it, add --keep"),
         ("-v down", "cannot go with down"),
         ("down --version", "cannot go with down"),
         ("hunt again -v", "cannot go with hunt"),
@@ -113,8 +113,8 @@ def test_what_destroys_nothing_still_ignores_unknown_members(mesh):
         ("down --file --keep", "--keep is an option"),
         ("down --file other.yaml", "is not the configuration of the cluster"),
         ("stop 1 --file ../other/cluster.yaml", "is not the configuration of the cluster"),
-        ("down -C /nowhere", "two different values"),
-        ("kill 2 --for 1s --for 2s", "two different values"),
+        ("down -C /nowhere", "twice, with different values"),
+        ("kill 2 --for 1s --for 2s", "twice, with different values"),
         ("remove all but 3", '"but" is not a node'),
         ("kill -9 2", '"-9" is not a node'),
         ("kill -s HUP 2", "sends SIGKILL"),

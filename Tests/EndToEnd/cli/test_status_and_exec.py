@@ -51,7 +51,7 @@ def test_exec_has_the_folder_and_the_variables_of_the_node(new_cluster):
         (["1", "./.env"], 126, "not an executable file"),
         (["9", "true"], 1, "node-9"),
         (["1"], 2, "missing argument"),
-        (["-it", "1", "sh"], 2, "the terminal is passed on"),
+        (["-it", "1", "sh"], 2, "always gets your terminal"),
     ],
 )
 def test_exec_leaves_words_and_exit_code_to_the_command(mesh, words, code, said):

@@ -58,7 +58,7 @@ def test_another_user_s_project_is_only_named(mesh: Cluster) -> None:
 
 def test_up_and_run_say_what_lies_above(cluster: Cluster) -> None:
     tests = cluster.directory / "tests"
-    note = f"{cluster.directory}/cluster.yaml lies above this folder and is not used"
+    note = f"{cluster.directory}/cluster.yaml is in a parent folder, and is not used"
     result = typed(tests, "run 1 -- true")
     assert result.returncode == 0 and f"{note}; to use it, type: supervisor -C .. run 1 -- true" in result.stderr
     try:

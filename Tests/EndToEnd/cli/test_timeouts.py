@@ -55,7 +55,7 @@ def test_a_command_that_timed_out_does_nothing_later(mesh: Cluster, stopped: int
 def test_the_time_given_ends_what_follows(mesh: Cluster, verb: str) -> None:
     result = mesh.run(*verb.split(), "--timeout", "1s", timeout=20)
     assert result.returncode == 0, result.stderr
-    assert result.stderr.endswith("the time of --timeout is over\n")
+    assert result.stderr.endswith("stopped, because --timeout has expired\n")
 
 
 @pytest.mark.parametrize("verb", ["status", "wait", "events", "down --keep"])

@@ -130,7 +130,7 @@ def test_a_slow_start_is_no_hang_and_a_helper_gets_no_advice(new_cluster):
     cluster.do("up", 4, "--no-wait")
     eventually(lambda: cluster.node(4)["state"] == "failed", "the deadlock is found", within=90)
     for number in 1, 2:
-        assert cluster.node(number)["reason"] == "not ready yet; cannot tell whether it hangs, so it keeps running"
+        assert cluster.node(number)["reason"] == "not ready yet; it may only be slow, so the supervisor has not killed it"
     assert "listens on" not in cluster.do("events")
     (cluster.directory / "go").touch()
     for number in 1, 2, 3:

@@ -179,7 +179,7 @@ def test_the_hook_init_of_a_role_concerns_only_its_nodes(running):
     configure(running, roles=swarm(**init) | {"signer": server(**init)})
     assert "whether the role peer has a hook `init`" in refusal(running, "up", "--update")
     running.do("down", "--keep")
-    advice = refusal(running, "up").partition("let the hook run in them with: ")[2].splitlines()[0]
+    advice = refusal(running, "up").partition("allow the hook to run in the existing folders with: ")[2].splitlines()[0]
     subprocess.run(shell(advice), cwd=running.directory, check=True)
     running.do("up")
     assert [node["id"] for node in running.status()["nodes"]] == ["node-1", "key", "key", "key"]
@@ -191,7 +191,7 @@ def test_setup_does_not_allow_a_later_init_to_overwrite_keys(cluster):
     cluster.do("up")
     cluster.do("down", "--keep")
     configure(cluster, nodes=1, worker=server(), hooks={"setup": ["true"], "init": shell("echo key")})
-    assert "older than the hook `init`" in refusal(cluster, "up")
+    assert "created before you added the hook `init`" in refusal(cluster, "up")
 
 
 class TestSetup:
@@ -378,7 +378,7 @@ class TestFirstAttempts:
         cluster.do("up")
         cluster.do("add", "shard")
         news = cluster.run("up", "--update").stderr
-        assert "proxy still has the earlier members in shards" in news and "supervisor restart proxy --update" in news
+        assert "proxy still has the old list of nodes in shards" in news and "supervisor restart proxy --update" in news
         assert "found no change" not in news
         cluster.do("restart", "node-1", "--update")
         assert (cluster.directory / "node-1/shards").read_text() == "node-2,node-3"

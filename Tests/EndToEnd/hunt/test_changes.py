@@ -80,7 +80,7 @@ def test_a_newcomer_has_to_hold_what_was_written_before(store):
 def test_what_only_the_removed_node_had_may_be_lost(store, removal):
     use(store, "gossip")
     notes = store.passes("0ms cut node-3 for 300ms", write(1, "node-3"), f"101ms {removal} node-3")
-    assert "allowed to be lost: 1 write that only removed or wiped nodes may have had" in notes
+    assert "allowed to be lost: 1 write that may have existed only on removed or wiped nodes" in notes
 
 
 def test_a_story_that_loses_most_writes_with_an_excuse_has_no_verdict(store):
@@ -165,7 +165,7 @@ def test_a_bug_of_the_old_version_is_not_blamed_on_the_mix(store):
     use(store, "gossip", "none")
     forgetful = "sh -c 'rm -f journal; BUG=keeps-cursor exec perl ../node.pl'"
     report = store.report("hunt", "--from", forgetful, "--faults", "upgrade", "--seed", 1, code=BROKEN)
-    assert "the old version breaks the promise alone, without any upgrade" in report["notes"]
+    assert "the old version breaks the promise even without an upgrade" in report["notes"]
     assert f"version old: {forgetful}\n" in (store.folder / "hunt/1.story").read_text()
 
 

@@ -199,7 +199,7 @@ def test_copies_that_would_share_a_unix_socket_run_one_at_a_time(steps, name, is
     result = steps(at_start=code).run("hunt", "--seconds", 2, code=None)
     said = result.stderr
     assert result.returncode in (0, UNKNOWN), said
-    assert ("one cluster at a time" in said) == is_shared and "starting a life again" not in said
+    assert ("one cluster at a time" in said) == is_shared and "retrying a run" not in said
 
 
 def test_alike_alone_is_refused(steps):
@@ -259,4 +259,4 @@ def test_keep_going_saves_each_bug_once(steps):
 def test_the_last_lives_have_a_limit(lists):
     store = lists("acknowledged", code="if request.get('value') == 'v2': time.sleep(999)", settle="1s", timeout="10m")
     said = store.run("hunt", "--seconds", 1, "--clusters", 1, "--faults", "pause", code=UNKNOWN).stderr
-    assert "finishing the last lives, for at most" in said and "not counted: 1 life that did not end in time" in said
+    assert "finishing the last runs, for at most" in said and "not counted: 1 run that did not end in time" in said

@@ -45,7 +45,7 @@ def test_a_race_brings_two_leaders(raft, bug):
 def test_a_right_program_survives_the_order(raft):
     raft.story(RACES["forgets-vote"], nodes=5)
     result = raft.run("hunt", "again", "--times", 2)
-    assert "✓ hunt/1.story: no promise broken in 2 lives" in result.stdout
+    assert "✓ hunt/1.story: no promise broken in 2 runs" in result.stdout
 
 
 def test_a_race_whose_moves_never_happen_says_so(store):

@@ -48,8 +48,8 @@ def test_the_report_says_how_the_program_was_shaken(store):
 def test_the_summary_says_it_in_words(store):
     store.runs("redirects")
     first, *lines = store.run(*SEARCH, "--faults", "pause", "--clusters", 2).stdout.splitlines()
-    assert re.fullmatch(r"no promise broken in \d+ lives \(.*\), with \d+ acknowledged writes and \d+ pauses?", first)
-    assert re.fullmatch(r"  held: every acknowledged write reaches every node, with up to \d+ writes in one life", lines[0])
+    assert re.fullmatch(r"no promise broken in \d+ runs \(.*\), with \d+ acknowledged writes and \d+ pauses?", first)
+    assert re.fullmatch(r"  held: every acknowledged write reaches every node, with up to \d+ writes in one run", lines[0])
     # On a busy machine the start is slow enough to be mentioned.
     lines = [line for line in lines if "takes to start" not in line]
     assert lines[1:] == ["  not checked: a change of leader", "  to check more: supervisor hunt --clusters 2 --faults pause"]
@@ -114,7 +114,7 @@ def test_a_hunt_that_is_cut_short_says_what_it_has(store):
     with store.start("hunt", "--faults", "pause", "--nodes", 1, "--clusters", 1) as hunt:
         read_until(hunt, "faults so far")
         hunt.send_signal(signal.SIGINT)
-        assert re.search(r"\? no verdict after \d+ lives .* pauses", hunt.stdout.read())
+        assert re.search(r"\? no verdict after \d+ runs .* pauses", hunt.stdout.read())
         assert hunt.wait() == 130
     store.write("cluster.yaml", "template: none\nworker: {command: [sleep, '600']}\n")
     assert "no verdict: the hunt was still trying the program" in store.run("hunt", "--timeout", "1s", code=5).stdout
@@ -185,8 +185,8 @@ def test_the_finding_in_a_slow_program_is_withdrawn(store, obstacle):
         said += hunt.stdout.read()
         # The only life may have sent all its writes to the dead node.
         assert hunt.wait() in (0, UNKNOWN), said
-    assert re.search(r"1 life .* and 1 kill\n", said), said
-    assert re.search(r"withdrawn: the nodes were only slow, and kept the promise .* going on with `settle: \d+s`", said), said
+    assert re.search(r"1 run .* and 1 kill\n", said), said
+    assert re.search(r"withdrawn: the nodes were only slow\. They had recovered .* continues with `settle: \d+s`", said), said
     assert {path.name for path in store.folder.glob("hunt/*")} <= {"points.ledger"}
     assert store.junit()["hunt"][0] != "failure"
 
@@ -198,7 +198,7 @@ def test_a_story_gets_another_minute_too(store, obstacle, recovers):
     readme.parent.mkdir()
     readme.write_text("The folders of the nodes, when the hunt gave its verdict on this story:\nan earlier life")
     with store.start(*AGAIN) as hunt:
-        read_until(hunt, "in case it is only slow")
+        read_until(hunt, "whether the failed cluster is only slow")
         if recovers:
             obstacle.unlink()
         else:

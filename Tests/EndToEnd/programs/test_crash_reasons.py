@@ -86,7 +86,7 @@ def test_one_line_names_the_reason_and_the_own_source(own_program: MakeCluster, 
     lines = (SOURCES / source).read_text().splitlines()
     for node, (way, reason) in zip(cluster.status()["nodes"], ways.items(), strict=True):
         summary = node["last_exit"].get("summary", "")
-        assert reason in summary and f"\n    {summary}\n" in said and "logged last" not in summary, said
+        assert reason in summary and f"\n    {summary}\n" in said and "its last log line" not in summary, said
         for number, line in enumerate(lines, 1):
             if line.endswith((f"// {way}", f"# {way}")):
                 assert summary.endswith(f" ({source}:{number})")
@@ -109,8 +109,8 @@ def test_an_end_with_code_0_is_no_crash(own_program: MakeCluster) -> None:
 
 
 @pytest.mark.parametrize("program, remark", [
-    ("s = socket.socket(type=socket.SOCK_DGRAM); s.bind(('127.0.1.1', port))", "127.0.1.1:{} only, but others dial 127.0.0.1"),
-    ("s = socket.create_server(('127.0.1.1', port))", "127.0.1.1:{} only, but others dial 127.0.0.1"),
+    ("s = socket.socket(type=socket.SOCK_DGRAM); s.bind(('127.0.1.1', port))", "127.0.1.1:{} only, but other nodes connect to 127.0.0.1"),
+    ("s = socket.create_server(('127.0.1.1', port))", "127.0.1.1:{} only, but other nodes connect to 127.0.0.1"),
 ])
 def test_a_wrong_listener_is_named(own_program: MakeCluster, program: str, remark: str) -> None:
     cluster = python(own_program, f"{program}\ntime.sleep(600)\n", f"{NO_RESTART}health: {{startup: 4s}}\n")
@@ -137,7 +137,7 @@ while True: links.append(server.accept())
     eventually(lambda: cluster.node(1)["state"] == cluster.node(2)["state"] == "ready", "two nodes listen")
     (cluster.directory / "dial").touch()
     reason = eventually(lambda: cluster.node(2)["reason"], "node-2 has a remark")
-    assert reason == f"listens on [::1]:{cluster.port(2)} only, but others dial 127.0.0.1"
+    assert reason == f"listens on [::1]:{cluster.port(2)} only, but other nodes connect to 127.0.0.1"
     assert cluster.node(1)["reason"] is None
 
 

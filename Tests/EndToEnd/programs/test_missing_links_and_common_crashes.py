@@ -34,7 +34,7 @@ def test_links_that_foreign_nodes_lack_are_named(own_program: MakeCluster) -> No
     assert late.returncode == 5
     assert "1 of 3 links" in late.stderr
     missing = [line.strip() for line in late.stderr.splitlines() if line.startswith("  ")]
-    assert missing == ["node-1 lacks a link to node-3", "node-2 lacks a link to node-3"]
+    assert missing == ["node-1 is not connected to node-3", "node-2 is not connected to node-3"]
 
 
 def test_who_waits_for_the_next_try_is_told_when_it_is(own_program: MakeCluster) -> None:

@@ -191,7 +191,7 @@ def test_programs_that_make_no_links_count_as_formed_and_people_are_told_what_is
     status = cluster.status()
     assert (status["mesh"]["formed"], status["mesh"]["converged"], status["mesh"]["links_expected"]) == (True, True, 0)
     assert [node["peers"] for node in status["nodes"]] == [None, None, None]
-    uncompared = "the nodes' data was not compared; to compare it, say in hunt.yaml how to write and read\n"
+    uncompared = "the nodes' data was not compared. To compare it, add `write` and `read` to hunt.yaml\n"
     for condition, note in [("--formed", ""), ("--converged", uncompared)]:
         result = cluster.run("wait", condition)
         assert (result.returncode, result.stderr) == (0, "3 nodes ready, no links between them seen\n" + note)

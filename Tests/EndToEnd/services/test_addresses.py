@@ -46,7 +46,7 @@ def test_a_kept_node_keeps_its_host_name_until_it_is_given_another(shop):
     shop.say("up")
     shop.say("down", "--keep")
     shop.configure(hosts="separate", roles={"queue": {"nodes": 3}})
-    assert "queue-1 and queue-2 keep the machine's host name" in shop.cluster.do("up")
+    assert "queue-1 and queue-2 still use the host name of this machine" in shop.cluster.do("up")
     shop.say("remove", 2, 3, "--keep")
     shop.say("up")
     assert names() == [socket.gethostname()] * 2 + ["node-3"]

@@ -52,7 +52,7 @@ def test_marked_data_and_its_job_outlast_down_but_not_volumes(filled):
 
 
 def test_verbs_and_routes_refuse_to_delete_it(filled):
-    advice = "(this deletes the data in db and lets a later `up` repeat the job seed): supervisor remove db --force"
+    advice = "(this deletes the data in db and makes the next `up` repeat the job seed): supervisor remove db --force"
     assert advice in filled.say("remove", 1, code=1)
     with Control(filled.cluster.directory) as control:
         assert [control.ask(*call)[0] for call in [("DELETE", "/v1/nodes/3"), ("POST", "/v1/reset")]] == [409, 409]
@@ -142,7 +142,7 @@ def test_only_the_roles_that_down_deletes_are_said_to_move(project):
     project.configure(worker={}, roles={"db": SERVER | {"keep_data": True}, "web": web})
     project.say("up")
     project.configure(roles={"cache": SERVER | {"command": "sleep 800"}} | project.settings["roles"])
-    moves = re.findall(r"after `down` the role (\w+) gets the port (\d+)", project.say("up", "--update"))
+    moves = re.findall(r"After the next `down` and `up`, (\w+) will get the port (\d+)", project.say("up", "--update"))
     project.say("down")
     project.say("up")
     assert moves == [("web", str(node["port"])) for node in project.cluster.status()["nodes"] if node["role"] == "web"]
@@ -188,7 +188,7 @@ def test_a_failed_job_on_request_neither_runs_nor_fails_up(filled):
 def test_a_renamed_role_with_another_command_does_not_start_empty(filled):
     rename(filled, "db", "store")
     change(filled, "store", command="sleep 800")
-    assert f"whose data is in {filled.path('node-1')};" in filled.say("up", "--update", code=1)
+    assert f"which is in {filled.path('node-1')};" in filled.say("up", "--update", code=1)
     change(filled, "store", **SERVER)
     filled.say("up", "--update")
     assert (filled.cluster.do("exec", "store", "cat", "rows"), len(filled.cluster.pids())) == ("mine", 3)

@@ -42,7 +42,7 @@ SETTINGS = [
     ("links: [b]", "after: [b]"),
     ("depends_on: {b: {condition: service_completed_successfully}}", "job: once"),
     ("depends_on: {b: {condition: service_healthy}}", "has no health check for b"),
-    ("depends_on: {b: {condition: new}}", "this condition is unknown"),
+    ("depends_on: {b: {condition: new}}", "this condition is not supported"),
     ("scale: 2", "nodes: 2"),
     ("deploy: {replicas: 2}", "nodes: 2"),
     ("profiles: [p]", "nodes: 0"),
@@ -53,10 +53,10 @@ SETTINGS = [
     ("tty: on", "tty: true"),
     ("stdin_open: true", "stdin: true"),
     ("expose: [81]", "port: 81"),
-    ("ports: [{target: 80, published: 8080, host_ip: 10.0.0.1}]", "at localhost instead"),
+    ("ports: [{target: 80, published: 8080, host_ip: 10.0.0.1}]", "only at localhost"),
     ("ports: [{target: 80, published: 8080, protocol: udp}]", "only TCP"),
     ("env_file: [{path: .env, format: raw}]", "check its values"),
-    ("env_file: [{path: none, required: false}]", "once it exists"),
+    ("env_file: [{path: none, required: false}]", "if you create it"),
     ("healthcheck: {test: ping}", "set `health.ready`"),
     ("working_dir: /w, volumes: [{type: bind, source: ., target: /w}]", 'directory: "."'),
     ("volumes: ['.:/w:ro']", "`ro` is left out"),
@@ -66,13 +66,13 @@ SETTINGS = [
     ("build: {dockerfile_inline: FROM x, target: t}", "has no stage t"),
     ("environment: {A: '$V ${V} ${V-a} ${V:-$V} ${V+a} ${V:+a} $$V'}", '"${V} ${V} ${V-a} ${V:-${V}} ${V+a} ${V:+a} $V"'),
     ("environment: {A: '${V?a} ${V:?a}'}", '"${V?a} ${V:?a}"'),
-    ("environment: {A: '${EMPTY:?a}'}", "no .env gives EMPTY a value"),
-    ("environment: {A: '${V/a/b}'}", "this form of variable"),
+    ("environment: {A: '${EMPTY:?a}'}", "EMPTY is not set in .env"),
+    ("environment: {A: '${V/a/b}'}", "does not expand this kind"),
     ("environment: [A=1, FROM_SHELL]", "- FROM_SHELL"),
     ("environment: {A: $NESTED}", "your shell cannot override ${V} inside .env"),
     ("expose: [$NESTED]", "port: 81"),
-    ("scale: $V", "never from your shell"),
-    ("hostname: a$UNSET", "no .env gives UNSET a value"),
+    ("scale: $V", "setting it in your shell has no effect"),
+    ("hostname: a$UNSET", "UNSET is not set in .env"),
 ]
 
 INSTRUCTIONS = [
@@ -162,7 +162,7 @@ def test_settings_in_other_files_are_named(draft, name, neighbour, contents, exp
 
 def test_a_named_volume_warns_of_down(draft):
     text, gaps = draft(services("image: redis, volumes: ['d:/data']"))
-    assert "nothing is mounted" not in gaps
+    assert "does not mount" not in gaps
     assert "keep_data: true" in text.partition("roles:")[2]
     assert "down --keep" in text.partition("roles:")[0]
 
@@ -177,7 +177,7 @@ def test_a_required_service_needs_an_active_profile(draft):
 def test_only_equal_builds_share_a_gap(draft):
     for second, count in [("image: 'i:latest'", 1), ("build: {context: .}", 1), ("build: {target: s}", 2), ("build: {args: [A=1]}", 2)]:
         text, gaps = draft(services("build: ., image: i", second), {"Dockerfile": 'FROM x AS s\nCMD ["serve"]\nFROM s'})
-        assert gaps.count("do the build steps") == count, second
+        assert gaps.count("run the build steps") == count, second
         assert text.count("command: [serve]") == 2, second
 
 
@@ -196,4 +196,4 @@ def test_a_role_with_its_own_signal_keeps_the_grace_period_of_compose(draft, clu
 
 def test_a_bare_name_that_a_file_sets_too_is_a_gap(draft):
     compose = "services: {a: {command: a, env_file: a.env, environment: [DB]}}"
-    assert "Compose removes it" in str(draft(compose, {"a.env": "DB=production"}))
+    assert "Compose leaves it unset" in str(draft(compose, {"a.env": "DB=production"}))

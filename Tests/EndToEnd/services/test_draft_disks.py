@@ -174,7 +174,7 @@ def test_data_behind_a_link_is_not_a_source(bare):
 def test_a_mounted_file_that_the_program_has_replaced_outlasts_down(bare):
     for number in 1, 2, 3:
         bare.write(f"state{number}.json", "old")
-    assert "renames a new file over it" in draft(bare, peers(bare, volumes=["./state#.json:/app/state.json"]))
+    assert "saves by replacing the whole file" in draft(bare, peers(bare, volumes=["./state#.json:/app/state.json"]))
     bare.say("up")
     bare.say("exec", "peer1", "sh", "-c", "echo new > next && mv next state.json")
     bare.say("down")
@@ -243,7 +243,7 @@ def test_a_changed_link_is_replaced_and_the_linked_data_stays(project):
     [
         (["src"], "expected SOURCE:TARGET"),
         (["src:../out"], "inside the node's folder"),
-        (["n{{index}}:."], "placeholders only in the SOURCE of a link"),
+        (["n{{index}}:."], "Only the SOURCE of a link may contain placeholders"),
         (["{{nme}}:data:link"], "nme"),
         (["a:.env:link"], "expected SOURCE:TARGET"),
         (["data:data:link", "words.py:data/"], "cannot put data"),
@@ -270,7 +270,7 @@ def test_the_advice_for_a_large_project_works(project):
     ("settings", "dockerfile", "gap"),
     [
         ({}, 'FROM a\nCMD ["python3", "peer.py"]', "All nodes share the files that they write there"),
-        ({"environment": {"LOG": "/tmp/wal.log"}}, DOCKERFILE, "Otherwise all nodes share what they write there"),
+        ({"environment": {"LOG": "/tmp/wal.log"}}, DOCKERFILE, "If you leave it, all nodes write to the same place"),
         ({"volumes": ["data#:/data"]}, DOCKERFILE, "If it writes to /data, all nodes share those files"),
         ({"volumes": ["data:/app/data"]}, DOCKERFILE, "all nodes with this volume share the folder volumes/data"),
         ({}, DOCKERFILE, "/data in settings.py and /app/state.json in store.py"),

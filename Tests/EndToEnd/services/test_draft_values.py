@@ -76,7 +76,7 @@ def compare(project, seed):
     case.write(project)
     arguments, variables = view_of_compose(project, case)
     gaps = [gap["text"] for gap in json.loads(project.cluster.do("init", "--from", "compose.yaml", "--json"))["gaps"]]
-    if any("the service's own value of NAME" in gap for gap in gaps):
+    if any("uses NAME, which the service also sets itself" in gap for gap in gaps):
         assert {"env_file", "Dockerfile", "environment"} & set(case.sources), "only the service's own value can be in the way"
         return
     text = re.sub(r" *todo:\n( +- .*\n)+", "", project.path("cluster.yaml").read_text())

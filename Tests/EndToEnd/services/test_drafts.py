@@ -44,7 +44,7 @@ services:
     )
     result = json.loads(fresh.cluster.do("init", "--from", "deploy/compose.yaml", "--json"))
     assert [gap["role"] for gap in result["gaps"]] == [None, "the_leader", "seed", "worker"]
-    assert "(OUTER and WORD) also reach seed" in result["gaps"][0]["text"]
+    assert "(OUTER and WORD) are also passed to seed" in result["gaps"][0]["text"]
     assert "keep `job: once`" in result["gaps"][2]["text"] and "`job: always`" in result["gaps"][2]["text"]
     refusal = fresh.say("up", code=4)
     assert all(gap["text"] in refusal for gap in result["gaps"])
@@ -63,7 +63,7 @@ def test_a_procfile_runs_as_it_is(fresh):
     port = fresh.cluster.port(1)
     fresh.write("app/.env", f"PORT={port}\nWORD=one\n")
     fresh.write("app/Procfile", "# shop\r\nrelease: echo $WORD > released\r\nweb: cat released && echo $PORT && python3 service.py\r\n")
-    assert "2 roles and 0 gaps" in fresh.say("init", "--from", "app/Procfile")
+    assert "2 roles and 0 `todo` items" in fresh.say("init", "--from", "app/Procfile")
     assert "PORT cannot be set" not in fresh.say("up")
     assert greeting(port)[1] == str(fresh.path("app"))
     assert fresh.path("app/released").read_text() == "one\n"

@@ -36,7 +36,7 @@ def folded(shop):
     shop.path("cluster.yaml").unlink()
     shop.write("Dockerfile", 'FROM python\nWORKDIR /app\nCOPY service.py .\nENTRYPOINT ["python3", "service.py"]\n')
     shop.write("compose.yaml", json.dumps({"services": services}))
-    assert "2 roles and 1 gap" in shop.say("init", "--from", "compose.yaml")
+    assert "2 roles and 1 `todo` item" in shop.say("init", "--from", "compose.yaml")
     draft = re.sub(r" *todo:\n( +- .*\n)+", "", shop.path("cluster.yaml").read_text())
     shop.write("cluster.yaml", draft + f"base_port: {shop.cluster.base_port}\n")
     return shop
@@ -124,7 +124,7 @@ def test_a_new_order_that_changes_ports_is_reported(shop):
     shop.say("up")
     shop.configure(roles={"db": fixed, "web": {}})
     said = shop.say("up", "--update")
-    assert f"the roles above web in cluster.yaml have changed, so after `down` the role web gets the port {shop.cluster.port(2)}" in said
+    assert f"listed before web in cluster.yaml have changed. After the next `down` and `up`, web will get the port {shop.cluster.port(2)}" in said
     assert "role db" not in said
 
 

@@ -102,4 +102,4 @@ def test_up_says_when_the_files_of_setup_are_gone(project):
     project.configure(worker={}, hooks={"setup": "touch node-2/key"}, roles={"db": DB, "web": SERVER | {"command": "sleep 700"}})
     project.say("up")
     project.say("remove", 2)
-    assert "web gets none of the files that the hook `setup` has made" in project.say("up")
+    assert "web will not have the files that the hook `setup` created" in project.say("up")

@@ -78,4 +78,4 @@ def test_errors_use_labels_but_quote_the_user_unchanged(cluster):
     assert "cannot run the command in db: node-2: " in cluster.run("exec", "db", "node-2").stderr
     cluster.do("stop", "web")
     assert "web is stopped\nStart it with: supervisor start web" in cluster.run("attach", "web").stderr
-    assert "web is stopped, not ready" in cluster.run("wait", "--node", "web", "--timeout", "100ms").stderr
+    assert "the state of web is stopped, not ready" in cluster.run("wait", "--node", "web", "--timeout", "100ms").stderr

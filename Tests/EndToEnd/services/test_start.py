@@ -38,7 +38,7 @@ def test_a_worker_without_a_port_gets_the_advice_that_cures_it(shop):
 def test_a_failed_node_ends_the_wait_for_the_others(shop):
     shop.configure(roles={"db": {"command": "echo bad option; exit 1", "restart": {"policy": "never"}}, "web": {"command": "sleep 600"}})
     said = shop.say("up", "--timeout", "10m", code=6)
-    assert "bad option" in said and "not waiting for web" in said
+    assert "bad option" in said and "still starting: web" in said
 
 
 @pytest.mark.guards_data

@@ -33,7 +33,7 @@ needs_ring = pytest.mark.skipif(
 def test_a_refused_io_uring_is_named_in_whatever_words_the_program_fails(own_program, end):
     cluster = python(own_program, f"if {RING} < 0: {end}\n{LISTEN}select.select([], [], [])", ONE_RESTART)
     said = cluster.run("up", 2).stderr
-    assert "it had asked for io_uring, which the wire refuses" in said and "`wire: off`" in said
+    assert "it tried to use io_uring, which the supervisor blocks" in said and "`wire: off`" in said
     cluster.do("down")
     with (cluster.directory / "cluster.yaml").open("a") as config:
         config.write("wire: off\n")
@@ -46,7 +46,7 @@ def test_the_wire_is_not_blamed_for_a_call_that_was_never_made(own_program):
 
 def test_a_refusal_of_sudo_is_explained(own_program):
     cluster = python(own_program, """sys.exit('sudo: The "no new privileges" flag is set')""", ONE_RESTART)
-    assert "under the wire, sudo and other setuid programs gain no rights" in cluster.run("up", 2).stderr
+    assert "sudo and other setuid programs do not work while `wire` is on" in cluster.run("up", 2).stderr
 
 
 # The health probe
@@ -89,7 +89,7 @@ def assert_probe_is_named_and_then_stays_away(cluster, error: str) -> None:
     eventually(has_recovered, "the second process lasts", within=40)
     status = cluster.do("status")
     assert cluster.restarts() == 1 and error in cluster.do("logs")
-    assert "health probe had just made an empty connection" in status and "check: none" in status
+    assert "health check had just connected to it without sending anything" in status and "check: none" in status
 
 
 @pytest.mark.parametrize("start", ["serve()", "threading.Thread(target=serve).start(); threading.Event().wait()"])

@@ -164,8 +164,8 @@ def test_a_unix_socket_within_a_node_is_no_reason_for_a_warning(hosts):
         ("hosts: separate\nwire: off", "wire: off"),
         ("hosts: separate\nworker: {port: 0}", "worker.port"),
         ("hosts: separate\nworker: {port: 65536}", "worker.port"),
-        ("hosts: separate\nworker: {ports: {client: 7000, admin: 7000}}", "repeats a port"),
-        ("hosts: separate\nworker: {port: 7000, ports: {client: 7000}}", "repeats a port"),
+        ("hosts: separate\nworker: {ports: {client: 7000, admin: 7000}}", "has the same port twice"),
+        ("hosts: separate\nworker: {port: 7000, ports: {client: 7000}}", "has the same port twice"),
         ("hosts: separate\nworker: {ports: {client: soon}}", "worker.ports"),
     ],
 )

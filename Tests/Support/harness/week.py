@@ -377,7 +377,7 @@ class Week:
         stores = self.stores()
         for store, rows in self.rows.items():
             self.require(store in stores and (stores[store] / "rows").read_text().split() == rows, "rows are lost")
-        is_compared = "the nodes keep their settings" not in self.cluster.run("status").stdout
+        is_compared = "did not apply any changes to the nodes" not in self.cluster.run("status").stdout
         for node in nodes:
             kind = node.get("role", "").split("_")[0]
             if node["state"] != "ready" or kind not in self.kinds or node["role"] != self.names[kind]:

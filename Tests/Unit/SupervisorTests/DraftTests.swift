@@ -36,17 +36,17 @@ struct DraftTests {
         ("command: serve, environment: [a.b=1]", #"command: [env, "a.b=1", serve]"#),
         ("environment: {A: '$B $${C} {{port}} ${PORT:-1}'}", #"A: "${B:-} $${C} {{{{port}} 1""#),
         ("environment: {PORT: 7100}", "port: 7100"),
-        ("environment: ['A=${B}']", "no .env gives B a value"),
+        ("environment: ['A=${B}']", "B is not set in .env"),
         ("ports: ['127.0.0.1:8000-8001:80-81']", #"publish: ["8000:80", "8001:81"]"#),
         ("ports: [{target: 80, published: '${P:-8080}'}]", #"publish: ["8080:80"]"#),
-        ("ports: ['5353:53/udp']", "only TCP is published"),
+        ("ports: ['5353:53/udp']", "UDP ports cannot be published"),
         ("ports: ['8000:80', '8001:81'], deploy: {replicas: 2}", "each node needs its own port"),
         ("command: serve --dir=/data", "if /data is a path in the container"),
-        ("env_file: [{path: a.env, required: false}]", "once it exists"),
+        ("env_file: [{path: a.env, required: false}]", "if you create it"),
         ("restart: unless-stopped", "restart: {policy: always}"),
         ("stop_grace_period: 1m30s", "timeout: 90s"),
         ("container_name: shop_app", "hostname: shop_app"),
-        ("hostname: a, networks: {back: {aliases: [b]}}", "b does not lead to this role"),
+        ("hostname: a, networks: {back: {aliases: [b]}}", "the host name b will not resolve"),
         ("labels: [a], mem_limit: 1g", "# Left out: labels, mem_limit."),
         ("privileged: true", "compose.yaml:1 has `privileged: true`"),
     ])
@@ -75,7 +75,7 @@ struct DraftTests {
     @Test func aMountedFileIsReachedFromTheFolderOfTheNode() throws {
         let compose = "services: {a: {image: a, command: load -f /mnt/plan.py, volumes: ['./tests:/mnt:ro']}}"
         let text = try translate(compose, beside: ["tests/plan.py": ""]).text
-        #expect(text.contains("../tests/plan.py]") && !text.contains("nothing is mounted"))
+        #expect(text.contains("../tests/plan.py]") && !text.contains("does not mount"))
     }
 
     @Test(arguments: [
@@ -109,7 +109,7 @@ struct DraftTests {
     @Test func valuesThatTheDraftCannotRewriteAreGaps() throws {
         let compose = "services: {a: {command: serve $TWO $NONE, volumes: ['./store:/data']}}"
         let text = try translate(compose, beside: [".env": "TWO=a b\nNONE=\nLOG=/data/log"]).text
-        #expect(text.contains("LOG in .env is a path in the container") && text.contains("empty or has several words"))
+        #expect(text.contains("LOG in .env is a path in the container") && text.contains("empty or contains spaces"))
     }
 
     @Test func aFileThatIsCopiedIntoAFolderDoesNotStandForThatFolder() throws {
@@ -155,7 +155,7 @@ struct DraftTests {
         ("command: sh -c 'say $QUOTED'", "writes the value of QUOTED into the script"),
         ("command: sh -c 'PLAIN=2; say $PLAIN'", "writes the value of PLAIN into the script"),
         ("env_file: own.env", "own.env both sets and uses PLAIN"),
-        ("command: say $PLAIN", "its variables (PLAIN and QUOTED) also reach a"),
+        ("command: say $PLAIN", "its variables (PLAIN and QUOTED) are also passed to a"),
     ])
     func aValueThatMayDifferIsAGap(setting: String, gap: String) throws {
         let files = [".env": "PLAIN=1\nQUOTED=\"'secret'\"", "own.env": "PLAIN=2\nOTHER=${PLAIN}"]

@@ -114,7 +114,7 @@ struct FoldTests {
         #expect(
             try translate(["n1: {}", "n2: {links: [n1]}", "n3: {links: [n2]}"]).top["mesh"] == .yaml("{start: in turn}")
         )
-        #expect(try translate(["n1: {links: [n2]}", "n2: {}"]).text.contains("these nodes start together"))
+        #expect(try translate(["n1: {links: [n2]}", "n2: {}"]).text.contains("their nodes start at the same time"))
     }
 
     @Test func anotherRoleGetsTheListOfTheFamilyThatItNames() throws {

@@ -293,7 +293,7 @@ extension ClusterPlan {
             return "\(setting), which is also its port '\(named.name)'; choose another"
         }
         guard hosts == .shared else { return nil }
-        if node.port == pagePort { return "\(setting), the port of the page; choose another, or set ui.port" }
+        if node.port == pagePort { return "\(setting), the port of the web page; choose another, or set ui.port" }
         let other = nodes().first { $0.number != node.number && $0.listeningPorts.contains(node.port) }
         return other.map { "\(setting), which \($0.name) needs too; choose another, or add: hosts: separate" }
     }

@@ -47,10 +47,10 @@ extension ClusterPlan {
     /// Returns the first node that publishes a port which has another use in the cluster, with an error message.
     package func publishingClash(among nodes: [NodeSettings]) -> (node: NodeSettings, message: String)? {
         guard publishesPorts else { return nil }
-        var uses = pagePort.map { [$0: "is the port of the page"] } ?? [:]
+        var uses = pagePort.map { [$0: "is the port of the web page"] } ?? [:]
         for node in nodes where hosts == .shared {
             for port in node.listeningPorts + node.published.values {
-                uses[port] = "is a port of \(node.nameWithRole) already, as hosts are shared"
+                uses[port] = "\(node.nameWithRole) already uses"
             }
         }
         for node in nodes {

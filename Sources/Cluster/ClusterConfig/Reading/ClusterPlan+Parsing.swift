@@ -148,7 +148,9 @@ extension ClusterPlan {
         signalGuard = file.value("signal_guard", as: .oneOf, default: signalGuard)
         allowsPowerCuts = file.value("power_cuts", as: .boolean, default: allowsPowerCuts)
         if allowsPowerCuts, wire == .off {
-            let message = "power_cuts needs the wire, which sees what the nodes synchronise; delete `wire: off`"
+            let message =
+                "power_cuts does not work with `wire: off`, because the supervisor has to see the nodes' calls of "
+                + "fsync; delete `wire: off`"
             problems.report(message, at: file.position(of: "wire"))
         }
         let health = file.section("health", keys: HealthPolicy.keys)
@@ -168,7 +170,9 @@ extension ClusterPlan {
         checkMaelstrom(file)
         checkPorts(file)
         if hosts == .separate, wire == .off {
-            let message = "hosts: separate needs the wire, which translates the addresses; delete `wire: off`"
+            let message =
+                "`hosts: separate` does not work with `wire: off`, "
+                + "because the supervisor has to translate the nodes' addresses; delete `wire: off`"
             file.problems.report(message, at: file.position(of: "wire"))
         }
         for role in allRoles {
@@ -223,8 +227,9 @@ extension ClusterPlan {
             for key in [worker.port.map { _ in "port" }, worker.portNumbers.isEmpty ? nil : "ports"].compactMap(\.self)
             {
                 let (path, position) = file.origin(of: key, in: "worker", for: role)
-                let message = "\(path) gives all nodes the same port, so each needs an address; add: hosts: separate"
-                let other = ". Or give each node its own: port: \"\(Progression(first: worker.port ?? 0))\""
+                let message =
+                    "\(path) gives all nodes the same port, so each node needs its own IP address; add: hosts: separate"
+                let other = ". Or give each node its own port with: port: \"\(Progression(first: worker.port ?? 0))\""
                 file.problems.report(message + (key == "port" && path.hasPrefix("roles.") ? other : ""), at: position)
             }
             return
@@ -234,9 +239,12 @@ extension ClusterPlan {
         let ports = usual.listeningPorts
         let (path, position) = file.origin(of: "ports", in: "worker", for: role)
         if Set(ports).count < ports.count {
-            file.problems.report("\(path) repeats a port; expected another for each name", at: position)
+            file.problems.report(
+                "\(path) has the same port twice; expected a different port for each name",
+                at: position
+            )
         } else if worker.port != nil, let highest = ports.max(), highest > ConfigLimits.port {
-            let message = "a port in \(path) would be \(highest); give each its number, as in {client: 2379}"
+            let message = "a port in \(path) would be \(highest); give each port a number, as in {client: 2379}"
             file.problems.report(message, at: position)
         }
     }
@@ -257,7 +265,7 @@ extension ClusterPlan {
             [file.node("worker")] + ["roles", "overrides"].flatMap { file.node($0)?.entries ?? [] }.map(\.value)
         for value in sections.compactMap({ $0?["env"]?["NODE_ID"] }) {
             file.problems.report(
-                "NODE_ID cannot be set for the built-in node: it is always its name",
+                "NODE_ID cannot be set for the built-in node: it is always the node's name",
                 at: value.position
             )
         }
@@ -271,7 +279,9 @@ extension ClusterPlan {
             file.problems.report(message + "use them in worker.command, a template or a later hook", at: position)
         }
         if original != nil {
-            let message = "hooks.init cannot run while node-1 is the template, because its clones would get its keys; "
+            let message =
+                "hooks.init cannot run while node-1 is the template, "
+                + "because the other nodes would get copies of its keys; "
             file.problems.report(message + "move node-1 to templates/node", at: position)
         }
     }
@@ -282,7 +292,8 @@ extension ClusterPlan {
             return
         }
         file.problems.report(
-            "hooks.build runs once for all nodes, so it has no placeholders; use them in hooks.init or worker.command",
+            "hooks.build runs once for all nodes, so it cannot use placeholders; "
+                + "use them in hooks.init or worker.command",
             at: file.node("hooks")?["build"]?.position ?? file.position
         )
     }
@@ -353,7 +364,7 @@ extension ConfigSection {
             let number = (port - first) % NamedPort.distance + 1
             problems.report(
                 "ui.port is \(port), the port of \(NodeName.name(of: number)); "
-                    + "expected one that no node can have, so not \(first) to \(last)",
+                    + "expected a port outside \(first) to \(last), which are reserved for nodes",
                 at: position(of: "port")
             )
         }

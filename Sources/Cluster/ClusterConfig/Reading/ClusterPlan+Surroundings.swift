@@ -23,8 +23,8 @@ extension ClusterPlan {
             last.split(separator: "|").dropFirst().last?.split(separator: " ").first == "tee"
         else { return }
         file.problems.warn(
-            "`tee` ends at the stop signal, and a program that then prints dies before it has saved its data; "
-                + "delete the pipe, as node.log has the output",
+            "`tee` exits as soon as the node is stopped, which can kill your program before it has saved its data. "
+                + "Delete the pipe; the output is in node.log anyway",
             at: file.origin(of: "command", in: "worker", for: role).position
         )
     }
@@ -36,12 +36,13 @@ extension ClusterPlan {
         guard !directory.hasPrefix("/"), first == ".supervisor" || NodeName.number(ofName: first) != nil else {
             return nil
         }
-        return "lies in \(first), which `down` deletes; choose another, or write \"{{name}}\" for the node's own folder"
+        return
+            "is inside \(first), which `down` deletes; choose another, or write \"{{name}}\" for the node's own folder"
     }
 
     private func problem(withNameOf node: NodeSettings) -> String? {
         guard let name = node.configuredHostName else { return nil }
-        if hosts == .shared { return "needs a host for each node; add: hosts: separate" }
+        if hosts == .shared { return "works only if each node has its own IP address; add: hosts: separate" }
         let isValid = name.split(separator: ".", omittingEmptySubsequences: false).allSatisfy { label in
             !label.isEmpty && label.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0)) }
         }

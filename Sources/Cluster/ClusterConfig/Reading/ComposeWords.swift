@@ -8,12 +8,13 @@ enum ComposeWords {
         "healthcheck": "write `health`, as in health: {ready: redis-cli ping}",
         "replicas": "write `nodes`, as in nodes: 2",
         "scale": "write `nodes`, as in nodes: 2",
-        "deploy": "for its replicas write `nodes`, as in nodes: 2",
+        "deploy": "instead of `replicas`, write `nodes`, as in nodes: 2",
         "entrypoint": "write the program and its arguments in `command`",
         "image": "the supervisor runs no images, so install the program and name it in `command`",
         "build": "write `hooks.build` at the top level, as in hooks: {build: make}",
         "volumes":
-            "a node sees the machine's files, and keeps its data in its own folder; `keep_data: true` makes that last",
+            "there are no volumes. A node stores its data in its own folder, and with `keep_data: true`, "
+            + "`down` keeps that folder",
         "expose": "write `port`, as in port: 8000",
         "container_name": "write `hostname`",
         "stop_signal": "write `stop`, as in stop: {signal: INT}",

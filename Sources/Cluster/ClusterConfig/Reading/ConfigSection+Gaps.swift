@@ -9,7 +9,7 @@ extension ConfigSection {
         for item in oneOrMore(key) where item.entries?.isEmpty != true {
             guard let text = ConfigValueKind.verbatim.read(item, path: path(of: key), problems) else { continue }
             let subject = path.isEmpty ? "the draft" : path
-            problems.report("\(subject) has a gap: \(text); then delete this `\(key)`", at: item.position)
+            problems.report("\(subject) is not finished: \(text); then delete this `\(key)`", at: item.position)
         }
     }
 }

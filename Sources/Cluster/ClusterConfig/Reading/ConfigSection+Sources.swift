@@ -9,7 +9,8 @@ extension ConfigSection {
         let patterns = items.compactMap { pattern.read($0, path: path(of: "sources"), problems) }
         if patterns.count == items.count, patterns.first?.hasPrefix("!") == true {
             problems.report(
-                "\(path(of: "sources")) begins with an exclusion; first name what to exclude from, as in [., \"!*.md\"]",
+                "\(path(of: "sources")) begins with an exclusion; "
+                    + "first list the files to include, as in [., \"!*.md\"]",
                 at: position(of: "sources")
             )
         }

@@ -292,7 +292,7 @@ extension ConfigValueKind<String> {
 
     /// Text for another program, exactly as written: `1.10` stays `1.10`.
     package static var verbatim: Self {
-        Self(expectation: "a text without null characters (quote an empty one)") {
+        Self(expectation: "a string without null characters (write an empty string as \"\")") {
             .any
         } parse: { scalar in
             scalar.resolved == .null || scalar.text.utf8.contains(0) ? nil : scalar.text

@@ -82,7 +82,7 @@ struct EnvironmentFiles {
                 // These hooks may yet write the file. If they do not, the node's start fails.
                 guard root["hooks"]?["build"] == nil, root["hooks"]?["setup"] == nil else { continue }
                 problems.report(
-                    "env_file cannot be read: \(error); paths begin at the cluster's directory",
+                    "env_file cannot be read: \(error); paths are relative to the cluster's directory",
                     at: item.position
                 )
             }

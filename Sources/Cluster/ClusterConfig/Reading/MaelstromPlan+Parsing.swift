@@ -71,7 +71,8 @@ extension ClusterPlan {
         ]
         for (key, isSet) in conflicts where isSet {
             report(
-                "\(key) cannot go with maelstrom, whose nodes speak only on standard input and output; delete \(key)"
+                "\(key) cannot be combined with maelstrom, whose nodes communicate only through standard input and "
+                    + "output; delete \(key)"
             )
         }
     }

@@ -48,19 +48,20 @@ extension ClusterPlan {
             return file.problems.report(message, at: file.position(of: "maelstrom"))
         }
         if wire == .off {
-            let message = "regions, uplinks, jitter and NAT need the wire; delete `wire: off`"
+            let message = "regions, uplinks, jitter and NAT do not work with `wire: off`; delete that line"
             file.problems.report(message, at: file.position(of: "wire"))
         }
         let unplaced = network.regions.isEmpty ? (1...nodes).first { node($0).place.region == nil } : nil
         let entries = ["roles", "overrides"].flatMap { key in (file.node(key)?.entries ?? []).map { (key, $0) } }
         for (section, entry) in entries {
             if hosts == .shared, let nat = entry.value["nat"] {
-                let message = "\(section).\(entry.key).nat needs an address for each node; add: hosts: separate"
+                let message =
+                    "\(section).\(entry.key).nat works only if each node has its own IP address; add: hosts: separate"
                 file.problems.report(message, at: nat.position)
             }
             if let unplaced, let region = entry.value["region"] {
                 let message =
-                    "node-\(unplaced) has no region, and so no distance from \(entry.key); "
+                    "node-\(unplaced) has no region, so its distance from \(entry.key) is unknown; "
                     + "add: network: {regions: [frankfurt]}"
                 file.problems.warn(message, at: region.position)
             }

@@ -63,7 +63,7 @@ struct PlaceholderCheck {
                 let values = node.values(among: nodes)
                 guard let doubt = try values.check(scalar.text, in: place) else { return }
                 if isStrict { throw doubt }
-                problems.warn("passed on as written: \(doubt.message)", at: yaml.position)
+                problems.warn("this is passed to the program unchanged: \(doubt.message)", at: yaml.position)
             } catch {
                 problems.report(error.message, at: yaml.position)
             }

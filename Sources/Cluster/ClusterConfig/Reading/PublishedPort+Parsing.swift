@@ -32,15 +32,19 @@ extension PublishedPort {
             parse: { PublishedPort($0.text, portNames: portNames) },
             hint: { scalar in
                 if scalar.text.hasSuffix("/udp") {
-                    return "only TCP is published; send datagrams to the node's own address"
+                    return "UDP ports cannot be published; use the node's own address instead"
                 }
-                return scalar.text.count { $0 == ":" } > 1 ? "ports are published only at the loopback" : nil
+                return scalar.text.count { $0 == ":" } > 1
+                    ? "leave out the address, because ports are always published at localhost" : nil
             }
         )
         let path = section.path(of: "publish")
         let ports = section.oneOrMore("publish").compactMap { kind.read($0, path: path, section.problems) }
         if Set(ports.map(\.outer.first)).count < ports.count {
-            section.problems.report("\(path) has a port of this machine twice", at: section.position(of: "publish"))
+            section.problems.report(
+                "\(path) uses the same port of this machine twice",
+                at: section.position(of: "publish")
+            )
         }
         return section.node("publish") == nil ? nil : ports
     }
@@ -51,7 +55,7 @@ extension ClusterPlan {
     mutating func checkPublishedPorts(_ file: ConfigSection) {
         guard publishesPorts else { return }
         if wire == .off {
-            let message = "publish needs the wire, which forwards the ports; delete `wire: off`"
+            let message = "publish does not work with `wire: off`; delete that line"
             file.problems.report(message, at: file.position(of: "wire"))
         }
         let all = (1...nodes).map(node)

@@ -33,7 +33,7 @@ extension RolePlan {
         for entry in entries where !RoleName.isValid(entry.key) {
             let problem =
                 RoleName.isWellFormed(entry.key)
-                ? "has a meaning of its own in commands or stories; choose another name"
+                ? "is a reserved word; choose another name"
                 : "is not a name; expected \(RoleName.expectation)"
             file.problems.report("'\(entry.key.abridged)' in roles \(problem)", at: entry.keyPosition)
         }
@@ -41,7 +41,7 @@ extension RolePlan {
         let isBuiltIn = { (role: RolePlan) in role.worker.command == NodeProgram.builtIn }
         for (entry, role) in zip(entries, roles)
         where isBuiltIn(role) && !roles.allSatisfy(isBuiltIn) && entry.value["command"] == nil {
-            let advice = "if you mean that, write `command: [\(NodeProgram.builtInName)]`"
+            let advice = "if that is what you want, write `command: [\(NodeProgram.builtInName)]`"
             file.problems.warn(
                 "the role \(entry.key) has no command, so it runs the built-in node; \(advice)",
                 at: entry.keyPosition
@@ -130,18 +130,21 @@ extension RolePlan {
             refuse("needs a `command`", at: section.node("job"))
         }
         if lifecycle.restart == .always {
-            refuse("is done once it succeeds; write never or on-failure", at: section.node("restart")?["policy"])
+            refuse(
+                "must not restart after it has succeeded; write never or on-failure",
+                at: section.node("restart")?["policy"]
+            )
             lifecycle.restart = .never
         }
         if lifecycle.health != nil || section.node("health")?["ready"] != nil {
-            refuse("is judged by its exit code; delete `health`", at: section.node("health"))
+            refuse("has no health check; delete `health`", at: section.node("health"))
         }
-        if !worker.publish.isEmpty { refuse("serves no port; delete `publish`", at: section.node("publish")) }
+        if !worker.publish.isEmpty { refuse("cannot publish a port; delete `publish`", at: section.node("publish")) }
         lifecycle.health = nil
         readiness = nil
         worker.publish = []
         for name in [HookPlan.Name.initialise, .adding, .added, .removed] {
-            refuse("is no member of the mesh; delete this hook", at: section.node("hooks")?[name.key])
+            refuse("cannot have this hook; delete the hook", at: section.node("hooks")?[name.key])
             hooks.commands[name] = nil
         }
     }
@@ -152,17 +155,19 @@ extension ClusterPlan {
     mutating func countNodes(ofRolesIn file: ConfigSection) {
         guard !roles.isEmpty else { return }
         if file.node("nodes") != nil {
-            let message = "nodes cannot go with roles, which have their own `nodes`; delete this line"
+            let message =
+                "`nodes` is not allowed at the top level if there are `roles`; "
+                + "delete this line, and set `nodes` in each role"
             file.problems.report(message, at: file.position(of: "nodes"))
         }
         let total = roles.reduce(0) { $0 + $1.nodes }
         nodes = max(1, min(total, ConfigLimits.nodes))
         if nodes != total {
-            let message = "the roles have \(total) nodes together; expected 1 to \(ConfigLimits.nodes)"
+            let message = "the roles have \(total) nodes in total; expected 1 to \(ConfigLimits.nodes)"
             file.problems.report(message, at: file.position(of: "roles"))
         }
         if roles.contains(where: \.isJob), file.node("maelstrom") != nil {
-            let message = "a job cannot go with maelstrom, whose nodes are all members; use hooks.setup"
+            let message = "a cluster with maelstrom cannot have jobs; use hooks.setup instead"
             file.problems.report(message, at: file.position(of: "maelstrom"))
         }
         if ([template] + templates).contains(where: \.isOriginal) {

@@ -41,9 +41,9 @@ struct Shorthands {
             guard list.value["join"]?.text?.contains(where: ";&|\n".contains) != false,
                 [" ", "="].contains(where: { ShellScript.has($0 + placeholder, outsideSingleQuotesIn: text) })
             else { continue }
-            let advice = "put it in single quotes, or write the command as a list of words"
+            let advice = "put the placeholder in single quotes, or write the command as a list of words"
             problems.report(
-                "this command needs a shell, which would tear \(placeholder) apart; \(advice)",
+                "this command runs in a shell, which would split the value of \(placeholder); \(advice)",
                 at: node.position
             )
         }

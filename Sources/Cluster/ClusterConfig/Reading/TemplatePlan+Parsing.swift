@@ -3,8 +3,8 @@ extension ConfigSection {
     func template(default fallback: TemplatePlan) -> TemplatePlan {
         let key = "template"
         let entry = ConfigValueKind.string(
-            "SOURCE:TARGET, SOURCE:TARGET:link, none:TARGET or !PATTERN, with a TARGET inside the node's folder "
-                + "and placeholders only in the SOURCE of a link",
+            "SOURCE:TARGET, SOURCE:TARGET:link, none:TARGET or !PATTERN. TARGET has to be inside the node's folder. "
+                + "Only the SOURCE of a link may contain placeholders",
             schema: .string(pattern: "!.+|.+:.+")
         ) { TemplateEntry(text: $0) != nil }
         guard node(key)?.items != nil else {

@@ -121,7 +121,7 @@ struct Variables {
         do throws(Problem) {
             let text = try replaced(in: scalar.text[...], depth: 0) { problem in
                 guard reader != .supervisor, !problem.isDemanded else { return false }
-                problems.warn("passed on as written: \(problem.message)", at: position)
+                problems.warn("this is passed to the program unchanged: \(problem.message)", at: position)
                 return true
             }
             let plain = YAMLScalar(text, style: .plain)
@@ -190,7 +190,8 @@ struct Variables {
         let found = (reader == .supervisor ? nil : ofNode[name]) ?? values[name]
         if let value = try reference.value(given: found, expand: expand) { return value }
         if reference.operation.isEmpty {
-            let advice = "set it, write ${\(name):-default}, or $${\(name)} to leave it to the program"
+            let advice =
+                "set it, or write ${\(name):-default}. To pass the text to the program unchanged, write $${\(name)}"
             throw Problem(message: "the variable \(name) is not set; \(advice)")
         }
         let reason = try expand(reference.argument)

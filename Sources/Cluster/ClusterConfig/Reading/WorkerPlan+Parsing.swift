@@ -171,11 +171,13 @@ extension NodeOverride {
         uplinkBytesPerSecond = section.value("uplink", as: .rate)
         downlinkBytesPerSecond = section.value("downlink", as: .rate)
         if nat != nil, usesWebSocket == false {
-            let message = "\(path) is behind a NAT and without WebSocket, so no node could reach it; delete one of them"
+            let message =
+                "\(path) has both `nat` and `websocket: false`, so no node could reach it; delete one of the two"
             problems.report(message, at: section.position(of: "websocket"))
         } else if isPublic == false, usesWebSocket == false {
             problems.report(
-                "\(path) is private and without WebSocket, so no node could reach it; set only one of them to false",
+                "\(path) has both `public: false` and `websocket: false`, so no node could reach it; "
+                    + "delete one of the two",
                 at: section.position(of: "websocket")
             )
         }
@@ -185,7 +187,9 @@ extension NodeOverride {
 extension ConfigSection {
     /// Variables that the supervisor sets itself, and what to write instead.
     static let reservedVariables = [
-        "PORT": "it is base_port + N, unless worker.port or overrides.node-N.port names another",
+        "PORT":
+            "the supervisor sets it to the node's port. "
+            + "To change that port, use base_port, worker.port or overrides.node-N.port",
         "PUBLIC": "write overrides: {node-N: {public: false}}",
         "WEBSOCKET": "write overrides: {node-N: {websocket: false}}",
     ]

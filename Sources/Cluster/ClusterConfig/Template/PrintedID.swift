@@ -14,11 +14,15 @@ package enum PrintedID: Equatable, Sendable {
         let text = words.joined(separator: " ")
         if lines.count > 1 {
             // The lines are not quoted, because key generators print the private key, too.
-            self = .invalid(reason: "it printed several lines; print only the id, and send the rest away with >&2")
+            self = .invalid(
+                reason: "it printed several lines; print only the id, and send the rest to standard error with >&2"
+            )
         } else if text.isEmpty {
-            self = .invalid(reason: "it printed no id to standard output; if the node has none, add: echo {{name}}")
+            self = .invalid(
+                reason: "it printed no id to standard output; if the node has no id of its own, add: echo {{name}}"
+            )
         } else if text.unicodeScalars.contains(where: Self.isUnprintable) {
-            self = .invalid(reason: "it printed bytes that are no text; print the id in hexadecimal or base64")
+            self = .invalid(reason: "it printed binary data; print the id in hexadecimal or base64")
         } else if text.utf8.count > Self.maxBytes {
             self = .invalid(reason: "it printed more than \(Self.maxBytes) bytes; print only the id")
         } else if words.count > 1 {
@@ -47,7 +51,9 @@ package enum PrintedID: Equatable, Sendable {
         guard let sign = first.first ?? id.unicodeScalars.first(where: signs.unicodeScalars.contains) else {
             return nil
         }
-        return "hooks.init has printed the id \(id.abridged), whose \(sign) a script would take for code; "
+        return
+            "hooks.init has printed the id \(id.abridged), which contains \(sign). "
+            + "A shell script would treat that as code, so "
             + #"give the script a variable, as in worker: {env: {ID: "{{id}}"}}, and write "$ID" in it"#
     }
 

@@ -172,7 +172,9 @@ package struct TemplateValues: Equatable, Sendable {
         let ports = node.namedPorts.map { "port.\($0.name)" }
         let owner = node.role.map { "of the role \($0.name)" } ?? "in worker.ports"
         let suitsOtherRole = node.role != nil && place == .list && NearestName.find(name, in: ports) == nil
-        let remedy = suitsOtherRole ? "; limit the list to another with `role`" : NearestName.advice(name, in: ports)
+        let remedy =
+            suitsOtherRole
+            ? "; use `role` to limit the list to a role that has this port" : NearestName.advice(name, in: ports)
         throw TemplateError("{{\(name.abridged)}} is not a port \(owner)" + remedy)
     }
 
@@ -187,7 +189,7 @@ package struct TemplateValues: Equatable, Sendable {
     private func list(_ name: String) throws(TemplateError) -> String {
         guard let list = lists[name] else {
             let advice = NearestName.advice("list." + name, in: lists.keys.sorted().map { "list." + $0 })
-            throw TemplateError("{{list.\(name.abridged)}} is not a list in lists" + advice)
+            throw TemplateError("{{list.\(name.abridged)}} is not defined under `lists`" + advice)
         }
         return list.joined(try parts(of: list))
     }

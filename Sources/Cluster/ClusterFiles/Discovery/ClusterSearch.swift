@@ -122,8 +122,9 @@ package struct ClusterSearch {
         }
         return (names.filter { $0 != wanted && Self.isVariant($0, of: stem) } + inFolder).map { name in
             isThere
-                ? "\(name) is not read, only \(wanted) is; delete or rename the one that you do not mean"
-                : "\(name) is not read; use it with: mv \(ReadableText.forShell(name)) \(wanted)"
+                ? "\(name) is ignored, because the supervisor reads only \(wanted); "
+                    + "delete or rename the file that you do not need"
+                : "\(name) is ignored; to use it, rename it with: mv \(ReadableText.forShell(name)) \(wanted)"
         }
     }
 
@@ -138,13 +139,13 @@ package struct ClusterSearch {
         var notes: [String] = []
         if let command = OriginalNode.command(in: here.directory) {
             notes.append(
-                "the nodes are built-in ones, not `\(command.joined(separator: " "))`; to run that, "
-                    + "delete them with `supervisor down`, and move its files into a new folder node-1"
+                "the nodes run the built-in program, not `\(command.joined(separator: " "))`. To run your program, "
+                    + "delete the nodes with `supervisor down`, and move your files into a new folder node-1"
             )
         }
         if let folder = plan.template.folder, let command = OriginalNode.command(in: here.path(of: folder)) {
             notes.append(
-                "the nodes are built-in ones; to run the program in \(folder), write "
+                "the nodes run the built-in program. To run the program in \(folder), write "
                     + "`worker: {command: [\(command.joined(separator: ", "))]}` into cluster.yaml"
             )
         }
@@ -157,8 +158,9 @@ package struct ClusterSearch {
         let names = others.map { File.split($0.directory).name }
         guard let first = names.first else { return [] }
         let way =
-            "to run one of those, delete these nodes with `supervisor down`, then type: cd \(ReadableText.forShell(first))"
-        return ["the nodes are built-in ones, not the cluster in \(ReadableText.few(names)); \(way)"]
+            "To run that cluster, delete these nodes with `supervisor down`, then type: "
+            + "cd \(ReadableText.forShell(first))"
+        return ["the nodes run the built-in program. Did you mean the cluster in \(ReadableText.few(names))? \(way)"]
     }
 
     private var projectFiles: [String] {

@@ -39,7 +39,7 @@ package struct OriginalNode {
                 template: node-1
                 worker: {command: [java, Node]}
 
-            Without these lines it has to contain \(recognised).
+            Without these lines, the folder has to contain \(recognised).
             """
     }
 
@@ -90,8 +90,8 @@ package struct OriginalNode {
         if plan.worker.command == ClusterPlan().worker.command, command == nil {
             throw APIError(
                 .configuration,
-                "\(file): the template \(Self.name) has a program that is not recognised; add a line such as "
-                    + "`worker: {command: [java, Node]}`, or give it \(Self.recognised)"
+                "\(file): cannot tell how to run the program in \(Self.name). Add a line such as "
+                    + "`worker: {command: [java, Node]}`, or give the folder \(Self.recognised)"
             )
         }
         let own = plan.overrides[Self.number]?.port

@@ -39,8 +39,10 @@ enum ProjectFiles {
         let found = [description, source].compactMap(\.self)
         if found.isEmpty { return nil }
         let command = source.flatMap(command) ?? "PROGRAM, ARGUMENT"
-        return "the nodes are built-in ones, not the program of \(found.joined(separator: " and ")); to run that, "
-            + "delete them with `supervisor down`, and write `worker: {command: [\(command)]}` into cluster.yaml"
+        return
+            "the nodes run the built-in program, not your project (\(found.joined(separator: " and "))). To run your "
+            + "program, delete the nodes with `supervisor down`, and write `worker: {command: "
+            + "[\(command)]}` into cluster.yaml"
     }
 
     private static func isMain(_ name: String) -> Bool {

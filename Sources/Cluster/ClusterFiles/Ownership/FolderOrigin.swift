@@ -14,7 +14,7 @@ package enum FolderOrigin: Equatable, Sendable {
     package var text: String {
         switch self {
         case .kept: "kept by `remove --keep`"
-        case .unrecorded: "a copy of a node's folder, or left from an earlier cluster"
+        case .unrecorded: "it is a copy of a node's folder, or is left over from an earlier cluster"
         case .user: "not made by the supervisor"
         }
     }

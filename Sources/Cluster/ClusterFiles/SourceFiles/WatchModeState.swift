@@ -160,7 +160,11 @@ package struct WatchModeState {
             guard var file = files[path], kind != .data, !file.isGenerated else { continue }
             let count = earlier[path, default: 0] + 1
             let isEndless = count > (file.wasSaved ? Self.maxRebuilds.saved : Self.maxRebuilds.unknown)
-            if isEndless { notes.append("not building again for \(layout.name(of: path)), which each build changes") }
+            if isEndless {
+                notes.append(
+                    "changes to \(layout.name(of: path)) no longer start a build, because each build changes this file"
+                )
+            }
             file.isGenerated = isEndless || kind == .artefact
             if !file.isGenerated, file.content != change.content { rebuilds[path] = count }
             file.content = change.content
@@ -215,7 +219,7 @@ package struct WatchModeState {
         if comparison?.outputs.contains(path) == true { return noteGivingUp(path, "restarting") }
         if evidence.isDisjoint(with: [.tracked, .declared]) { return }
         explained.insert(path)
-        notes.append("not acting on changes of \(layout.name(of: path)), which \(reason)")
+        notes.append("ignoring changes to \(layout.name(of: path)), which \(reason)")
     }
 
     private mutating func noteGivingUp(_ path: String, _ activity: String) {

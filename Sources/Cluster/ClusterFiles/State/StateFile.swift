@@ -30,7 +30,7 @@ package enum StateFile {
             throw APIError(
                 .internalError,
                 "invalid state file \(path): \(error)\n"
-                    + "Make a new one from the nodes' folders, and keep their data, with: supervisor up --recover"
+                    + "To rebuild it from the nodes' folders without losing their data, type: supervisor up --recover"
             )
         }
     }
@@ -43,8 +43,8 @@ package enum StateFile {
         let writer = (try? reader.string("version")).map { "supervisor \(ReadableText.harmless($0))" }
         return APIError(
             .internalError,
-            "\(path) was written by \(writer ?? "a newer supervisor") (schema \(schema)), and this is "
-                + "\(Version.current). Your data is whole, and nothing was changed\n"
+            "\(path) was written by \(writer ?? "a newer supervisor") (schema \(schema)), but this is version "
+                + "\(Version.current). Nothing was changed, and no data was lost\n"
                 + "Open the cluster with that version or a later one"
         )
     }

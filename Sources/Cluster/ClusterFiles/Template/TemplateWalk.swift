@@ -60,7 +60,10 @@ struct TemplateWalk {
 
     private mutating func list(folder: String, level: Int) throws(APIError) {
         guard level <= Self.maxDepth else {
-            throw problem(folder, "folders are nested deeper than \(Self.maxDepth) levels; does a link lead back?")
+            throw problem(
+                folder,
+                "folders are nested deeper than \(Self.maxDepth) levels; check for a symbolic link to a parent folder"
+            )
         }
         let names = try reading { () throws(SystemCallError) in try Directory.list("\(root)/\(folder)") }
         for name in names where NameHint(name) != .litter {

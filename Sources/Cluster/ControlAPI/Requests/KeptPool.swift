@@ -15,8 +15,9 @@ package struct KeptPool: Equatable, Sendable {
     }
 
     package var text: String {
-        "\(node) could not hand over a pool file, because \(reason). The other nodes may lack some of its transactions, "
-            + "so the file is kept until `down`\nSend it again with: \(command)"
+        "\(node) could not hand over all its transactions, because \(reason). The other nodes may be missing some of "
+            + "them, so they were saved in a file, which is kept until `down`\n"
+            + "Send them to the cluster with: \(command)"
     }
 }
 

@@ -35,7 +35,10 @@ final class ControlServer: ConnectionDelegate {
         page = PageListener(directory: parts.layout.directory)
         page.moved = { [unowned cluster] address, note in
             cluster.page = address
-            parts.events.record(.warning, message: "the page has moved, because \(note); see: supervisor ui")
+            parts.events.record(
+                .warning,
+                message: "the web page has a new address, because \(note); open it with: supervisor ui"
+            )
         }
         cluster.pageChanged = { [unowned self] in
             page.open(self.parts.plan, last: self.cluster.page, on: transport)
@@ -252,7 +255,7 @@ final class ControlServer: ConnectionDelegate {
         let answer = { [status] sync in
             status.ofCluster(since: sync, measuring: measures) { status in
                 var status = status
-                if let problem { status.notes.append("the nodes keep their settings and files: \(problem)") }
+                if let problem { status.notes.append("did not apply any changes to the nodes: \(problem)") }
                 reply(.success(status.json))
             }
         }

@@ -60,8 +60,8 @@ final class StatusReport {
     var noteOnOldWorkers: String? {
         let names = nodes.filter(\.driver.isOutdated).map(\.name)
         if names.isEmpty { return nil }
-        return "messages, --rate, --drop and --silent need a newer program than that of \(ReadableText.few(names)); "
-            + Advice.restartServers(among: nodes).offered("start it with")
+        return "the program of \(ReadableText.few(names)) is too old for `messages`, --rate, --drop and --silent; "
+            + Advice.restartServers(among: nodes).offered("update it with")
     }
 
     /// Names the built-in nodes that have outlived an upgrade from 0.21.0 or earlier; nil if there are none.
@@ -72,8 +72,8 @@ final class StatusReport {
         }
         if old.isEmpty { return nil }
         return
-            "the program of \(ReadableText.few(old.map(\.name))) is of an earlier release, which guards its pool neither "
-            + "against edits nor against other clusters\n"
+            "the program of \(ReadableText.few(old.map(\.name))) is an older version, "
+            + "which does not protect its transactions against edits of the file or against other clusters\n"
             + Advice.restartServers(among: nodes).offered("Replace it with")
     }
 
@@ -83,8 +83,9 @@ final class StatusReport {
         let roles = Dictionary(grouping: nodes.filter { $0.aliases.hostName == nil }, by: \.wanted.role?.name)
         let names = roles.filter { $0 != nil && $1.count > 1 }.values.joined().map(\.name)
         if names.isEmpty { return nil }
-        return "\(NodeName.text(of: names)) keep the machine's host name, under which they may have stored data; "
-            + "to rename them, give their role hostname: \"{{name}}\""
+        return
+            "\(NodeName.text(of: names)) still use the host name of this machine, because their data may depend on it. "
+            + "To give them their own host names, add this to their role: hostname: \"{{name}}\""
     }
 
     /// Returns each problem once, with the nodes that have it.
@@ -99,7 +100,7 @@ final class StatusReport {
         return edited.compactMap(\.role).distinct.map { role in
             let jobs = edited.filter { $0.role == role }
             let edits = ReadableText.few(jobs.flatMap(\.edited).distinct)
-            return "the job \(role) has been edited (\(edits)); with `job: once`, it does not run again by itself\n"
+            return "the job \(role) has been edited (\(edits)), but will not run again, because it has `job: once`\n"
                 + Advice.start(jobs, updating: true).offered("If your data needs the change, type")
         }
     }

@@ -17,7 +17,7 @@ extension Admission {
         if late.isEmpty { return "waits for the hook `ready` of \(role.name)" }
         let halted = late.first { !$0.isWanted }
         let state = halted.map {
-            "\($0.wanted.name) \($0.state == .failed ? "has failed" : "is \($0.state.rawValue)")"
+            "\($0.wanted.name) \($0.state.predicate)"
         }
         return "waits for \(role.name) (\(state ?? NodeName.text(of: late.map(\.wanted.name))))"
     }
@@ -26,7 +26,10 @@ extension Admission {
     var notesOnPendingHooks: [String] {
         guard let first = nodes.first else { return [] }
         if first.wanted.hooks.commands[.setup] != nil, !isSetUp, hasMembers {
-            return ["the hook `setup` has not run: it runs only in a new cluster, and this one started without it"]
+            return [
+                "the hook `setup` has not run: it runs only in a new cluster, "
+                    + "and this cluster was created before you added the hook"
+            ]
         }
         let late = nodes.filter { $0.hasRun && !$0.isReadyOrDone && $0.membership != .member }
         let ofRole = late.first(where: awaitsHookOfRole)
@@ -37,7 +40,8 @@ extension Admission {
         let names = NodeName.text(of: late.filter { role == nil || $0.wanted.role?.name == role }.map(\.wanted.name))
         return [
             "the hook `ready`\(role.map { " of \($0)" } ?? "") has not run, because it waits for \(names). "
-                + "A node that needs the hook belongs in a role that comes `after` the hook's role"
+                + "If a node cannot get ready until the hook has run, move that node to another role, "
+                + "and start that role later with `after`"
         ]
     }
 }

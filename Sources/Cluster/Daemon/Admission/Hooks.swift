@@ -205,7 +205,10 @@ final class Hooks {
             )
             for (node, (id, isNew)) in zip(pending, given) {
                 if isNew, let twin = nodes.all.first(where: { $0.wanted.id == .known(id) }) {
-                    node.warn("has the same id as \(twin.name)", advice: "Let the hook `init` make a key for each node")
+                    node.warn(
+                        "has the same id as \(twin.name)",
+                        advice: "Make the hook `init` create a different key for each node"
+                    )
                 }
                 node.identify(as: id)
             }

@@ -55,7 +55,7 @@ struct ConfigurationReader {
             let option = layout.file.map { " --file \(ReadableText.forShell($0))" } ?? ""
             throw APIError(
                 .conflict,
-                "\(layout.configName) has changed in what a running cluster cannot follow: \(setting)\n"
+                "\(layout.configName) has a change that cannot be applied to a running cluster: \(setting)\n"
                     + "Apply the change with: supervisor down --keep && supervisor up\(option)"
             )
         }
@@ -65,8 +65,13 @@ struct ConfigurationReader {
             !chosenNumbers.contains(node.number) && latest.settings(for: node).leavesPorts(of: node.wanted)
         }
         if leftBehind.isEmpty { return }
-        let problem = "\(layout.configName) has other ports for \(NodeName.text(of: leftBehind.map(\.name)))"
+        let problem = "the ports of \(NodeName.text(of: leftBehind.map(\.name))) have changed in \(layout.configName)"
         let advice = Advice.update(outOfDate: [], resuming: leftBehind.contains { $0.state == .paused })
-        throw APIError(.conflict, advice.offered("\(problem), and all nodes have to move together\nMove them with"))
+        throw APIError(
+            .conflict,
+            advice.offered(
+                "\(problem). All nodes have to switch to their new ports at the same time\nRestart them with"
+            )
+        )
     }
 }

@@ -72,9 +72,9 @@ struct NodeUpdater {
     func requirePrograms(of compared: [ComparedNode]) throws(APIError) {
         let lacking = compared.filter { !$0.diff.program.missing.isEmpty }
         guard let first = lacking.first?.diff else { return }
-        let problem = "the command needs \(first.program.missing[0]), which is not there; nothing was restarted"
+        let problem = "the command needs \(first.program.missing[0]), which does not exist; nothing was restarted"
         let restart = Advice.restart(lacking.map(\.node), of: nodes.all.count).offered("If it is not needed")
-        let advice = first.changes.contains(.setting(.command)) ? "Make it, or correct the command" : restart
+        let advice = first.changes.contains(.setting(.command)) ? "Create it, or correct the command" : restart
         throw APIError(.configuration, "\(problem). \(advice)")
     }
 
@@ -161,7 +161,7 @@ struct NodeUpdater {
             )
             try install(difference.only(copy.selection), in: node)
             let writtenByNode = difference.kept.filter(copy.expected.contains)
-            warn(node, keeps: writtenByNode, "changed in its folder while it stopped")
+            warn(node, keeps: writtenByNode, "the node changed it while stopping")
             var applied = node.ledger.applied
             applied.remove(files: writtenByNode)
             node.recordAppliedChanges(applied)
@@ -179,8 +179,12 @@ struct NodeUpdater {
 
     private func install(_ files: FileChanges, in node: Node) throws(APIError) {
         try store.install(files, in: node.stored)
-        warn(node, keeps: files.spared, "gone from the template, but changed or in use in the node")
-        warn(node, keeps: files.keptWithOldPeers, "changed in its folder, so without the present peers")
+        warn(node, keeps: files.spared, "it was deleted from the template, but the node has changed it or is using it")
+        warn(
+            node,
+            keeps: files.keptWithOldPeers,
+            "it was changed in the node's folder, so its list of peers was not updated"
+        )
     }
 
     private func warn(_ node: Node, keeps paths: [String], _ reason: String) {

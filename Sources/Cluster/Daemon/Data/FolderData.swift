@@ -46,7 +46,10 @@ struct FolderData {
             let advice = Advice.update(outOfDate: [], resuming: all.contains { $0.state == .paused })
             throw APIError(
                 .conflict,
-                advice.offered("the role \(old) is now called \(new); nothing was changed\nTo carry its nodes over")
+                advice.offered(
+                    "the role \(old) is now called \(new); nothing was changed\n"
+                        + "To move its nodes and their data to the new role"
+                )
             )
         }
         let hasDirectories = latest.plan.allRoles.contains { $0.worker.directory != nil }
@@ -70,11 +73,11 @@ struct FolderData {
         let files =
             isProject
             ? "any data that it has written" : "its data (\(ReadableText.few(data.map(ReadableText.harmless))))"
-        let way = "Undo the change of `directory`, or move the files there"
+        let way = "Undo the change of `directory`, or move the files to the new directory"
         return [
             "\(wanted.nameWithRole) would start in \(to) without \(files), which is in \(from)",
-            node.hasProcess ? Advice.stop([node]).offered("\(way) after") : way,
-            Advice.remove([node]).offered("To start afresh, first remove the node"),
+            node.hasProcess ? Advice.stop([node]).offered("\(way). Before you move them, stop the node with") : way,
+            Advice.remove([node]).offered("To start without that data, first remove the node"),
         ].joined(separator: "\n")
     }
 }

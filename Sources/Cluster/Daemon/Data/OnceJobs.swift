@@ -168,7 +168,7 @@ extension OnceRule.Obstacle {
             case .ownData(let path): "it may overwrite existing data, such as \(ReadableText.harmless(path))"
             }
         return "not running the job \(job.role ?? job.name), because \(reason)\n"
-            + Advice.start([job]).offered("If the data still needs it, type")
+            + Advice.start([job]).offered("To run it anyway, type")
     }
 }
 

@@ -104,8 +104,8 @@ struct RoleRenames {
         let (name, old) = (new.role?.name ?? "", members[0].role ?? "")
         let places = ReadableText.few(members.map { $0.lastStart.settings.workingPath(in: layout) }.distinct)
         var way =
-            "To keep the data, rename only one role, with its old command, and type `supervisor up --update`. "
-            + "Change the command after that. This does not work if the role uses {{role}}"
+            "If you have renamed the role, put its old command back, type `supervisor up --update`, and then change "
+            + "the command. Rename only one role at a time. This does not work if the role uses {{role}}"
         let earlier = members[0].lastStart.settings
         if let pattern = earlier.worker.hostName, new.worker.command == earlier.worker.command,
             new.configuredHostName != earlier.configuredHostName
@@ -115,7 +115,8 @@ struct RoleRenames {
                 "Some servers store their data under their host name. To keep the data, give \(name) the old host name, with hostname: \"\(kept)\""
         }
         let lines = [
-            "the role \(name) is new, and may replace \(old), whose data is in \(places); nothing was changed",
+            "cannot tell whether the new role \(name) should get the data of the old role \(old), "
+                + "which is in \(places); nothing was changed",
             way,
             Advice.remove(members, keepingFolders: true).offered(
                 "To start \(name) without that data, and keep the old folders"

@@ -47,9 +47,9 @@ struct CrashSplit {
     func note(on formation: ClusterFormation) -> String? {
         let apart = separatedNodes(in: formation)
         guard let crash, !apart.isEmpty else { return nil }
-        let event = crash.wasKilled ? "was killed" : "has crashed"
-        return "the mesh is split since \(crash.node) \(event): \(NodeName.text(of: apart)) "
-            + "\(apart.count == 1 ? "has" : "have") not linked with the other nodes again"
+        let event = crash.wasKilled ? "was killed" : "crashed"
+        return "the mesh has been split since \(crash.node) \(event): \(NodeName.text(of: apart)) "
+            + "\(apart.count == 1 ? "has" : "have") not reconnected to the other nodes"
     }
 
     private func separatedNodes(in formation: ClusterFormation) -> [String] {

@@ -81,7 +81,8 @@ final class PoolCensus {
         let inUse = Set(handovers.compactMap(\.path))
         return ((try? files.paths()) ?? []).filter { !inUse.contains($0) }.map { path in
             let note =
-                "a removed node's pool is kept until `down`, or until you delete the file. If you have not sent it again:\n"
+                "the transactions of a removed node were saved in a file, which `down` will delete. "
+                + "If you have not yet sent them to another node, type:\n"
                 + RemovedPools.command(toSend: path)
             return OtherPool(.keptFile, of: RemovedPools.node(ofPoolAt: path), path: path, note: note)
         }
@@ -119,10 +120,9 @@ final class PoolCensus {
     }
 
     private func describe(_ node: Node, _ observation: String) -> OtherPool {
-        let state = node.state == .failed ? "has failed" : "is \(node.state.rawValue)"
         let verb = node.state == .paused ? "resume" : "start"
         let note =
-            "\(node.name) \(state), and \(observation)\n"
+            "\(node.name) \(node.state.predicate), and \(observation)\n"
             + "Let the others fetch its transactions with: supervisor \(verb) \(node.name)"
         return OtherPool(.restingNode, of: node.name, transactions: lastPool(of: node)?.transactions, note: note)
     }

@@ -49,8 +49,8 @@ extension KillReason {
     var missedDeadline: String? {
         switch self {
         case .requested, .stopTimedOut: nil
-        case .startupTimedOut(let time): "not ready within \(time.brief), as health.startup demands"
-        case .silent(let time): "no sign of life for \(time.brief), longer than health.timeout"
+        case .startupTimedOut(let time): "not ready within \(time.brief), the limit in health.startup"
+        case .silent(let time): "no sign of life for \(time.brief), which is longer than health.timeout"
         }
     }
 }

@@ -74,7 +74,7 @@ extension Node {
         }
         let job = "the job \(settings.role?.name ?? name)"
         return status == .unknown
-            ? "\(job) has outlived its daemon, so nobody knows whether it has succeeded"
+            ? "\(job) was still running when its daemon exited, so it is unknown whether it succeeded"
             : "\(job) did not succeed (\(status))"
     }
 

@@ -5,7 +5,7 @@ import Posix
 
 /// Tells the user about an endless loop of transactions that the wire process has found, and saves the pools from it.
 final class TransactionLoop {
-    private static let advice = "get back the pools from before the loop with: supervisor restore"
+    private static let advice = "restore the nodes' transactions from before the loop with: supervisor restore"
 
     private let layout: Layout
     private let events: EventLog
@@ -42,8 +42,9 @@ final class TransactionLoop {
             return ["a loop of TRANSACTIONs may have damaged transactions.json; \(Self.advice)"]
         }
         let finding = [
-            "endless loop: \(ReadableText.few(senders)) keep sending each other the same TRANSACTION; it is slowed down",
-            "a node must not pass on a TRANSACTION that it has (rule 20)"
+            "endless loop: \(ReadableText.few(senders)) keep sending each other the same TRANSACTION, "
+                + "so the supervisor is slowing it down",
+            "a node must not forward a TRANSACTION that it already has (rule 20)"
                 + (canBeChecked ? "; test that with: supervisor check --only 20" : ""),
         ]
         return finding + (savedNodes.isEmpty ? [] : ["fix the program, then \(Self.advice)"])

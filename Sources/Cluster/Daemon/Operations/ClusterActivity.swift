@@ -23,7 +23,7 @@ final class ClusterActivity {
             throw APIError(
                 .unavailable,
                 "a `supervisor down` was interrupted; finish it with: supervisor down --keep\n"
-                    + "Without --keep, that deletes the nodes' data"
+                    + "If you leave out --keep, the nodes' data is deleted"
             )
         case (.goingDown, _) where operation.startsNodes || operation.changesNodesOrFaults: throw .goingDown
         default: break

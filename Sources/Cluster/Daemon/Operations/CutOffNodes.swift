@@ -10,7 +10,7 @@ struct CutOffNodes {
     func restart(_ candidates: [Node], hasHadUp: Bool) {
         let servers = candidates.filter { $0.isWanted && !$0.isJob }
         for node in servers {
-            let reason = "the daemon and the wire process were killed, and since then it cannot connect"
+            let reason = "it has been unable to open connections since the supervisor's processes were killed"
             events.record(.warning, node: node.name, message: "\(node.name): restarting, because \(reason)")
         }
         guard activity.current == .running else { return }

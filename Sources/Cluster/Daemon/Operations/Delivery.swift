@@ -145,7 +145,7 @@ extension Node {
     /// The error for a request that needs this node to be ready.
     var notReady: APIError {
         // The link of a node ends a moment before its state changes.
-        let problem = state == .ready ? "has lost its link to the daemon" : "is \(state.rawValue), not ready"
+        let problem = state == .ready ? "has lost its link to the daemon" : state.predicate
         return APIError(.unavailable, "\(name) \(problem)")
     }
 }

@@ -28,7 +28,7 @@ final class Disposal {
             try handovers.begin(node)
             leftBehind[node.name] = node.keepsFolder ? nil : deleteFolder(of: node)?.problem
         } catch {
-            leftBehind[node.name] = "\(node.folderPath): its pool could not be kept elsewhere: \(error)"
+            leftBehind[node.name] = "\(node.folderPath): its transactions could not be saved elsewhere: \(error)"
             node.keepFolder()
         }
         if node.keepsFolder { DaemonLog.noting { try store.markAsKept(node.stored, isDone: node.isDone) } }
@@ -64,8 +64,10 @@ final class Disposal {
         do throws(SystemCallError) {
             if savingSetup { try store.saveSetup(of: node.stored) }
             if try store.delete(node.stored) == .deleted { return nil }
-            let reason = "its \(FolderIdentity.fileName) is missing or belongs to another node"
-            left = ("\(node.folderPath): \(reason); delete it yourself if you do not need it", isForeign: true)
+            let reason =
+                "the supervisor cannot be sure that it created this folder, "
+                + "because the file \(FolderIdentity.fileName) in it is missing or has changed"
+            left = ("\(node.folderPath): \(reason). Delete the folder yourself if you do not need it", isForeign: true)
         } catch {
             left = ("\(node.folderPath): \(error)", isForeign: false)
         }

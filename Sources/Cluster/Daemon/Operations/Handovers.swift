@@ -102,7 +102,11 @@ final class Handovers {
     /// knows whether an edited transaction belongs in the mesh.
     private func keepSetAsidePools(of node: String) throws(SystemCallError) -> [KeptPool] {
         try files.setAsidePools(of: node).map { pool throws(SystemCallError) in
-            reportKept(try files.keep(pool, of: node), of: node, because: "it had set \(File.split(pool).name) aside")
+            reportKept(
+                try files.keep(pool, of: node),
+                of: node,
+                because: "it had stopped using the file \(File.split(pool).name)"
+            )
         }
     }
 
@@ -123,7 +127,7 @@ final class Handovers {
         let best = pools.readyMembers.first { other in
             isReachable(other) && other.driver.member?.takesOrders == true && !progress.heirs.contains { $0 === other }
         }
-        return best.map(Heir.found) ?? .missing(reason: "the program of the other nodes cannot take over a pool")
+        return best.map(Heir.found) ?? .missing(reason: "the other nodes run a program that cannot take them over")
     }
 
     private func send(

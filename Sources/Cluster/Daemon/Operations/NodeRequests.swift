@@ -187,7 +187,7 @@ struct NodeRequests {
         let removed = NodeNames([node.name], keptPools: handover.kept)
         let kept = node.keepsFolder && !keepingFolder ? "\(node.folderPath): \(Disposal.keptByOther)" : nil
         guard let left = disposal.leftBehind[node.name] ?? kept else { return .success(removed.json) }
-        return .failure(APIError(.conflict, "\(node.name) is removed, but its folder was not deleted: \(left)"))
+        return .failure(APIError(.conflict, "\(node.name) was removed, but its folder was not deleted: \(left)"))
     }
 }
 

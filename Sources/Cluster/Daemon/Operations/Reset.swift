@@ -221,7 +221,7 @@ struct Reset: Operation {
     private func problem(of node: Node, since: Instant) -> String? {
         if node.failure != nil { return "\(node.name) failed\(reason(of: node))" }
         if node.driver.cannotGetReady, let complaint = node.driver.complaint { return "\(node.name) \(complaint)" }
-        if !node.state.isMeantToRun { return "\(node.name) is \(node.state.rawValue)\(reason(of: node))" }
+        if !node.state.isMeantToRun { return "\(node.name) \(node.state.predicate)\(reason(of: node))" }
         if node.startCondition == .freePort {
             return "\(node.name) cannot listen while old connections block its port; set SO_REUSEADDR before binding"
         }

@@ -39,7 +39,7 @@ struct Restoration {
                 continue
             }
             homeless.append(recorded.name)
-            let reason = "its folder is gone or has another id in \(FolderIdentity.fileName)"
+            let reason = "its folder is gone, or the file \(FolderIdentity.fileName) in it has changed"
             events.record(
                 .warning,
                 node: recorded.name,

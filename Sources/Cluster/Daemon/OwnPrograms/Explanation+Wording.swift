@@ -8,7 +8,7 @@ extension LastExit.Explanation {
     init?(log: [String]) {
         guard let reason = CrashReason(log: log) else { return nil }
         if let later = reason.laterLine {
-            self.init("logged last: \(later); before that: \(reason.summary)", advice: nil)
+            self.init("its last log line: \(later); an earlier error: \(reason.summary)", advice: nil)
         } else {
             self.init(reason.summary, advice: reason.advice)
         }
@@ -24,7 +24,7 @@ extension LastExit.Explanation {
         switch reason {
         case .requested, .stopTimedOut: return nil
         case .startupTimedOut: advice = "If it needs longer to start, raise health.startup in cluster.yaml"
-        case .silent: advice = "If it may be busy for so long, raise health.timeout in cluster.yaml"
+        case .silent: advice = "If it can be busy for that long, raise health.timeout in cluster.yaml"
         }
         let parts = [reason.text, listener?.text ?? activity].compactMap(\.self)
         self.init(parts.joined(separator: "; "), advice: listener?.advice ?? advice)
@@ -40,7 +40,7 @@ extension LastExit.Explanation {
 
     /// Explains an exit with code 0 of a program that was ready.
     static func finished(under policy: RestartPolicy) -> Self {
-        let cure = policy == .always ? ". If it may end, set restart.policy to on-failure" : ""
+        let cure = policy == .always ? ". If it is meant to end, set restart.policy to on-failure" : ""
         return Self("ended by itself, without an error", advice: "A node has to keep running in the foreground" + cure)
     }
 
@@ -57,13 +57,13 @@ extension LastExit.Explanation {
     /// The explanation for a program that starts a background process and then exits with code 0.
     static let wentIntoBackground = Self(
         "went into the background, where the supervisor cannot watch it",
-        advice: "Give the program its option to stay in the foreground"
+        advice: "Start the program with the option that keeps it in the foreground"
     )
 
     /// Adds the supervisor's interference to an explanation, as a possible cause. Quotes the log's last line if `found`
     /// is nil.
     static func blaming(_ interference: Interference, besides found: Self?, log: [String]) -> Self {
-        let own = found?.summary ?? lastLine(of: log).map { "logged last: \($0)" }
+        let own = found?.summary ?? lastLine(of: log).map { "its last log line: \($0)" }
         return Self(
             [own, interference.text].compactMap(\.self).joined(separator: "; "),
             advice: [interference.advice, found?.advice].compactMap(\.self).joined(separator: ". Or else: ")
@@ -75,8 +75,9 @@ extension LastExit.Explanation {
     /// Nothing shows whether a program has read /dev/null, so the advice is conditional.
     static func allowingForEmptyInput(_ found: Self?, log: [String], status: ExitStatus) -> Self? {
         let cure =
-            "If it reads from its terminal, set `worker: {stdin: true}` in cluster.yaml, and type with: supervisor attach"
-        guard let summary = found?.summary ?? lastLine(of: log).map({ "logged last: \($0)" }) else { return nil }
+            "If it reads from its terminal, set `worker: {stdin: true}` in cluster.yaml. "
+            + "You can then type its input with: supervisor attach"
+        guard let summary = found?.summary ?? lastLine(of: log).map({ "its last log line: \($0)" }) else { return nil }
         // A loop over the lines of the input ends without an error.
         if status.isSuccess {
             return Self(summary, advice: [found?.advice, cure].compactMap(\.self).joined(separator: ". "))

@@ -22,7 +22,8 @@ enum Interference: Equatable {
     /// How sudo, su and their like word it.
     private static let privilegeSigns = ["no new privileges", "no_new_privs", "effective uid is not 0", "setuid root"]
 
-    private static let wireOff = "set `wire: off` in cluster.yaml, and do without messages and faults"
+    private static let wireOff =
+        "set `wire: off` in cluster.yaml. You then cannot watch its messages or inject network faults"
 
     /// Finds what the wire may have done to a process that has failed; nil if nothing points to the wire.
     ///
@@ -45,13 +46,14 @@ enum Interference: Equatable {
 
     var text: String {
         switch self {
-        case .refusedRing: "it had asked for io_uring, which the wire refuses"
-        case .noNewPrivileges: "under the wire, sudo and other setuid programs gain no rights"
+        case .refusedRing: "it tried to use io_uring, which the supervisor blocks while `wire` is on"
+        case .noNewPrivileges: "sudo and other setuid programs do not work while `wire` is on"
         case .interruptedCall:
-            "under the wire, before Linux 7.4, a signal can interrupt calls such as bind, connect, sendto and fsync, "
-                + "and the `signal_guard` that prevents this can interrupt waits such as epoll_wait"
-        case .trapUnderGuard: "one of its processes died of SIGTRAP while the signal guard traced it"
-        case .emptyConnection: "the supervisor's health probe had just made an empty connection"
+            "while `wire` is on, a signal can interrupt calls such as bind, connect, sendto and fsync (before Linux "
+                + "7.4). `signal_guard` prevents this, but can itself interrupt calls that wait, such as epoll_wait"
+        case .trapUnderGuard:
+            "one of its processes died of SIGTRAP while the supervisor was tracing it (see `signal_guard`)"
+        case .emptyConnection: "the supervisor's health check had just connected to it without sending anything"
         }
     }
 
@@ -63,9 +65,9 @@ enum Interference: Equatable {
             "If a call such as bind has failed with EINTR, set `signal_guard: all` in cluster.yaml, "
                 + "or give the signal's handler SA_RESTART. If a wait has failed, retry it, or set `signal_guard: off`"
         case .trapUnderGuard:
-            "If the program takes the guard for a debugger, set `signal_guard: off` in cluster.yaml"
+            "If the program refuses to run under a debugger, set `signal_guard: off` in cluster.yaml"
         case .emptyConnection:
-            "Let the program survive a client that sends nothing, as the health probe does, or set `health: {check: none}` in cluster.yaml"
+            "Make the program tolerate a client that sends nothing, or set `health: {check: none}` in cluster.yaml"
         }
     }
 }

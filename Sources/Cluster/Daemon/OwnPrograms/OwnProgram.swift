@@ -168,7 +168,7 @@ final class OwnProgram {
         guard blockedPort == nil, !hasAwaitedPortInVain else { return }
         blockedPort = firstBlockedPort()
         guard let portProblem else { return }
-        node.warn(portProblem, advice: "A program that sets SO_REUSEADDR before it binds need not wait")
+        node.warn(portProblem, advice: "To avoid this wait, make the program set SO_REUSEADDR before it binds")
         checkPortLater(until: node.loop.now + Self.portTimeout)
     }
 

@@ -15,7 +15,7 @@ final class HangInspector {
         var isReported = false
     }
 
-    private static let doubt = "cannot tell whether it hangs, so it keeps running"
+    private static let doubt = "it may only be slow, so the supervisor has not killed it"
 
     private static let maxQuoteLength = 200
 
@@ -111,7 +111,7 @@ final class HangInspector {
             facts.compactMap(\.self).joined(separator: "; "),
             advice:
                 Advice.restart([node]).offered("If it hangs, type")
-                + ". To have such a node killed, set \(key) in cluster.yaml"
+                + ". To kill such a node automatically, set \(key) in cluster.yaml"
         )
     }
 }

@@ -55,8 +55,9 @@ final class Launcher {
             throw SpawnError.system(error).failure
         }
         throw .permanent(
-            "\(node.folderPath) is not the folder that the supervisor made: its \(FolderIdentity.fileName) is missing or "
-                + "belongs to another node. Put the node's folder back, or forget the node with: supervisor remove \(node.number) --keep"
+            "\(node.folderPath) is not the folder that the supervisor made: the file \(FolderIdentity.fileName) in it "
+                + "is missing or belongs to another node. Put the original folder back, "
+                + "or remove the node from the cluster with: supervisor remove \(node.number) --keep"
         )
     }
 
@@ -162,10 +163,10 @@ final class Launcher {
         do {
             try node.settings.createLinkedFolders(in: layout)
         } catch {
-            throw TemplateError("cannot create a folder that `template` links: \(error)")
+            throw TemplateError("cannot create a folder that `template` links to: \(error)")
         }
         for link in node.settings.links(in: layout) where (try? FileInfo(at: link.source)) == nil {
-            throw TemplateError("`template` links \(link.source), which does not exist; create that file")
+            throw TemplateError("`template` has a link to \(link.source), which does not exist; create that file")
         }
     }
 

@@ -60,7 +60,9 @@ final class ReportingNode: NodeDriver {
     func willSpawn(_: inout SpawnRequest) { program?.forgetLastProcess() }
 
     func attach(to process: LatestProcess) {
-        if program != nil { complaint = "has not registered at SUPERVISOR_SOCKET, as worker.reports says it will" }
+        if program != nil {
+            complaint = "has not registered at SUPERVISOR_SOCKET, which it has to do because worker.reports is true"
+        }
     }
 
     func healthPolicyChanged() {

@@ -49,9 +49,13 @@ struct DescriptorNeed {
         let raise = isRoot ? "ulimit -n \(count)" : "sudo prlimit --pid $$ --nofile=\(count)"
         let advice =
             isInUse
-            ? "The running daemon keeps its limit, so type: supervisor down --keep && \(raise) && supervisor up \(nodes)"
-            : "Use a shell with a higher limit, or raise that of this shell with: \(raise)"
-        let alternative = isObserved ? "\nOr write `wire: off` in cluster.yaml to observe no connections" : ""
+            ? "A higher limit takes effect only in a new daemon, so type: "
+                + "supervisor down --keep && \(raise) && supervisor up \(nodes)"
+            : "Use a shell with a higher limit, or raise the limit of this shell with: \(raise)"
+        let alternative =
+            isObserved
+            ? "\nOr write `wire: off` in cluster.yaml, which needs fewer files, because connections are not observed"
+            : ""
         throw APIError(
             .unavailable,
             "\(nodes) nodes need \(count) open files in one process, and the limit is \(limit)\n\(advice)\(alternative)"

@@ -31,9 +31,11 @@ final class HostClaim {
         }
         throw APIError(
             .portInUse,
-            "the address \((recorded ?? choices[0]).host(of: 1)) of node-1 belongs to another running cluster; was this "
-                + "one copied from it?\n"
-                + layout.deletion.then("supervisor up").offered("Stop that cluster, or start afresh")
+            "the address \((recorded ?? choices[0]).host(of: 1)) of node-1 belongs to another running cluster. "
+                + "This happens if you copy a cluster's directory\n"
+                + layout.deletion.then("supervisor up").offered(
+                    "Stop the other cluster, or start this one from scratch"
+                )
         )
     }
 }

@@ -66,7 +66,7 @@ struct PortCheck {
             _ = try StreamSocket.listen(on: address, backlog: 1)
             return nil
         } catch {
-            if error.isPermissionDenied { return ("is reserved for root", "allow it to your user") }
+            if error.isPermissionDenied { return ("is reserved for root", "allow your user to use it") }
             guard let inode = try? TCPSocket.inode(serving: address, .tcp) else {
                 return ("cannot be opened (\(error))", "try again")
             }
@@ -143,7 +143,7 @@ struct PortCheck {
         }
         let all = (try? ProcessMarker.processes(of: Layout(directory: origin)))?.values.joined().map(\.pid) ?? [pid]
         let pids = all.sorted().map(String.init).joined(separator: " ")
-        return "end what is left of the deleted cluster in \(origin) with `kill \(pids)`"
+        return "stop the remaining processes of the deleted cluster in \(origin) with `kill \(pids)`"
     }
 
     private func taken(_ port: UInt16, _ node: NodeSettings, _ how: String, remedy: String? = nil) -> APIError {

@@ -61,7 +61,7 @@ struct Preflight {
         if (record.hosts != nil) != (plan.hosts == .separate), record.nodes.contains(where: isAlive) {
             throw APIError(
                 .configuration,
-                "`hosts` has changed in \(layout.configFile), and the running nodes cannot follow\n"
+                "`hosts` has changed in \(layout.configFile), which cannot be applied to a running cluster\n"
                     + "Apply the change with: supervisor down --keep && supervisor up"
             )
         }
@@ -76,7 +76,7 @@ struct Preflight {
             if node.worker.directory?.contains("{{") == false, layout.isInNodeFolder(Directory.resolved(path)) {
                 throw APIError(
                     .configuration,
-                    "the `directory` \(path) lies in a node's folder, which `down` deletes; choose another"
+                    "the `directory` \(path) is inside a node's folder, which `down` deletes; choose another directory"
                 )
             }
             guard plan.hooks.commands[.setup] == nil, !path.isWithin(layout.nodePath(node.name)),

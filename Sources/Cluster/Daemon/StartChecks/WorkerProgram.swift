@@ -94,7 +94,7 @@ private struct ProgramSearch: Hashable {
         guard template.template.outputPaths.contains(inFolder) else {
             throw missing(
                 template.listing == nil
-                    ? "the template has no such file" : "`template` copies no such file; build it first"
+                    ? "the template has no such file" : "`template` does not copy a file of that name; build it first"
             )
         }
         guard template.mode(of: inFolder) & 0o111 != 0 else {

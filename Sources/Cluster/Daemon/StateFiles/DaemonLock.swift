@@ -45,6 +45,6 @@ enum DaemonLock {
 
     private static func held(by holder: Int32?, _ layout: Layout) -> APIError {
         let process = holder.map { ", process \($0)," } ?? ""
-        return APIError(.conflict, "another daemon\(process) looks after \(layout.directory) already")
+        return APIError(.conflict, "another daemon\(process) is already running in \(layout.directory)")
     }
 }

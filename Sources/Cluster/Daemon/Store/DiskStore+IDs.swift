@@ -24,7 +24,9 @@ extension DiskStore: IDStore {
     func firstUninitialised(among pending: [StoredNode]) throws(APIError) -> Int? {
         for (index, node) in pending.enumerated() {
             guard try onDisk(node, folders.isOurs(node.name, node.folder)) else {
-                let advice = "put it back, or forget the node with: supervisor remove \(node.settings.number) --keep"
+                let advice =
+                    "put it back, or remove the node from the cluster with: "
+                    + "supervisor remove \(node.settings.number) --keep"
                 throw APIError(
                     .conflict,
                     "the hook `init` cannot run, because the folder of \(node.name) is gone; \(advice)"
@@ -39,9 +41,10 @@ extension DiskStore: IDStore {
             let removal = older.contains { (try? $0.exists()) == true } ? "rm -rf \(paths) && " : ""
             throw APIError(
                 .conflict,
-                "\(node.name) has no id: it is older than the hook `init`, which might overwrite its keys\n"
-                    + layout.deletion.offered("Start afresh")
-                    + "\nOr let the hook run in them with: \(removal)mkdir \(paths)"
+                "\(node.name) has no id, because it was created before you added the hook `init`. "
+                    + "Running the hook now might overwrite its keys\n"
+                    + layout.deletion.offered("Start from scratch")
+                    + "\nOr allow the hook to run in the existing folders with: \(removal)mkdir \(paths)"
             )
         }
         return nil
@@ -63,8 +66,9 @@ extension DiskStore: IDStore {
         let paths = (try? templates.named(node.template))?.template.pathsHeldBack(node.values(among: all)) ?? []
         if paths.isEmpty { return "" }
         return
-            "; the hook runs without \(ReadableText.few(paths)), since the template's files with ids are written after it. "
-            + "If it needs such a file, give it a version without ids under another name"
+            ". The hook cannot read \(ReadableText.few(paths)), because template files that contain ids are written "
+            + "only after it has run. If the hook needs such a file, add a copy without ids to the template, "
+            + "under another name"
     }
 
     func complete(_ pending: [StoredNode], among known: [NodeSettings], isFirst: Bool) throws(APIError) -> [(

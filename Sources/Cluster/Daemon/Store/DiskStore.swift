@@ -43,7 +43,7 @@ final class DiskStore: NodeStore {
         guard hasFile || !hasHadFile else {
             throw APIError(
                 .configuration,
-                "\(layout.configFile) is gone; put it back, or leave it empty for the defaults"
+                "\(layout.configFile) is gone; put it back, or create an empty one to use the defaults"
             )
         }
         hasHadFile = hasFile

@@ -15,7 +15,9 @@ struct HandMadeClone {
     func obstacle() throws(SystemCallError) -> String? {
         guard try FileInfo(at: folder).kind == .folder else { return "it is not a folder" }
         guard try FolderIdentity.read(in: folder) == nil else {
-            return "it is left from an earlier cluster; delete its \(FolderIdentity.fileName) to run it with its data"
+            return
+                "it is left over from an earlier cluster. "
+                + "To run it with its data, delete the file \(FolderIdentity.fileName) in it"
         }
         let ownPort = try DotEnv.load(from: folder)["PORT"]
         if let ownPort, ownPort != String(port) { return "its .env has PORT=\(ownPort), not \(port)" }
@@ -29,7 +31,7 @@ struct HandMadeClone {
                 let isFolder = (try? FileInfo(at: "\(folder)/\(name)"))?.kind == .folder
                 return isFolder ? !NameHint.isInPackage(name) : NameHint(name).isProgram
             }
-            return ownPort == nil || hasOtherCode ? "it is no copy of node-1" : nil
+            return ownPort == nil || hasOtherCode ? "it does not have the files of node-1" : nil
         }
         let edited = try edited(among: code)
         return edited.isEmpty ? nil : "it differs from node-1 in \(ReadableText.few(edited))"

@@ -19,8 +19,8 @@ extension ClusterRecord {
         guard earlier.contains(where: { !$0.roles.isEmpty || $0.runsOwnPrograms && $0.original == nil }) else { return }
         throw APIError(
             .configuration,
-            "\(layout.configFile) is gone, and the kept nodes need it; nothing was changed\n"
-                + "Put it back, or name their file with: supervisor up --file FILE"
+            "\(layout.configFile) is gone, but the existing nodes were created from it; nothing was changed\n"
+                + "Put it back. If you have renamed it, give the new name with: supervisor up --file FILE"
         )
     }
 
@@ -49,14 +49,19 @@ extension ClusterRecord {
         let (doubt, way) =
             command.isEmpty
             ? (
-                "its command is not recorded",
-                "Start it once with the earlier file, and type: supervisor down --keep && supervisor up && supervisor down --keep"
+                "its command was not recorded",
+                "Put the old file back for a moment, and record the command with: "
+                    + "supervisor down --keep && supervisor up && supervisor down --keep"
             )
-            : ("no one role has a command like `\(program)`", "Give that command to its role for one start")
+            : (
+                "its command `\(program)` does not match exactly one role",
+                "Give that command to the node's role, start the cluster once, and then change the command back"
+            )
         return APIError(
             .configuration,
-            "\(node.name) is older than the roles in \(layout.configFile), and \(doubt); nothing was changed\n"
-                + layout.deletion.offered("\(way)\nOr start afresh")
+            "cannot tell which role \(node.name) should have. It was created before you added `roles` to "
+                + "\(layout.configFile), and \(doubt); nothing was changed\n"
+                + layout.deletion.offered("\(way)\nOr start from scratch")
         )
     }
 }

@@ -25,7 +25,7 @@ struct StateMigration {
         } catch {
             throw APIError(
                 .internalError,
-                "cannot convert the state of version \(old.version): \(error). Your data is whole\n"
+                "cannot convert the state of version \(old.version): \(error). No data was lost\n"
                     + "Remove the cause, then try again"
             )
         }

@@ -3,13 +3,16 @@ import Basics
 extension CrashReason {
     /// Common mistakes, by the words that the runtimes have for them, in lower case.
     private static let remedies: [(signs: [String], advice: String)] = [
-        (["cannot find module"], "Check the path of that file, with its ending"),
+        (["cannot find module"], "Check the path of that file, including its extension"),
         (["no module named"], "Install the module with pip, for the Python that runs the node"),
         (["classnotfound", "noclassdeffound"], "Compile the class, or add its jar to the class path"),
-        (["address already in use"], "Listen only once, on the port in the variable PORT, and with SO_REUSEADDR"),
+        (
+            ["address already in use"],
+            "Make the program listen on the port in the variable PORT, only once, and with SO_REUSEADDR set"
+        ),
         (
             ["econnrefused", "connection refused"],
-            "A peer can be down at any time: handle the error, and dial again later"
+            "A peer can be down at any time: handle the error, and connect again later"
         ),
         (["econnreset", "connection reset", "epipe", "broken pipe"], "A peer can leave at any time: handle the error"),
         (
@@ -18,7 +21,8 @@ extension CrashReason {
         ),
         (
             ["end of json input", "not valid json", "json at position", "jsondecodeerror"],
-            "The file or message that the program reads there is empty or not JSON; transactions.json needs at least []"
+            "The program read a file or message that is empty or is not JSON. "
+                + "If it is transactions.json, that file has to contain at least []"
         ),
     ]
 

@@ -21,6 +21,16 @@ package enum NodeState: String, CaseIterable, Sendable {
 }
 
 extension NodeState {
+    /// The words that follow a node's name in a sentence about this state, such as `has failed`.
+    package var predicate: String {
+        switch self {
+        case .created: "has not started yet"
+        case .backoff: "is waiting to restart"
+        case .failed: "has failed"
+        case .starting, .ready, .unready, .paused, .stopping, .stopped: "is \(rawValue)"
+        }
+    }
+
     /// Whether the node should be running. False if a user has stopped or paused it.
     package var isMeantToRun: Bool {
         switch self {

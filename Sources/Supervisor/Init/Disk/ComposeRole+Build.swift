@@ -31,7 +31,10 @@ extension ComposeRole {
     mutating func readBuild() {
         guard let entry = service["build"] else { return }
         guard let context = buildContext else {
-            return addGap(entry, "there is no such folder, so fetch and build the program, and check `command`")
+            return addGap(
+                entry,
+                "the build context is not a folder on this machine, so build the program yourself, and check `command`"
+            )
         }
         let target = file.text(entry.value["target"]) ?? ""
         // Variables stay unresolved, so that no secret of `.env` reaches the draft through ARG and ENV.
@@ -56,7 +59,8 @@ extension ComposeRole {
         section.addLeftOut(stage.leftOut.map { "`\($0)`" }, of: "the Dockerfile")
         for line in stage.unread {
             section.addGap(
-                "the Dockerfile has `\(line.abridged)`: this is not translated, so check whether you need it"
+                "the Dockerfile has `\(line.abridged)`: this line was left out of the draft, "
+                    + "so check whether you need it"
             )
         }
     }
@@ -70,11 +74,17 @@ extension ComposeRole {
             return addComment(entry, "the service \(other) has the same build", comparingWith: other)
         }
         claims.builds[build] = service.name
-        var advice = "do the build steps of \(dockerfileName) on this machine, and check `command`"
+        var advice =
+            "the supervisor builds no images, so run the build steps of \(dockerfileName) on this machine, "
+            + "and check `command`"
         let bases = dockerfile.allBases.filter { $0 != "scratch" }.map { $0.contains(":") ? $0 : "\($0):latest" }
         if !bases.isEmpty { advice += ". The image is based on \(ReadableText.list(bases))" }
         let built = disk.copies.filter { $0.kind == .built }.map { source.rebased($0.source) }.distinct
-        if !built.isEmpty { advice += ". Your build has to create \(ReadableText.list(built)), which `template` names" }
+        if !built.isEmpty {
+            advice +=
+                ". Your build has to create \(ReadableText.list(built)), "
+                + "which `template` copies into each node's folder"
+        }
         addGap(entry, advice)
     }
 

@@ -69,7 +69,7 @@ extension ComposeRole {
             let name = File.split(mount.target).name
             let isAnonymous = mount.content == .volume(outlastsDown: false)
             if mount.isVolume, name == "node_modules" || isAnonymous && Self.buildFolders.contains(name) {
-                addComment(item, "the program uses the \(name) of your project")
+                addComment(item, "this volume was left out, so the program uses \(name) from your project")
             } else if !isRepeatedByOtherMount(mount) {
                 disk.mounts.append(mount)
             }
@@ -123,12 +123,16 @@ extension ComposeRole {
         if mount.isDataFile, disk.isLinked(mount) {
             addGap(
                 mount.entry,
-                "each node gets a link to this file. If the program renames a new file over it, that replaces the "
-                    + "link, and the data stays in the node's folder: mount the file's folder if your project needs the data"
+                "each node gets a symbolic link to this file. A program that saves by replacing the whole file breaks "
+                    + "the link, and your own file no longer changes. "
+                    + "If that matters, mount the folder instead of the file"
             )
         }
         if mount.target.isWithin(Self.folderOfSetupScripts) {
-            return addGap(mount.entry, "only the image runs these scripts, so run them in a role with `job: once`")
+            return addGap(
+                mount.entry,
+                "these setup scripts will not run without the image, so run them in a role with `job: once`"
+            )
         }
         // The program may reach these mounts by relative paths.
         let isFound = disk.isInRoot(mount.target) && disk.ownsRoot && (mount.isVolume || disk.isLinked(mount))
@@ -143,7 +147,10 @@ extension ComposeRole {
             advice = "use that path instead"
         }
         let danger = mount.volume.isReadOnly ? "" : ". If it writes to \(mount.target), all nodes share those files"
-        addGap(mount.entry, "nothing is mounted, so make the program \(Self.withPlaceholder(advice))\(danger)")
+        addGap(
+            mount.entry,
+            "the supervisor does not mount volumes, so make the program \(Self.withPlaceholder(advice))\(danger)"
+        )
     }
 
     // MARK: The working directory
@@ -220,16 +227,28 @@ extension ComposeRole {
 
     private mutating func translateKeptData() {
         if disk.mounts.contains(where: { $0.content == .volume(outlastsDown: true) || $0.isSharedVolume }) {
-            return section.set("keep_data", "true", comment: "for the volume; the node's whole folder outlasts `down`")
+            return section.set(
+                "keep_data",
+                "true",
+                comment: "the service has a volume, so `down` keeps the node's folder"
+            )
         }
         if disk.mounts.contains(where: { $0.isDataFile && disk.isLinked($0) }) {
-            return section.set("keep_data", "true", comment: "the program may replace the link to its mounted file")
+            return section.set(
+                "keep_data",
+                "true",
+                comment: "the mounted file may end up in the node's folder, so `down` keeps that folder"
+            )
         }
         // A mounted folder outlasts `down` anyway. The key tells the jobs that the store is not new. It would also keep
         // the other files of the node, which Compose deletes, so a built service gets it only if the file has a job.
         let isStore = !isJob && (service["build"] == nil || file.hasJobs)
         if isStore, disk.mounts.contains(where: \.holdsData) {
-            section.set("keep_data", "true", comment: "the data in the mounted folder outlasts `down`")
+            section.set(
+                "keep_data",
+                "true",
+                comment: "the service stores data in a mounted folder, so `down` keeps the node's folder"
+            )
         }
     }
 }

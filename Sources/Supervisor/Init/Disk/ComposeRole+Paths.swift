@@ -36,11 +36,11 @@ extension ComposeRole {
             let place = disk.use(File.normalised(String(word)))
             if place == .onMachine(String(word)) { continue }
             let other =
-                place.map(pathForProgram) ?? "a relative path for data, or with a path of this machine"
+                place.map(pathForProgram) ?? "a relative path (for data) or a path on this machine"
             addGap(
                 entry,
                 "if \(word) is a path in the container, replace it with \(Self.withPlaceholder(other)). "
-                    + "Otherwise all nodes share what they write there"
+                    + "If you leave it, all nodes write to the same place"
             )
         }
         return result
@@ -66,8 +66,8 @@ extension ComposeRole {
                 continue
             }
             section.addGap(
-                "\(name) in \(source.rebased(path)) is a path in the container, which all nodes would share here: "
-                    + "set it to \(Self.withPlaceholder(pathForProgram(place))) under `env`"
+                "\(name) in \(source.rebased(path)) is a path in the container. Without containers, all nodes would "
+                    + "write to the same place: set it to \(Self.withPlaceholder(pathForProgram(place))) under `env`"
             )
         }
     }

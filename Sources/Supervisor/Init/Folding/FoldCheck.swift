@@ -36,11 +36,11 @@ struct FoldCheck {
                 "health": new.readiness == old.readiness && new.lifecycle == old.lifecycle,
             ]
             if let key = agreements.first(where: { !$0.value })?.key {
-                throw FoldObstacle("\(name) would get another `\(key)`")
+                throw FoldObstacle("\(name) would get a different `\(key)`")
             }
             guard position != nil, aliases.nodes(named: name.lowercased()) != [new.number] else { continue }
             throw FoldObstacle(
-                "the name \(name) would not lead to the node with the host name \(new.configuredHostName ?? "")"
+                "the name \(name) would not resolve to the node with the host name \(new.configuredHostName ?? "")"
             )
         }
     }

@@ -106,7 +106,8 @@ struct RoleFold {
         role.set("after", list: earlier.filter { !oldNames.contains($0) })
         if earlier.contains(where: oldNames.contains), !startsInTurn {
             role.addGap(
-                "the services depend on each other, but these nodes start together: check that the program tries again"
+                "the services depend on each other, but their nodes start at the same time: "
+                    + "check that the program retries a failed connection"
             )
         }
         if role["directory"]?.texts.first?.contains("{{") == false {

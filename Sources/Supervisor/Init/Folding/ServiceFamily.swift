@@ -51,7 +51,7 @@ struct ServiceFamily {
         do throws(FoldObstacle) {
             // In commands, `node-1` always means the cluster's first node, so a role must not begin with `node-0`.
             if first.name == "node-0" {
-                throw FoldObstacle("the numbers begin at 0, and in commands node-1 always means the first node")
+                throw FoldObstacle("the supervisor numbers its nodes from 1, not from 0")
             }
             return try RoleFold(self, seedCount: 0, in: draft).folded()
         } catch let obstacle {
@@ -59,11 +59,12 @@ struct ServiceFamily {
                 guard members.count > 2 else { throw obstacle }
                 result = try RoleFold(self, seedCount: 1, in: draft).folded()
                 result[first.role].addComment(
-                    "\(first.name) stays a role of its own, because \(obstacle.reason). You need not change this."
+                    "\(first.name) was not merged with the similar services into one role, because \(obstacle.reason). "
+                        + "You need not change this."
                 )
             } catch {
                 let names = ReadableText.few(members.map(\.service.name))
-                result[first.role].addComment("\(names) are not one role, because \(error.reason).")
+                result[first.role].addComment("\(names) were not merged into one role, because \(error.reason).")
             }
         }
         return result

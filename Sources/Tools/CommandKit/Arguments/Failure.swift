@@ -97,7 +97,7 @@ package struct Failure: Error, Equatable, Sendable {
         return failure
     }
 
-    package static let replaceDaemon = "Replace the daemon, while the nodes keep running, with: supervisor up"
+    package static let replaceDaemon = "To replace the daemon without stopping the nodes, type: supervisor up"
     private static let listNodes = "List the nodes with: supervisor status"
 }
 
@@ -109,7 +109,7 @@ extension Failure {
 
     package static let oldDaemon = Failure(
         .failed,
-        "the running daemon is of an earlier version, which cannot do this",
+        "the running daemon is an older version that cannot do this",
         advice: replaceDaemon
     )
 
@@ -162,7 +162,7 @@ extension Failure {
         Failure(
             .noCluster,
             "the daemon of \(directory) was killed; its nodes may still be running",
-            advice: "Take them over with: supervisor up\nStop them with: supervisor down --keep"
+            advice: "Start a new daemon for them with: supervisor up\nStop them with: supervisor down --keep"
         )
     }
 
@@ -171,7 +171,7 @@ extension Failure {
         Failure(
             .failed,
             "the daemon of \(layout.directory) has closed the connection",
-            advice: "It may have too many clients: end some of those that follow it, then try again"
+            advice: "It may have too many clients. Stop some commands such as `logs --follow`, then try again"
         )
     }
 
@@ -180,7 +180,7 @@ extension Failure {
         Failure(
             .timedOut,
             finishedText: "timed out: \(lack)",
-            advice: "The daemon continues with this. See how far it is with: supervisor status"
+            advice: "The daemon is still working on it. Check the progress with: supervisor status"
         )
     }
 

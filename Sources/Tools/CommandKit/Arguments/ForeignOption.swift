@@ -17,7 +17,8 @@ package struct ForeignOption: Sendable {
         let hint = all.first { $0.spellings.contains(typed) && ($0.verbs.isEmpty || $0.verbs.contains(name)) }?.hint
         // `docker compose down` keeps volumes, but our `down` deletes the nodes' folders. So the hint warns of that
         // before the user retries the command without the unknown option.
-        let warning = "\nWithout `keep_data` in cluster.yaml, `\(name)` deletes the nodes' data unless you say --keep"
+        let warning =
+            "\nNote that `\(name)` deletes the nodes' data. To keep it, add --keep, or set `keep_data` in cluster.yaml"
         return hint.map { ["down", "remove"].contains(name) ? $0 + warning : $0 }
     }
 
@@ -39,49 +40,77 @@ package struct ForeignOption: Sendable {
                 "--strict-host-key-checking",
             ],
             after: ["maelstrom"],
-            "Maelstrom has it from Jepsen, and it is not supported; leave it out"
+            "this option of Jepsen is not supported; leave it out"
         ),
         .init(["-d", "--detach"], after: ["up", "start"], "leave it out: the nodes always run in the background"),
         .init(["--wait"], after: ["up", "start"], "leave it out: the command waits for the nodes anyway"),
         .init(["--wait-timeout"], after: ["up", "start"], "write --timeout with a unit, such as --timeout 30s"),
-        .init(["--scale"], after: ["up"], "name the number of nodes, as in: supervisor up 5"),
+        .init(["--scale"], after: ["up"], "give the number of nodes, as in: supervisor up 5"),
         .init(
             ["--build"],
             after: ["up"],
-            "name the command as hooks.build in cluster.yaml; --update restarts what it has changed"
+            "put your build command into hooks.build in cluster.yaml; "
+                + "`up --update` then builds, and restarts the changed nodes"
         ),
         .init(
             ["--force-recreate"],
             after: ["up"],
-            "--update restarts what has changed; `down` deletes the nodes with their data"
+            "use --update to restart the nodes that have changed, or `down` to delete all nodes and their data"
         ),
-        .init(["--attach", "--abort-on-container-exit"], after: ["up"], "--foreground stays and follows the logs"),
+        .init(
+            ["--attach", "--abort-on-container-exit"],
+            after: ["up"],
+            "use --foreground to keep running and show the logs"
+        ),
         .init(
             ["--remove-orphans"],
             after: ["up", "down"],
-            "leave it out: `down` ends whatever the nodes have started"
+            "leave it out: `down` always stops every process that the nodes have started"
         ),
         .init(["--rmi"], after: ["down"], "leave it out: there are no images"),
-        .init(["-v"], after: ["down"], "--volumes also deletes what `keep_data` protects"),
-        .init(["-v", "--volumes"], after: ["remove"], "--force also deletes what `keep_data` protects"),
-        .init(["-f", "-s", "--stop"], after: ["remove"], "leave it out: `remove` stops the nodes, and does not ask"),
-        .init(["-t"], after: ["down", "stop", "restart"], "stop.timeout in cluster.yaml is the time before SIGKILL"),
-        .init(["-s", "--signal"], after: ["kill"], "`kill` sends SIGKILL, `stop` the stop.signal of cluster.yaml"),
+        .init(["-v"], after: ["down"], "write --volumes to also delete the data that `keep_data` protects"),
+        .init(
+            ["-v", "--volumes"],
+            after: ["remove"],
+            "write --force to also delete the data that `keep_data` protects"
+        ),
+        .init(
+            ["-f", "-s", "--stop"],
+            after: ["remove"],
+            "leave it out: `remove` always stops the nodes, and never asks for confirmation"
+        ),
+        .init(
+            ["-t"],
+            after: ["down", "stop", "restart"],
+            "to change how long a node may take to stop, set stop.timeout in cluster.yaml"
+        ),
+        .init(
+            ["-s", "--signal"],
+            after: ["kill"],
+            "`kill` always sends SIGKILL, and `stop` sends the signal that stop.signal sets in cluster.yaml"
+        ),
         .init(["-a", "--all"], after: ["status"], "leave it out: stopped nodes are listed, too"),
-        .init(["-a", "--all"], after: ["start", "stop", "restart", "kill", "remove"], "write all as the NODE"),
+        .init(
+            ["-a", "--all"],
+            after: ["start", "stop", "restart", "kill", "remove"],
+            "write `all` in place of a node's name"
+        ),
         .init(["--tail"], after: ["logs", "messages"], "write --lines or -n, such as -n 20"),
         .init(["--timestamps"], after: ["logs"], "write --time or -t"),
         .init(
             ["-i", "-t", "-T", "--interactive", "--tty"],
             after: ["exec"],
-            "leave it out: the terminal is passed on"
+            "leave it out: the command always gets your terminal"
         ),
         .init(["-e", "--env"], after: ["exec"], "write: supervisor exec NODE env NAME=VALUE COMMAND"),
-        .init(["-f"], after: ["", "up", "down", "config"], "name the configuration with --file FILE"),
-        .init(["-p", "--project-name", "--project-directory"], "name the cluster by its directory, with -C DIR"),
+        .init(["-f"], after: ["", "up", "down", "config"], "choose the configuration file with --file FILE"),
+        .init(
+            ["-p", "--project-name", "--project-directory"],
+            "a cluster is identified by its directory; choose it with -C DIR"
+        ),
         .init(["--env-file"], "set the variables in your shell, or under worker.env in cluster.yaml"),
         .init(["--format"], "--json prints JSON"),
         .init(["--no-ansi", "--ansi"], "write --no-color"),
-        .init(["-v", "--verbose"], "leave it out: `supervisor logs` and `supervisor events` tell more"),
+        .init(["-v", "--verbose"], "leave it out: for more details, use `supervisor logs` or `supervisor events`"),
     ]
 }

@@ -114,7 +114,7 @@ extension Invocation {
         guard let nodes = try roles(in: [text])[text] else { return try NodeSelection.name(text, of: verb) }
         guard nodes.count == 1 else {
             throw .usage(
-                "\(text) is the role of \(console.labels.text(of: nodes)); name one of them",
+                "\(text) is a role with several nodes (\(console.labels.text(of: nodes))); choose one of them",
                 of: verb
             )
         }
@@ -135,8 +135,9 @@ extension ClusterPlan {
             try setTotalNodes(total, from: source)
         } else if total != nodes, let role = growingRole(among: []), let name = role.name {
             console.note(
-                "\(count) is the size of the whole cluster, so the role \(name) keeps its \(ReadableText.count(role.nodes, "node")); "
-                    + "to give it \(share(of: role, in: count)), set its `nodes` in cluster.yaml"
+                "the cluster already has \(count) nodes in total, so the role \(name) stays at "
+                    + "\(ReadableText.count(role.nodes, "node")). "
+                    + "To give that role \(share(of: role, in: count)) nodes, set its `nodes` in cluster.yaml"
             )
         }
     }
@@ -151,7 +152,8 @@ extension ClusterPlan {
             .configuration,
             "\(source) asks for \(ReadableText.count(count, "node")), but the roles \(ReadableText.list(roleNames)) have \(nodes)",
             advice:
-                "Set `nodes` of each role in cluster.yaml; a variable such as ${PEERS:-3} lets you choose it for one command"
+                "Set `nodes` for each role in cluster.yaml. "
+                + "To choose the number in your shell, use a variable, as in nodes: ${PEERS:-3}"
         )
     }
 }

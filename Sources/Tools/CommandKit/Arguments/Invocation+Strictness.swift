@@ -6,7 +6,7 @@ extension Invocation {
     /// Throws if the verb would pass over a part of the command line, and so might hit something that the user did not mean.
     package func refuseIgnoredParts() throws(Failure) {
         if let name = arguments.contradicted {
-            throw .usage("--\(name) has two different values; nothing was changed", of: verb)
+            throw .usage("--\(name) was given twice, with different values; nothing was changed", of: verb)
         }
         guard let typed = arguments[.file] else { return }
         let layout = try layout()
@@ -14,7 +14,7 @@ extension Invocation {
         throw Failure(
             .usage,
             "--file \(typed) is not the configuration of the cluster in \(layout.directory); nothing was changed",
-            advice: "Leave out --file to mean this cluster, or name the directory of another one with -C DIR"
+            advice: "For this cluster, leave out --file. For another cluster, give its directory with -C DIR"
         )
     }
 

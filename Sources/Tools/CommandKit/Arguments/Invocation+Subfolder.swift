@@ -20,12 +20,12 @@ extension Invocation {
         let file = project.layout.configFile
         let unused = (try? FileInfo(at: file)) == nil ? "the cluster in \(project.layout.directory)" : file
         guard project.isOwn else {
-            return console.note("\(unused) lies above this folder and is not used; it belongs to another user")
+            return console.note("\(unused) is in a parent folder, but is not used, because it belongs to another user")
         }
         let way = verb.name == "up" ? "delete the nodes here with `\(command(in: nil)) down`, then type" : "type"
         let isFixture = verb.options.contains { $0.name == "fixture" && arguments.has($0) }
-        let remedy = isFixture ? "name that folder as `directory`" : "\(way): \(command(words, in: project))"
-        console.note("\(unused) lies above this folder and is not used; to use it, \(remedy)")
+        let remedy = isFixture ? "pass that folder as `directory`" : "\(way): \(command(words, in: project))"
+        console.note("\(unused) is in a parent folder, and is not used. To use it, \(remedy)")
     }
 
     /// Returns the failure with advice that leads to the project above, if there is one.
@@ -41,7 +41,7 @@ extension Invocation {
         guard failure == .noCluster(in: used.directory) else { return failure }
         let cluster = project.isOwn ? "The project's cluster" : "Another user's cluster"
         return failure.advising(
-            "\(cluster) is in \(project.layout.directory); to mean that one, type: \(command(words, in: project))"
+            "\(cluster) is in \(project.layout.directory); to use that one, type: \(command(words, in: project))"
         )
     }
 

@@ -29,7 +29,7 @@ package struct Invocation {
     package var endOfFollowing: Instant { deadline ?? .distantFuture }
 
     /// Tells the user that the command follows no longer, although the cluster goes on.
-    package func noteEndOfFollowing() { console.note("the time of --timeout is over") }
+    package func noteEndOfFollowing() { console.note("stopped, because --timeout has expired") }
 
     /// Whether standard output gets JSON instead of text.
     package var wantsJSON: Bool { arguments.has(.json) }
@@ -42,7 +42,7 @@ package struct Invocation {
                 throw Failure(
                     .noCluster,
                     "the temporary cluster in \(copyOfRun) is gone",
-                    advice: "Name another with -C DIR, or unset \(TemporaryRoot.clusterVariable)"
+                    advice: "Choose another cluster with -C DIR, or unset \(TemporaryRoot.clusterVariable)"
                 )
             }
             return Layout(directory: directory)

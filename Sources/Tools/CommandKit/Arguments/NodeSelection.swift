@@ -27,7 +27,7 @@ package enum NodeSelection: Equatable, Sendable {
             }
         }
         if isAll, names.contains(NodeName.client) {
-            throw .usage("`all` and `client` cannot share a list; name the nodes, as in client,1-3", of: verb)
+            throw .usage("`all` cannot be combined with `client`; list the nodes, as in client,1-3", of: verb)
         }
         self = isAll ? .all : .names(names)
     }

@@ -56,13 +56,13 @@ package struct Build {
 
     /// Make compares times, and so misses a save that is older than the end of the last build.
     package static func noteOnBuildingAgain(for names: [String]) -> String {
-        "\(ReadableText.few(names)) changed during the build; if the next one finds nothing to do, save again"
+        "\(ReadableText.few(names)) changed during the build. If the next build does not pick up the change, save again"
     }
 
     private static func noteOnGivingUp(_ names: [String]) -> String {
-        "\(ReadableText.few(names)) changed during this build too, which may have missed that\n"
+        "\(ReadableText.few(names)) changed again during this build, so the build may have missed the change\n"
             + Advice.restartAll(updating: true).offered("If that was your edit, save it again, and restart") + "\n"
-            + "If the build writes there, exclude its output from `sources` with a leading !"
+            + "If the build wrote it, exclude it from `sources` with a pattern that begins with !"
     }
 
     private func sources(writtenSince start: Timestamp, in layout: Layout) -> [String] {
@@ -79,7 +79,7 @@ package struct Build {
             throw Failure(
                 .configuration,
                 "hooks.build has started `supervisor`, which would run hooks.build again",
-                advice: "Let the hook only build, as in: build: [make, server]"
+                advice: "Make the hook run only your build command, as in: build: [make, server]"
             )
         }
         let interruption = if let watch { watch } else { try reporting(SignalReceiver(Self.signals)) }
@@ -93,7 +93,7 @@ package struct Build {
         do {
             try BuildResult.record(status?.isSuccess == true ? nil : status.map { "\($0)" } ?? "timed out", in: layout)
         } catch {
-            console.note("`status` will not know the result of this build: \(error)")
+            console.note("cannot save the result of this build for `status`: \(error)")
         }
         guard let status else {
             let (problem, limit) =
@@ -120,7 +120,9 @@ package struct Build {
         var hasExplained = false
         // Some network file systems cannot lock a folder. Builds may overlap there.
         while (try? directory.tryLocking()) == false {
-            if !exchange(&hasExplained, with: true) { console.note("waiting for the build of another command") }
+            if !exchange(&hasExplained, with: true) {
+                console.note("waiting for another supervisor command to finish its build")
+            }
             let now = MonotonicClock.now()
             guard now < deadline else { throw failure(.timedOut, "another command is still building") }
             if try reporting(Readable.wait(for: [interruption.rawValue], until: now + Self.lockInterval)) {
@@ -163,7 +165,8 @@ package struct Build {
             guard readable.isEmpty, next < deadline, let loan else { return Array(readable) }
             if try !reporting(loan.lendIfNeeded()), !exchange(&hasExplained, with: true) {
                 console.note(
-                    "the build is stopped, probably at a question. To answer it, bring this command to the foreground: fg"
+                    "the build is suspended, probably because it is waiting for input. "
+                        + "To answer it, bring this command to the foreground with: fg"
                 )
             }
         }

@@ -45,9 +45,9 @@ package struct DaemonStart {
         console.note("replaced the daemon of version \(old.version) by \(Version.current); the nodes keep running")
         if let found = daemon.found, let file = found.unappliedConfiguration {
             console.note(
-                "\(file) had changed under that daemon, which may not have recorded what its nodes were started with\n"
+                "\(file) was edited while the old daemon was running, so the nodes may still have the old settings\n"
                     + Advice.restartServers(among: found.nodes, updating: true, labels: console.labels).offered(
-                        "To be sure that they have the change"
+                        "To be sure that they have the new settings"
                     )
             )
         }
@@ -119,7 +119,9 @@ package struct DaemonStart {
             throw Failure(
                 .failed,
                 "this system cannot supervise processes: \(error)",
-                advice: "Use Linux 5.4 or later, outside gVisor and WSL 1; in a container, update its engine"
+                advice:
+                    "The supervisor needs Linux 5.4 or later, and does not run under gVisor or WSL 1. "
+                    + "If this is a container, update the container engine"
             )
         }
     }

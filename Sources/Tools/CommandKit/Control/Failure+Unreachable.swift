@@ -10,7 +10,7 @@ extension Failure {
         Failure(
             .noCluster,
             "the daemon of \(layout.directory) (process \(daemon)) is running, but has no control socket",
-            advice: "If the socket was deleted, replace the daemon, while the nodes keep running, with: "
+            advice: "If the socket was deleted, replace the daemon. The nodes keep running if you type: "
                 + "kill -KILL \(daemon) && supervisor up"
         )
     }
@@ -26,7 +26,7 @@ extension Failure {
         let program = ReadableText.forShell((try? CurrentProcess.executablePath()) ?? "supervisor")
         return Failure(
             .failed,
-            "the cluster in \(layout.directory) belongs to another user: root has started it",
+            "the cluster in \(layout.directory) belongs to another user: it was started by root",
             advice: "Stop it and get its files back with: "
                 + "sudo \(program) -C \(ReadableText.forShell(layout.directory)) down --keep"
         )

@@ -79,7 +79,8 @@ package struct CrashDiagnosis: Equatable {
         let cause = example.cause.map { " (\($0.text))" } ?? example.reason.map { " (\($0))" } ?? ""
         let lines = example.lines.map { "\n    \($0)" }.joined()
         let verb = example.cause.map { $0 == .code(0) ? "end" : "crash" } ?? "fail"
-        let log = lines.isEmpty ? " and log nothing" : example.isExplained ? ":" : "; \(example.node) logged last:"
+        let log =
+            lines.isEmpty ? " and log nothing" : example.isExplained ? ":" : "; the log of \(example.node) ends with:"
         return "\(share) \(verb) in the same way\(cause)\(log)\(lines)"
     }
 }

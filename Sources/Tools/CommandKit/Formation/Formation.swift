@@ -93,7 +93,7 @@ package struct Formation {
             let awaited = cluster.status.nodes.filter { node.waitsFor.contains($0.name) }
             let jobs = awaited.filter(\.runsOnRequest)
             let verb = awaited.contains { $0.state == .paused } ? "resume all" : "up"
-            let purpose = "Start the nodes that it waits for with"
+            let purpose = "To start the nodes that it is waiting for"
             let advice = jobs.isEmpty ? "\(purpose): supervisor \(verb)" : Advice.start(jobs).offered(purpose)
             throw Failure(.failed, finishedText: node.stateText, advice: advice)
         }
@@ -183,7 +183,7 @@ package struct Formation {
             reports.append("\(NodeName.text(of: waiting)) will start when the earlier roles are ready")
         }
         let late = status.nodes.filter { $0.state == .starting && $0.waitsFor.isEmpty && failures[$0.name] == nil }
-        if !late.isEmpty { reports.append("not waiting for \(NodeName.text(of: late.map(\.name))), still starting") }
+        if !late.isEmpty { reports.append("still starting: \(NodeName.text(of: late.map(\.name)))") }
         if status.nodes.contains(where: { $0.role != nil }) { reports += status.notes }
         let wanted = added ?? status.nodes.map(\.name)
         let code: ExitCode = wanted.allSatisfy { failures[$0] != nil || waiting.contains($0) } ? .failed : .someOnly
@@ -264,7 +264,7 @@ package struct FormedCluster {
         } else {
             let cut = ReadableText.count(status.mesh.linksCut, "link")
             console.note(
-                "formed a mesh of \(nodes) with \(links) in \(time), while faults cut \(cut)\n"
+                "formed a mesh of \(nodes) with \(links) in \(time); faults that you have set block \(cut)\n"
                     + "Clear the faults with: supervisor heal"
             )
         }

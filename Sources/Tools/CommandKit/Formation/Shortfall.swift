@@ -75,8 +75,8 @@ package struct Shortfall {
         if progress.ready < progress.nodes || progress.ready == 0 {
             return "\(progress.ready) of \(ReadableText.count(status.nodes.count { !$0.isDone }, "node")) ready"
         }
-        if status.mesh.hook != nil { return "it waits for a hook" }
-        return status.mesh.isFormed ? links : "no node can dial another"
+        if status.mesh.hook != nil { return "a hook is still running" }
+        return status.mesh.isFormed ? links : "no node can connect to any other"
     }
 
     private func advice(includingPools: Bool) -> String {
@@ -97,7 +97,8 @@ package struct Shortfall {
                 return "\(Self.adviceOnNoPort), then type: supervisor up --update"
             }
             return Advice.restart([waiting], updating: true).offered("Fix this, then type")
-                + (waiting.host == "localhost" ? "\nA program finds the port of its node in the variable PORT" : "")
+                + (waiting.host == "localhost"
+                    ? "\nThe port that a node has to listen on is in the environment variable PORT" : "")
         }
         let mayLinkOnDemand = !isStarting && !status.mesh.isFormed && readyNodes.contains { $0.transactions == nil }
         let mayLackPort = status.members.contains {
@@ -147,7 +148,7 @@ package struct Shortfall {
             .failed,
             "cannot tell whether the mesh has converged: " + reasons.joined(separator: "; "),
             advice: status.mesh.links == 0
-                ? Self.waitForNodes : "Wait only for the links with: supervisor wait --formed"
+                ? Self.waitForNodes : "To wait only until the nodes are connected, type: supervisor wait --formed"
         )
     }
 
@@ -156,7 +157,7 @@ package struct Shortfall {
         Failure(.failed, "\(status.progress.readyText), \(status.progress.linksText)", advice: Self.waitForNodes)
     }
 
-    private static let waitForNodes = "Wait only until the nodes are ready with: supervisor wait --node all"
+    private static let waitForNodes = "To wait only until the nodes are ready, type: supervisor wait --node all"
 
     /// In a partial mesh, the parts that are not linked with each other.
     private var separateParts: [String] {
@@ -176,7 +177,7 @@ package struct Shortfall {
                 let node = ready[index]
                 guard Self.canBeLinked(node, other), let peers = node.peers else { return nil }
                 if status.mesh.faults.isCut(node.name, other.name) { return nil }
-                return peers.contains(other.name) ? nil : "\(node.name) lacks a link to \(other.name)"
+                return peers.contains(other.name) ? nil : "\(node.name) is not connected to \(other.name)"
             }
         }
     }
@@ -230,6 +231,8 @@ extension NodeStatus {
                     ? nil : ErrorLine.telling(in: CrashDiagnosis.relevantLines(log)))
             return said.map { "\(exit.cause.text): \($0)" }
         }
-        return "\(name) is \(stateWord)" + ((reason ?? crash).map { ": \($0)" } ?? "")
+        let hasWordOfJob = stateWord != state.rawValue
+        let predicate = hasWordOfJob ? "is \(stateWord)" : state.predicate
+        return "\(name) \(predicate)" + ((reason ?? crash).map { ": \($0)" } ?? "")
     }
 }

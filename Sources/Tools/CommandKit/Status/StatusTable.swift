@@ -48,8 +48,8 @@ package struct StatusTable {
         let guarded = nodes.filter { $0.guardedPID != nil }
         guard let first = guarded.first, let pid = first.guardedPID else { return nil }
         return
-            "the signal guard traces \(labels.text(of: guarded.map(\.name))), so a debugger can attach only through `exec`:\n"
-            + "supervisor exec \(labels.label(of: first.name)) gdb -p \(pid)"
+            "the supervisor is tracing \(labels.text(of: guarded.map(\.name))) (see `signal_guard`), so start a "
+            + "debugger through `exec`:\nsupervisor exec \(labels.label(of: first.name)) gdb -p \(pid)"
     }
 
     /// Wraps a note to the width of the terminal. Shell commands stay on one line, so that the user can copy them.
@@ -257,7 +257,7 @@ extension ClusterStatus {
         guard let count = behind.compactMap(\.transactions).min(), let goal = behind.compactMap(\.catchingUpTo).max(),
             minMissing == 0 || goal - count >= minMissing
         else { return nil }
-        let state = behind.count == 1 ? "is still catching up, and has" : "are still catching up, and the last has"
+        let state = behind.count == 1 ? "is still catching up, and has" : "are still catching up, and the slowest has"
         return
             "\(labels.few(behind.map(\.name))) \(state) \(count) of \(ReadableText.count(goal, "transaction"))\n"
             + "Wait for the rest with: supervisor wait --converged"

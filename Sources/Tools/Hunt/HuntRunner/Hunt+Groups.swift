@@ -18,7 +18,7 @@ extension Hunt {
                 throw Failure(
                     .configuration,
                     "\(place): \(error.message)",
-                    advice: "Mend the story, or take it out of `known`"
+                    advice: "Fix the story, or remove it from `known`"
                 )
             }
         }
@@ -122,7 +122,7 @@ extension Hunt {
         report.notes = notes
         report.needsWholeWait = false
         try entry.file.delete()
-        try print("  this looks like \(earlier.path), so it is counted there, and \(entry.file.path) is deleted")
+        try print("  this looks like the same bug as \(earlier.path), so \(entry.file.path) was deleted")
         return false
     }
 }

@@ -62,7 +62,7 @@ extension Hunt {
         }
         for (version, end) in phases {
             if phases.count > 1 {
-                line.note(version.map { "hunting the \($0) version alone" } ?? "upgrading the nodes one by one")
+                line.note(version.map { "testing the \($0) version alone" } ?? "upgrading the nodes one by one")
             }
             // Each phase gets a life, even if slow ones have used up its time.
             var isFirst = true
@@ -121,7 +121,7 @@ extension Hunt {
             if life.attempt.errand != nil { reviewGroups(hunter) }
             guard hunter.profile.tempo != tempo, let time = hunter.profile.slowFailover else { return }
             tempo = hunter.profile.tempo
-            tell("a new leader has taken over only after \(ReadableText.span(time)), so faults last longer from now on")
+            tell("it took \(ReadableText.span(time)) to elect a new leader, so faults will last longer from now on")
         }
         if abandoned > 0 {
             report.notes.append("not counted: \(ReadableText.lives(abandoned)) that did not end in time")

@@ -18,7 +18,7 @@ extension Hunt {
         )
         report.isUnconfirmed = hunter.hasSuspect
         try print(HuntReport.steps(evidence.sentences, invocation.console))
-        try print("  the whole story is in \(file.path); looking for the shortest way there …")
+        try print("  the whole story is in \(file.path); looking for a shorter one …")
         let hasRecurred = try shrink(life, evidence, in: file, hunter)
         guard try isConfirmed(hunter) else {
             report.stories.removeLast()
@@ -30,14 +30,14 @@ extension Hunt {
         let subject = invocation.arguments.has(Self.keepGoing) ? "\(file.path): " : ""
         if mayBeSlow, !hasRecurred {
             report.notes.append(
-                "\(subject)this story broke the promise only once. All processors were busy at the first breach, which can make "
-                    + "correct nodes too slow. Repeat the story on an idle machine, or raise `settle`"
+                "\(subject)this story broke the promise only once. All processors were busy at that moment, which can "
+                    + "make correct nodes too slow. Repeat the story on an idle machine, or raise `settle`"
             )
         }
         if story.faults.isEmpty { report.notes.append("\(subject)the promise breaks even without any fault") }
         if setup.oldVersion != nil, !story.mixesVersions {
             report.notes.append(
-                "\(subject)the \(story.startsOld ? "old" : "new") version breaks the promise alone, without any upgrade"
+                "\(subject)the \(story.startsOld ? "old" : "new") version breaks the promise even without an upgrade"
             )
         }
         return true
@@ -92,11 +92,11 @@ extension Hunt {
             if told == nil, shrinker.isTimeToTell {
                 try keep(shrinker.best)
                 try tell(shrinker.best)
-                let grace = hunter.isSuspectPending ? ", and a minute of grace in case the nodes are only slow" : ""
+                let grace = hunter.isSuspectPending ? ", and waiting a minute in case the nodes are only slow" : ""
                 let wait =
                     report.needsWholeWait
-                    ? " with the whole \(ReadableText.trimmed(hunter.profile.settle.seconds)) s to settle" : ""
-                try print("  still running: the repeats\(wait)\(grace)")
+                    ? " with the full \(ReadableText.trimmed(hunter.profile.settle.seconds)) s for recovery" : ""
+                try print("  still repeating the story\(wait)\(grace)")
             }
             return shrinker.wants(attempt)
         } ended: { life throws(Failure) in
@@ -112,7 +112,10 @@ extension Hunt {
         if hunter.isSuspectCleared { return shrinker.hasRecurred }
         try keep(shrinker.result)
         if shrinker.isBestRefuted {
-            try print("  with the whole time to settle the shorter story keeps the promise, so the first one stays")
+            try print(
+                "  the shorter story does not fail if the nodes get the full time to recover, "
+                    + "so the hunt keeps the original story"
+            )
             return shrinker.hasRecurred
         }
         if told != shrinker.result { try tell(shrinker.result) }

@@ -38,9 +38,8 @@ extension Verb {
             Hunt.junit, Hunt.schema,
         ],
         details: """
-            Runs temporary copies of your cluster many times. In each short run, which the output calls a life, clients
-            write while nodes are killed, links break and messages are delayed. Your own nodes and files are not
-            changed.
+            Runs temporary copies of your cluster many times. In each short run, clients write while nodes are
+            killed, links break and messages are delayed. Your own nodes and files are not changed.
 
             After each run, the hunt checks a promise, such as "every acknowledged write reaches every node". When a run
             breaks the promise, the hunt reduces it to the few steps that matter. It saves these steps in the folder
@@ -140,7 +139,7 @@ final class Hunt {
             if operands.dropFirst().map(Directory.resolved).contains(Directory.resolved(path)) {
                 throw Failure(
                     .usage,
-                    "\(path) is to be read; nothing was written",
+                    "\(path) is an input of this hunt, so it was not overwritten",
                     advice: "Name another file for --junit"
                 )
             }
@@ -232,10 +231,11 @@ final class Hunt {
     func isConfirmed(_ hunter: Hunter) throws(Failure) -> Bool {
         if hunter.isSuspectPending {
             try print(
-                "  watching the first cluster for up to a minute, in case it is only slow; `settle` in hunt.yaml spares that"
+                "  waiting up to a minute to see whether the failed cluster is only slow. "
+                    + "To skip this wait, set `settle` in hunt.yaml"
             )
         }
-        line.show { "  still watching the first cluster" }
+        line.show { "  still waiting for the failed cluster to recover" }
         let suspect = try hunter.awaitSuspect()
         report.isUnconfirmed = false
         guard let (isCleared, time) = suspect else { return true }
@@ -243,13 +243,13 @@ final class Hunt {
             ReadableText.duration(seconds: time.seconds), ReadableText.trimmed(hunter.profile.settle.seconds)
         )
         guard isCleared else {
-            try print("  the first cluster was still wrong \(took) after healing")
+            try print("  the failed cluster had still not recovered \(took) after the faults ended")
             return true
         }
         setup.plan.settle = hunter.profile.settle
         tell(
-            "withdrawn: the nodes were only slow, and kept the promise \(took) after healing; "
-                + "going on with `settle: \(settle)s`, which you can add to hunt.yaml"
+            "withdrawn: the nodes were only slow. They had recovered \(took) after the faults ended. "
+                + "The hunt continues with `settle: \(settle)s`, which you can add to hunt.yaml"
         )
         return false
     }

@@ -96,7 +96,7 @@ struct HuntReport {
     var commonDoubts: [Coverage.Doubt] {
         let unfinished = unfinishedBreach.map {
             Coverage.Doubt(
-                "the time ran out while a life was waiting for this to heal: \($0)",
+                "the time ran out while a run was still waiting for the nodes to recover from this: \($0)",
                 advice: "Hunt for longer, with --seconds"
             )
         }
@@ -111,9 +111,11 @@ struct HuntReport {
 
     /// The notes that the user has not read yet.
     var closingNotes: [String] {
-        let unconfirmed = "the nodes were not watched for the whole further minute, so they may only be slow"
+        let unconfirmed =
+            "the hunt could not wait another full minute for the nodes to recover, so they may only be slow"
         let hasty =
-            "the shortened story has not yet had the whole time to settle; `supervisor hunt again` gives it that"
+            "the shortened story was tested with less time for recovery than `settle` allows; "
+            + "confirm it with `supervisor hunt again`"
         let overloaded = stories.compactMap { entry in
             entry.evidence?.overload.map {
                 "\(entry.file.path): \($0), so the program may be right. "
@@ -122,7 +124,9 @@ struct HuntReport {
         }
         let doubts = (isUnconfirmed ? [unconfirmed] : []) + (needsWholeWait ? [hasty] : []) + overloaded
         let ownRules = stories.compactMap { entry in
-            entry.evidence?.breach.leniency.map { "\(entry.file.path) breaks a rule of ours. \($0)" }
+            entry.evidence?.breach.leniency.map {
+                "\(entry.file.path) breaks a rule that is stricter than Maelstrom's. \($0)"
+            }
         }
         let folders = stories.compactMap { missingFolders[$0.file.path] }.distinct
         let clientErrors = stories.compactMap { entry -> String? in
@@ -160,7 +164,7 @@ struct HuntReport {
         let activity =
             time < limit
             ? "searching: \(Int(time.seconds)) of \(Int(limit.seconds)) s,"
-            : "finishing the last lives, for at most \(Int((end - time).seconds) + 1) s more:"
+            : "finishing the last runs, for at most \(Int((end - time).seconds) + 1) s more:"
         return
             "\(activity) \(ReadableText.lives(coverage.lives)), \(ReadableText.count(coverage.faultCount, "fault")) so far"
     }
@@ -169,10 +173,10 @@ struct HuntReport {
     ///
     /// - Parameter listingAll: whether the new findings get such a line too.
     func linesOnGroups(listingAll: Bool) -> [String] {
-        let groups = known.map { ("known, and set aside: ", $0) } + (listingAll ? stories : []).map { ("found: ", $0) }
+        let groups = known.map { ("known bug, ignored: ", $0) } + (listingAll ? stories : []).map { ("found: ", $0) }
         return groups.compactMap { label, entry in
             entry.evidence.map {
-                "\(label)\(entry.file.path), and \(ReadableText.lives(entry.alike)) that looked like it\n  "
+                "\(label)\(entry.file.path), and \(ReadableText.lives(entry.alike)) that failed in a similar way\n  "
                     + ReadableText.onOneLine($0.headline) + (entry.largerLoss.map { "\n  \($0)" } ?? "")
                     + entry.otherLines.map { "\n  in one of these, " + ReadableText.onOneLine($0) }.joined()
             }

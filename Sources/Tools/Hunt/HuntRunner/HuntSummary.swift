@@ -22,11 +22,12 @@ struct HuntSummary {
         guard let profile = report.profile else {
             return "\(noVerdict): "
                 + (report.seed == nil
-                    ? "no life had ended" : "the hunt was still trying the program without faults")
+                    ? "no run had finished" : "the hunt was still trying the program without faults")
         }
         guard hasDetails else {
             let start = ReadableText.span(profile.startTime)
-            return "\(noVerdict): the program starts and accepts a write in \(start), but no life with faults had ended"
+            return
+                "\(noVerdict): the program starts and accepts a write in \(start), but no run with faults had finished"
         }
         let points = PointSummary(profile, after: report.duration)
         let isClean = report.conclusion == .notBroken
@@ -45,10 +46,12 @@ struct HuntSummary {
 
     private func gaps(_ profile: Profile, _ points: PointSummary) -> [String] {
         let further = profile.furtherKinds.map {
-            $0 == .power ? "power cuts, which lose data that was not synced to disk" : "NATs that forget their mappings"
+            $0 == .power
+                ? "power cuts, which lose data that was not synced to disk" : "a NAT that forgets its port mappings"
         }
         let kindsInFindings = report.stories.flatMap(\.story.faults).map(\.kind)
-        let betweenWrites = points.hasTriedFileCalls ? ["a plain kill between two writes to a file"] : []
+        let betweenWrites =
+            points.hasTriedFileCalls ? ["killing a node between two writes to a file, without a power cut"] : []
         let limits = betweenWrites + report.coverage.limitsOfFaults
         return further + report.untried + report.coverage.gaps(profile, kindsInFindings: kindsInFindings)
             + [points.gap, limits.isEmpty ? nil : limits.joined(separator: "; ")].compactMap(\.self)

@@ -205,7 +205,7 @@ final class Hunter {
         guard pool.crowd.startFailed(beside: others) else { return false }
         let reason = ReadableText.onOneLine(failure.message.replacing("\n", with: "; "))
         let remedy = others > 0 ? ", with \(ReadableText.count(pool.crowd.width, "cluster")) at a time" : ""
-        line.noteFinishedText("starting a life again\(remedy): \(reason)")
+        line.noteFinishedText("retrying a run\(remedy): \(reason)")
         return true
     }
 
@@ -276,7 +276,7 @@ final class Hunter {
     /// Waits for the suspect and kills its nodes, if no other cluster may run beside it.
     func finishSecondChanceIfAlone() throws(Failure) {
         guard runsAlone, isSuspectPending else { return }
-        line.note("  watching the first cluster for up to a minute, in case it is only slow")
+        line.note("  waiting up to a minute to see whether the failed cluster is only slow")
         while isSuspectPending { try loop.turn() }
         suspect?.cluster.rest()
     }

@@ -71,7 +71,7 @@ struct Survey {
                 .configuration,
                 "\(place): even without faults, the command \(name) fails\n"
                     + "\(nodeName(nodes[turn % nodes.count])): \(last.text)",
-                advice: "Try it by hand, after: supervisor up"
+                advice: "Start the cluster with `supervisor up`, and try the command by hand"
             )
         }
     }

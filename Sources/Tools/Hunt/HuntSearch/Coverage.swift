@@ -162,7 +162,7 @@ package struct Coverage: Sendable {
             .map { Doubt("\($0.name) was not checked: \($0.reason)") } + [interrupted, spared].compactMap(\.self)
         guard let profile else { return never }
         if profile.isFaultless {
-            return never + (lives == 0 ? [Doubt("no life has ended")] : []) + [crashing].compactMap(\.self)
+            return never + (lives == 0 ? [Doubt("no run has finished")] : []) + [crashing].compactMap(\.self)
         }
         let all =
             never
@@ -179,17 +179,18 @@ package struct Coverage: Sendable {
         guard let (lives, reason) = setAside else { return nil }
         return Doubt(
             "what went wrong in \(ReadableText.lives(lives)) may not be the program's fault: \(reason)",
-            advice: "Remove that cause, or let the program repeat an interrupted call, and hunt again"
+            advice: "Remove that cause, or make the program retry an interrupted call, and hunt again"
         )
     }
 
     private var spared: Doubt? {
         if sparedFiles.isEmpty { return nil }
         return Doubt(
-            "the power cuts could not reach all files that have changed (\(sparedFiles.joined(separator: "; ")))",
+            "the power cuts could not be applied to all files that the nodes changed "
+                + "(\(sparedFiles.joined(separator: "; ")))",
             advice:
-                "Keep each data file in its node's folder, under 64 MiB, with a single writer, and apart from node.log. "
-                + "For a verdict on the other faults, hunt without power"
+                "A data file has to be in its node's folder, be smaller than 64 MiB, and have a single writer. "
+                + "It must not be node.log. For a verdict on the other faults, hunt without the fault power"
         )
     }
 
@@ -214,7 +215,10 @@ package struct Coverage: Sendable {
             guard let obstacle = profile.obstacles[.power] else {
                 return Doubt("no power cut has happened", advice: "Hunt for longer, with --seconds")
             }
-            return Doubt("power cuts are not possible: \(obstacle)", advice: "Remove that cause, or hunt without power")
+            return Doubt(
+                "power cuts are not possible: \(obstacle)",
+                advice: "Remove that cause, or hunt without the fault power"
+            )
         }
         guard let kind = profile.kinds.first(where: { $0.isLasting && faults[$0] == nil }) else { return nil }
         return Doubt(
@@ -235,17 +239,19 @@ package struct Coverage: Sendable {
     private var overexcused: Doubt? {
         guard 2 * excusedWrites > writesBesideRemovals else { return nil }
         return Doubt(
-            "leaves and wipes have excused \(excusedWrites) of the \(ReadableText.count(writesBesideRemovals, "write")) in their lives",
+            "in runs that removed or wiped a node, \(excusedWrites) of "
+                + "\(ReadableText.count(writesBesideRemovals, "write")) could not be checked",
             advice:
-                "A write is excused unless the other nodes show it at that moment. Hunt for longer, or without leave "
-                + "and wipe. If a leaving node hands over its data, name that command as the hook `removed`"
+                "A write may be lost if no other node has it when a node is removed or wiped. Hunt for longer, or "
+                + "without the faults leave and wipe. "
+                + "If your program has a command that hands a node's data over, set it as the hook `removed`"
         )
     }
 
     private var crashing: Doubt? {
         guard crashedLives >= Self.minCrashedLives, 2 * crashedLives > lives else { return nil }
         return Doubt(
-            "the nodes kept crashing, in \(crashedLives) of \(lives) lives",
+            "the nodes kept crashing, in \(crashedLives) of \(lives) runs",
             advice: "Fix the crash, and hunt again"
         )
     }
@@ -278,7 +284,7 @@ package struct Coverage: Sendable {
             restarts == 0 ? nil : ReadableText.count(restarts, "restart"),
             profile.hasLeader && leaderChanges > 0 ? "\(ReadableText.count(leaderChanges, "change")) of leader" : nil,
         ].compactMap(\.self)
-        let volume = "with up to \(ReadableText.count(mostWrites, "write")) in one life"
+        let volume = "with up to \(ReadableText.count(mostWrites, "write")) in one run"
         return events.isEmpty ? volume : "through \(ReadableText.list(events)), \(volume)"
     }
 
@@ -321,17 +327,18 @@ package struct Coverage: Sendable {
     /// What the faults that were tried cannot show, or have not shown.
     package var limitsOfFaults: [String] {
         [
-            faults[.power] == nil ? nil : "a missing fsync of a folder",
+            faults[.power] == nil ? nil : "whether the program syncs a folder after changing its entries",
             faults[.power] == nil || hasTornFile
-                ? nil : "torn files, since no power cut has torn one yet",
-            faults[.diskError] == nil ? nil : "a failing disk under mapped memory",
+                ? nil : "partly written files, because no power cut has left one yet",
+            faults[.diskError] == nil ? nil : "disk errors in memory-mapped files",
         ].compactMap(\.self)
     }
 
     package var lineOnExcuses: String? {
         if excusedWrites == 0 { return nil }
         return
-            "allowed to be lost: \(ReadableText.count(excusedWrites, "write")) that only removed or wiped nodes may have had"
+            "allowed to be lost: \(ReadableText.count(excusedWrites, "write")) that may have existed only on "
+            + "removed or wiped nodes"
     }
 
     /// A sentence for each reason for which nodes have crashed.
@@ -379,5 +386,6 @@ package struct Coverage: Sendable {
 }
 
 extension ReadableText {
-    package static func lives(_ count: Int) -> String { "\(count) \(count == 1 ? "life" : "lives")" }
+    /// Returns a number of lives for a message. Users know a life as a run.
+    package static func lives(_ count: Int) -> String { Self.count(count, "run") }
 }

@@ -36,8 +36,8 @@ import Testing
     @Test(arguments: [
         ("worker: {port: 7000}", "worker.port gives all nodes the same port"),
         ("worker: {ports: {client: 7000}}", "worker.ports gives all nodes the same port"),
-        ("hosts: separate\nwire: off", "hosts: separate needs the wire"),
-        ("hosts: separate\nworker: {port: 7000, ports: {client: 7000}}", "worker.ports repeats a port"),
+        ("hosts: separate\nwire: off", "does not work with `wire: off`"),
+        ("hosts: separate\nworker: {port: 7000, ports: {client: 7000}}", "worker.ports has the same port twice"),
         ("hosts: separate\nworker: {port: 65000, ports: [client]}", "a port in worker.ports would be 66000"),
         ("hosts: separate\nworker: {ports: {client: 0}}", "worker.ports.client is '0'"),
         ("hosts: separate\nworker: {ports: {a b: 1}}", "'a b' in worker.ports is not a name"),

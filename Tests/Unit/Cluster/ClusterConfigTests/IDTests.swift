@@ -14,7 +14,7 @@ import Testing
 
     @Test(arguments: [
         ([], "no id"), (["secret", "public"], "several lines"), (["Device ID: X"], "'Device ID: X'"),
-        (["a\0"], "no text"), (["\u{FFFD}"], "no text"), ([String(repeating: "a", count: 4_097)], "4096 bytes"),
+        (["a\0"], "binary data"), (["\u{FFFD}"], "binary data"), ([String(repeating: "a", count: 4_097)], "4096 bytes"),
     ])
     func otherOutputIsRefused(lines: [String], part: String) {
         let reason = if case .invalid(let reason) = PrintedID(lines: lines) { reason } else { "" }
@@ -70,6 +70,6 @@ import Testing
     }
 
     @Test func clonesWouldShareTheirKeys() throws {
-        #expect(try errors("template: node-1\nhooks: {init: [keygen]}")[0].contains("its clones would get its keys"))
+        #expect(try errors("template: node-1\nhooks: {init: [keygen]}")[0].contains("would get copies of its keys"))
     }
 }

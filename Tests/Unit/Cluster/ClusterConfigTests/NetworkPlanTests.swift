@@ -42,7 +42,7 @@ import Testing
         ("network: {regions: tokyo}", "expected world, or a list such as"),
         ("network: {uplink: 10Mb/s}", "expected a rate"),
         ("network: {uplink: 1000}", "expected a rate"),
-        ("{wire: off, network: {jitter: 1ms}}", "delete `wire: off`"),
+        ("{wire: off, network: {jitter: 1ms}}", "do not work with `wire: off`"),
         ("overrides: {node-2: {nat: cone}}", "expected one of full-cone, restricted"),
         ("overrides: {node-2: {nat: symmetric}}", "add: hosts: separate"),
         ("{hosts: separate, mesh: {known_peers: [2]}, overrides: {node-2: {nat: symmetric}}}", "behind a NAT"),

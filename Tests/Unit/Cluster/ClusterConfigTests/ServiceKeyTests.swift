@@ -63,12 +63,12 @@ struct ServiceKeyTests {
         ("depends_on: [b]", "write `after`"), ("working_dir: b", "write `directory`"),
         ("environment: {}", "write `env`"),
         ("healthcheck: {}", "write `health`"), ("replicas: 2", "write `nodes`"), ("ports: ['1:2']", "write `publish`"),
-        ("publish: '53:53/udp'", "only TCP"), ("publish: '0.0.0.0:1:2'", "only at the loopback"),
+        ("publish: '53:53/udp'", "UDP ports cannot"), ("publish: '0.0.0.0:1:2'", "always published at localhost"),
         ("publish: [9000, '9000:1']", "twice"), ("nodes: 2, publish: [9000, 9001]", "which node-1 (a) publishes"),
-        ("publish: '8000:8000'", "hosts are shared"), ("nodes: 2, publish: 65535", "too high"),
+        ("publish: '8000:8000'", "already uses"), ("nodes: 2, publish: 65535", "too high"),
         ("directory: ./node-2/data", "which `down` deletes"), ("hostname: a", "hosts: separate"),
-        ("job: true, restart: {policy: always}", "done once it succeeds"), ("job: true, publish: 1", "serves no port"),
-        ("todo: [name the program]", "roles.a has a gap: name the program"),
+        ("job: true, restart: {policy: always}", "must not restart"), ("job: true, publish: 1", "cannot publish"),
+        ("todo: [name the program]", "roles.a is not finished: name the program"),
     ])
     func aMistakeIsAnswered(keys: String, answer: String) {
         let error = #expect(throws: ConfigErrors.self) { try plan("roles: {a: {command: a, \(keys)}}") }

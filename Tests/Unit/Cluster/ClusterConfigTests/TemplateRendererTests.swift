@@ -65,7 +65,7 @@ struct TemplateRendererTests {
             ),
             ("{{env.}}", "1:1", "is set neither"),
             ("{{port.clint}}", "1:1", "{{port.clint}} is not a port in worker.ports; did you mean port.client?"),
-            ("{{list.al}}", "1:1", "{{list.al}} is not a list in lists; did you mean list.all?"),
+            ("{{list.al}}", "1:1", "{{list.al}} is not defined under `lists`; did you mean list.all?"),
             ("{{name - 1}}", "1:1", "{{name - 1}}: '+' and '-' work only with ports and numbers"),
             ("{{number - x}}", "1:1", "expected a whole number after '-'"),
             ("{{numbr - 1}}", "1:1", "unknown placeholder {{numbr}}; did you mean number?"),

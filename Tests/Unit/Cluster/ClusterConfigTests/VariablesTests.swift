@@ -37,8 +37,8 @@ import Testing
     @Test(arguments: [
         (
             "nodes: ${NODES}",
-            "cluster.yaml:1:8: the variable NODES is not set; set it, write ${NODES:-default}, or $${NODES} to leave it to "
-                + "the program"
+            "cluster.yaml:1:8: the variable NODES is not set; set it, or write ${NODES:-default}. "
+                + "To pass the text to the program unchanged, write $${NODES}"
         ),
         ("nodes: ${EMPTY:?how many?}", "cluster.yaml:1:8: the variable EMPTY is not set: how many?"),
         ("nodes: ${NODES", "cluster.yaml:1:8: '${NODES' has no closing brace; write $${ for a literal ${"),
@@ -87,7 +87,7 @@ import Testing
     func whatMayBeAMistakeIsPassedOnWithAWarning(text: String) throws {
         let (words, warnings) = try command("[x, '\(text)']")
         #expect(words == ["x", text])
-        #expect(warnings.map { $0.hasPrefix("cluster.yaml:1:39: passed on as written") } == [true])
+        #expect(warnings.map { $0.hasPrefix("cluster.yaml:1:39: this is passed to the program unchanged") } == [true])
     }
 
     @Test func aProgramsVariableCanBeDemanded() throws {

@@ -51,20 +51,24 @@ import Testing
     @Test(arguments: ["hunt.yml", "Hunt.yaml", "HUNT.YML", "hunt.yaml.txt", ".hunt.yaml", "hunt/hunt.yaml"])
     func aFileWithANearNameIsNamed(name: String) throws {
         let notes = try notes(on: [name, "hunt.yaml.bak", "hunt.txt", "hunter.yaml"]) { $0.misnamed("hunt.yaml") }
-        #expect(notes == ["\(name) is not read; use it with: mv \(name) hunt.yaml"])
+        #expect(notes == ["\(name) is ignored; to use it, rename it with: mv \(name) hunt.yaml"])
     }
 
     @Test func ofTwoFilesTheUnreadOneIsNamedWithoutAdviceToOverwrite() throws {
         let notes = try notes(on: ["cluster.yaml", "cluster.yml"]) { $0.unused(by: ClusterPlan()) }
         #expect(
-            notes == ["cluster.yml is not read, only cluster.yaml is; delete or rename the one that you do not mean"]
+            notes == [
+                "cluster.yml is ignored, because the supervisor reads only cluster.yaml; delete or rename the file that you do not need"
+            ]
         )
     }
 
     @Test(arguments: ["compose.yaml", "Dockerfile", "Procfile", "package.json", "go.mod", "server.js", "store/main.go"])
     func aProjectIsNamedUnlessItsProgramRuns(file: String) throws {
         let found = try notes(on: [file, "cluster.yaml"]) { $0.unused(by: ClusterPlan()) }
-        #expect(found.count == 1 && found[0].hasPrefix("the nodes are built-in ones, not the program of \(file);"))
+        #expect(
+            found.count == 1 && found[0].hasPrefix("the nodes run the built-in program, not your project (\(file)).")
+        )
         var plan = ClusterPlan()
         plan.worker.command = ["server"]
         #expect(try notes(on: [file]) { $0.unused(by: plan) }.isEmpty)

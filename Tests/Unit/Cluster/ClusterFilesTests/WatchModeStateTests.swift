@@ -85,7 +85,7 @@ import Testing
 
     @Test func savesDuringSeveralBuildsCountUntilTheUserIsTold() {
         #expect((1...6).map { build(changing: change("page.tmpl", to: $0, .tracked)) } == [1, 1, 1, 1, 0, 0])
-        #expect(state.notes == ["not building again for page.tmpl, which each build changes"])
+        #expect(state.notes == ["changes to page.tmpl no longer start a build, because each build changes this file"])
     }
 
     @Test(arguments: [(1, true, 5), (10, false, 5), (10, true, 8)])

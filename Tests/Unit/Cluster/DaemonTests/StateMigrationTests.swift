@@ -78,7 +78,7 @@ import Testing
             let state = Array(#"{"schema":99,"version":"7.1.0"}"#.utf8)
             try File.replace(layout.statePath, with: state)
             let error = try #require(throws: APIError.self) { try StateMigration(layout: layout).load() }
-            #expect(error.message.contains("supervisor 7.1.0") && error.message.contains("data is whole"))
+            #expect(error.message.contains("supervisor 7.1.0") && error.message.contains("no data was lost"))
             #expect(try File.read(layout.statePath, limitInBytes: 99) == state)
         }
     }

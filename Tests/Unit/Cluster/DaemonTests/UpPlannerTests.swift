@@ -140,7 +140,7 @@ import Testing
         let error = #expect(throws: APIError.self) {
             try changes(.more(1), known: [1: .ready, 2: .failed], yaml: "hooks: {adding: [announce]}")
         }
-        #expect(error?.message.hasPrefix("cannot add nodes: node-2 is failed") == true)
+        #expect(error?.message.hasPrefix("cannot add nodes: node-2 has failed") == true)
     }
 }
 

@@ -29,7 +29,7 @@ import Testing
     @Test func aSeparateHostIsAdvisedToNameItsPort() {
         let own = SocketAddress.ipv4(0x7F4D_0001, port: 4001)
         #expect(examine([own], host: "127.77.0.1") == nil)
-        #expect(examine([own], host: "127.77.0.2")?.advice == "Listen on 127.77.0.2")
+        #expect(examine([own], host: "127.77.0.2")?.advice == "Make the program listen on 127.77.0.2")
         #expect(examine([.ipv4(0, port: 7000)], host: "127.77.0.1")?.advice.hasSuffix("worker: {port: 7000}") == true)
     }
 }

@@ -68,8 +68,8 @@ import Testing
     @Test(arguments: [
         ("Error: Cannot find module 'dotenv/config'", "Install it with: npm install dotenv"),
         ("Error [ERR_MODULE_NOT_FOUND]: Cannot find package '@a/b' imported", "Install it with: npm install @a/b"),
-        ("Error: Cannot find module './peer'", "Check the path of that file, with its ending"),
-        ("Error: Cannot find module 'a; b'", "Check the path of that file, with its ending"),
+        ("Error: Cannot find module './peer'", "Check the path of that file, including its extension"),
+        ("Error: Cannot find module 'a; b'", "Check the path of that file, including its extension"),
         ("TypeError: no\n    at /a/index.js:7:1", "Look at line 7 of /a/index.js"),
     ])
     func saysWhatToDo(log: String, advice: String) {

@@ -17,7 +17,7 @@ import Testing
         #expect(diagnosis.nodes == ["node-1", "node-2", "node-3"])
         #expect(
             diagnosis.text == """
-                3 of 4 nodes crash in the same way (code 1); node-1 logged last:
+                3 of 4 nodes crash in the same way (code 1); the log of node-1 ends with:
                     12:01 cannot listen on 4001
                     at index.js:7
                 """

@@ -46,7 +46,7 @@ import Testing
         #expect(Shortfall(status).timeout().message.contains("not formed; 2 of 3 nodes ready\n  node-1 is starting"))
         status.nodes[0].state = .ready
         status.mesh.hook = "ready"
-        #expect(Shortfall(status).timeout().message.contains("not formed; it waits for a hook\n"))
+        #expect(Shortfall(status).timeout().message.contains("not formed; a hook is still running\n"))
     }
 
     @Test(arguments: [true, false]) func aSlowStartNeedsTimeAndNoFix(isSlow: Bool) {
@@ -79,7 +79,7 @@ import Testing
         nodes[1].reason = "listens on 8099, not on its PORT 4002"
         let failure = Shortfall(cluster(nodes, isFormed: false)).timeout()
         #expect(failure.message.contains("\n  node-2 is starting: listens on 8099, not on its PORT 4002"))
-        #expect(failure.advice?.contains("the variable PORT") == true)
+        #expect(failure.advice?.contains("environment variable PORT") == true)
     }
 
     @Test func noLinksAreMissedBetweenNodesThatMakeNone() {
@@ -104,7 +104,12 @@ import Testing
     @Test func nodesAndMissingLinksAreNamed() {
         let nodes = [node(1, peers: ["node-3"]), node(2, .backoff), node(3, peers: ["node-1"]), node(4, peers: [])]
         let lines = Shortfall(cluster(nodes, isFormed: false)).lines(includingPools: true)
-        #expect(lines == ["node-2 is backoff", "node-1 lacks a link to node-4", "node-3 lacks a link to node-4"])
+        #expect(
+            lines == [
+                "node-2 is waiting to restart", "node-1 is not connected to node-4",
+                "node-3 is not connected to node-4",
+            ]
+        )
     }
 
     @Test func thePartsOfAPartialMeshAreNamed() {
@@ -131,7 +136,7 @@ import Testing
         nodes[2].address = "http://localhost:4003"
         nodes[3].address = "http://localhost:4004"
         let links = Shortfall(cluster(nodes, isFormed: false)).lines(includingPools: true)
-        #expect(links == ["node-3 lacks a link to node-4"])
+        #expect(links == ["node-3 is not connected to node-4"])
         nodes[3].peers = ["node-2", "node-3"]
         nodes[2].peers = ["node-2", "node-4"]
         let pools = Shortfall(cluster(nodes, isFormed: true)).lines(includingPools: true)
@@ -152,7 +157,9 @@ import Testing
         var status = cluster(nodes, isFormed: false)
         try status.mesh.faults.divide(into: [["node-1"], ["node-2", "node-3"]])
         let lines = Shortfall(status).lines(includingPools: true)
-        #expect(lines == ["partitioned 1 | 2,3", "node-2 lacks a link to node-3", "node-2 lacks a link to node-4"])
+        #expect(
+            lines == ["partitioned 1 | 2,3", "node-2 is not connected to node-3", "node-2 is not connected to node-4"]
+        )
 
         status.nodes[1].peers = ["node-3", "node-4"]
         #expect(

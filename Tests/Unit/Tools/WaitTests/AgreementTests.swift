@@ -14,10 +14,12 @@ struct AgreementTests {
         }
         #expect(differences(read(["v2", "v1"])).isEmpty)
         #expect(
-            differences(read(["v2", "v1"]), isOrdered: true) == ["node-2 has the values in another order than node-1"]
+            differences(read(["v2", "v1"]), isOrdered: true) == [
+                "node-2 has the same values, but in a different order than node-1"
+            ]
         )
         #expect(differences(read(["v2", "v3"])) == ["node-1 lacks v3", "node-2 lacks v1"])
         #expect(differences(read([]), .replace) == ["node-2 has nothing, but node-1 has v1 v2"])
-        #expect(differences(read([], .unknown)) == ["a read of node-2 fails: busy"])
+        #expect(differences(read([], .unknown)) == ["cannot read from node-2: busy"])
     }
 }

@@ -52,23 +52,23 @@ enum WrongListener: Equatable {
         switch self {
         case .ports(let ports, let own, _):
             "listens on \(ReadableText.few(ports.map(String.init))), not on its PORT \(own)"
-        case .address(let address, let host): "listens on \(address) only, but others dial \(host)"
+        case .address(let address, let host): "listens on \(address) only, but other nodes connect to \(host)"
         case .nowhere: "talks to other nodes, but listens on no port so far"
         }
     }
 
     var advice: String {
         switch self {
-        case .ports(let ports, _, .forAll): "Name its port in cluster.yaml, as in: worker: {port: \(ports[0])}"
+        case .ports(let ports, _, .forAll): "Set its port in cluster.yaml, as in: worker: {port: \(ports[0])}"
         case .ports(let ports, _, .forNode(let name)):
-            "Name its port in cluster.yaml, as in: overrides: {\(name): {port: \(ports[0])}}"
+            "Set its port in cluster.yaml, as in: overrides: {\(name): {port: \(ports[0])}}"
         case .ports(let ports, _, .forRole(let role)):
-            "Name its port in cluster.yaml, as in: roles: {\(role): {port: \(ports[0])}}"
+            "Set its port in cluster.yaml, as in: roles: {\(role): {port: \(ports[0])}}"
         case .nowhere(let role):
-            "If it needs none, add `health: {check: none}` to \(role.map { "the role \($0) in " } ?? "")cluster.yaml, "
-                + "then type: supervisor up --update"
-        case .ports: "Listen on the port in the variable PORT"
-        case .address(_, let host): "Listen on \(host)"
+            "If it does not need a port, add `health: {check: none}` to "
+                + "\(role.map { "the role \($0) in " } ?? "")cluster.yaml, then type: supervisor up --update"
+        case .ports: "Make the program listen on the port in the environment variable PORT"
+        case .address(_, let host): "Make the program listen on \(host)"
         }
     }
 }

@@ -75,8 +75,9 @@ enum GrowthNotes {
             if plan.overrides[new.number] != plan.overrides[present.number] { changes.append("other `overrides`") }
             if changes.isEmpty { return nil }
             return
-                "the roles above \(role.name ?? "") in cluster.yaml have changed, so after `down` the role \(role.name ?? "") gets "
-                + "\(ReadableText.list(changes))\nTo prevent that, keep the roles in their order, and add new ones at the end"
+                "the roles that are listed before \(role.name ?? "") in cluster.yaml have changed. After the next "
+                + "`down` and `up`, \(role.name ?? "") will get \(ReadableText.list(changes))\n"
+                + "To prevent that, keep the roles in their order, and add new ones at the end"
         }
     }
 
@@ -103,7 +104,7 @@ enum GrowthNotes {
     }
 
     static func onMissingSetup(in nodes: [NodeSettings]) -> String {
-        "\(NodeName.text(of: nodes.map(\.name))) \(nodes.count == 1 ? "gets" : "get") none of the files that the hook `setup` "
-            + "has made in the nodes' folders, because that hook runs only in a new cluster"
+        "\(NodeName.text(of: nodes.map(\.name))) will not have the files that the hook `setup` "
+            + "created in the nodes' folders, because that hook runs only in a new cluster"
     }
 }

@@ -15,7 +15,9 @@ struct JobNotes {
         for job in nodes.all where job.isJob {
             let role = job.role ?? ""
             if awaited.contains(job.number), job.isRunningJob {
-                notes.append(Advice.stop([job]).offered("waiting for the job \(role) to finish first. If it hangs"))
+                notes.append(
+                    Advice.stop([job]).offered("waiting for the job \(role) to finish first. If it hangs, stop it with")
+                )
             }
             if let note = announceDecision(on: job) { notes.append(note) }
             if plan.jobs[job.number] == .first, job.jobKind == .whenChanged, nodes.all.contains(where: \.isMarked) {
@@ -42,7 +44,8 @@ struct JobNotes {
         let hasDataBack = takenBack.contains { $0.number == job.number || job.wanted.comesAfter($0) }
         guard job.isDone, hasDataBack, !job.wanted.runsOnRequest else { return nil }
         return Advice.start([job]).offered(
-            "the job \(job.role ?? "") stays done. If the kept data lacks its latest work"
+            "the job \(job.role ?? "") has already run, and will not run again. "
+                + "If its results are missing from the kept data, run it with"
         )
     }
 }

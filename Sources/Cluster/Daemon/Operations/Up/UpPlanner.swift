@@ -117,7 +117,7 @@ struct UpPlanner {
         if let role = cluster.role(named: name) ?? (name == nil ? growingRole : nil) {
             return role
         }
-        guard let name else { throw needOfRole("say which role to add") }
+        guard let name else { throw needOfRole("choose the role that should get a new node") }
         if cluster.roles.isEmpty {
             throw APIError(.badRequest, "there is no role \(name): \(layout.configFile) has no `roles`")
         }
@@ -131,13 +131,13 @@ struct UpPlanner {
         for role in [cluster.largestRole] + cluster.memberRoles.reversed() {
             do {
                 _ = try additions(for: AddNodes(.more(1), role: role.name))
-                let advice = Advice.add(role).offered("Add a node with, for example")
+                let advice = Advice.add(role).offered("For example")
                 return APIError(.badRequest, "\(roles); \(problem)\n\(advice)\(other)")
             } catch {
                 refusals.append(error.message)
             }
         }
-        let advice = "No role can get a further node at present: \(refusals[0])"
+        let advice = "At the moment, no node can be added to any role: \(refusals[0])"
         return APIError(.badRequest, "\(roles); \(problem)\n\(advice)\(other)")
     }
 
@@ -155,7 +155,7 @@ struct UpPlanner {
                 ]
                 if sizes.contains(wanted) { return try missing(for: .configured) }
                 let other = "\nOr set `nodes` of each role in cluster.yaml, and type: supervisor up"
-                throw needOfRole("one count does not say how many nodes each gets", orElse: other)
+                throw needOfRole("a single number does not say how many nodes each role should have", orElse: other)
             }
             totals = cluster.allRoles.map { $0.name == growing.name ? cluster.share(of: $0, in: wanted) : $0.nodes }
         } else {
@@ -291,8 +291,8 @@ struct UpPlanner {
         let (node, state) = (late.settings, late.state)
         throw APIError(
             .conflict,
-            "cannot add nodes: \(node.name) is \(state.rawValue), and the hook `adding` has to wait until all nodes are ready\n"
-                + "Start or remove \(node.name) first"
+            "cannot add nodes: \(node.name) \(state.predicate), "
+                + "and the hook `adding` has to wait until all nodes are ready\nStart or remove \(node.name) first"
         )
     }
 
@@ -308,21 +308,24 @@ struct UpPlanner {
         let origin =
             taken.allSatisfy(\.isUsers)
             ? "the supervisor did not make \(them)"
-            : "this cluster has no record of \(them), as with a copy or a folder of an earlier cluster"
+            : "this cluster has no record of \(them)"
         var text =
             "\(ReadableText.few(taken.map { layout.nodePath($0.name) })) \(exist), but \(origin); move \(them) away"
         if let advice = folders.advice { text += ". \(advice)" }
         if !taken.allSatisfy(\.isUsers) {
             let command = (nodes.isEmpty ? "" : "supervisor down --keep && ") + "supervisor up --recover"
-            text += "\nIf the state file was lost, keep the data instead with: \(command)"
+            text +=
+                "\nIf the data belongs to this cluster, and only its state file was lost, recover it with: \(command)"
         }
         var paths: [String] = []
         for case (let name, _, let obstacle?) in taken {
-            text += "\n\(name) cannot run as a clone: \(obstacle)"
+            text += "\n\(name) cannot be used as a copy of node-1: \(obstacle)"
             paths.append(ReadableText.forShell(layout.nodePath(name)))
         }
         if !paths.isEmpty {
-            text += "\nIf you need nothing in there, `up` makes new clones after: rm -r \(paths.joined(separator: " "))"
+            text +=
+                "\nIf you do not need the contents, `up` can make new copies of node-1. "
+                + "First delete the old ones with: rm -r \(paths.joined(separator: " "))"
         }
         throw APIError(.conflict, text)
     }
@@ -350,7 +353,7 @@ struct UpPlanner {
         }
         throw APIError(
             .configuration,
-            "no node could dial another, because each is private or behind a NAT; "
+            "the nodes would be unable to connect to each other, because all of them are private or behind a NAT; "
                 + (remedy ?? "first add a node without --private")
                 + (cluster.runsOwnPrograms
                     ? ". If the nodes meet at a server outside the cluster, write: mesh: {links: none}" : "")

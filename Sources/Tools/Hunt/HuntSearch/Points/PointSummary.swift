@@ -59,7 +59,7 @@ package struct PointSummary {
         let untried = points.count { !ledger.isTried($0) }
         let unwatched = rows.filter { $0.watched == 0 }.map(\.name)
         let all = "the \(ReadableText.count(points.count, "crash point"))"
-        let known = untried > 0 ? "\(untried) of \(all)" : remainingLives > 0 ? "further ways to fail at \(all)" : nil
+        let known = untried > 0 ? "\(untried) of \(all)" : remainingLives > 0 ? "other kinds of failure at \(all)" : nil
         let unknown = unwatched.isEmpty ? nil : "the crash points of \(ReadableText.list(unwatched))"
         let parts = [known, unknown].compactMap(\.self)
         return parts.isEmpty ? nil : parts.joined(separator: ", and ")
@@ -77,14 +77,15 @@ package struct PointSummary {
 
     private func line(for row: Row) -> String {
         let tried = row.points.count(where: ledger.isTried)
-        var head = "\(tried) of \(ReadableText.count(row.points.count, "point")) tried"
-        if tried > 0 { head += ", \(finished(in: row)) in every way" }
+        var head = "\(tried) of \(ReadableText.count(row.points.count, "crash point")) tried"
+        if tried > 0 { head += ", \(finished(in: row)) of them with every kind of failure" }
         if row.points.isEmpty {
             head =
-                row.hasSucceeded ? "no visible effect, beyond the calls and messages of ordinary writes" : "not checked"
+                row.hasSucceeded
+                ? "has no crash points, because it does nothing that ordinary writes do not also do" : "not checked"
         }
         let rest =
-            row.unwatched == 0 ? [] : ["still to be watched at \(ReadableText.count(row.unwatched, "more node"))"]
+            row.unwatched == 0 ? [] : ["not yet observed at \(ReadableText.count(row.unwatched, "more node"))"]
         return "\(row.name): " + ([head] + remarks(on: row) + rest).joined(separator: "; ")
     }
 
@@ -99,7 +100,7 @@ package struct PointSummary {
         ]
         let remarks = [
             row.hasSucceeded
-                ? nil : "it did not succeed while it was watched\(row.isNamed ? ", not even without writers" : "")",
+                ? nil : "it failed when the hunt ran it\(row.isNamed ? ", even while no client was writing" : "")",
             row.recordings.contains(where: \.isCutShort) ? "it has more steps than the hunt could record" : nil,
         ]
         return counts.filter { $0.0 > 0 }.map { "\($0) \($1)" } + remarks.compactMap(\.self)

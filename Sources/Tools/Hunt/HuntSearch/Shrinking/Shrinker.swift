@@ -100,7 +100,7 @@ package struct Shrinker: Sendable {
     /// The words for the line that shows the progress.
     package var progress: String {
         if isRepeating {
-            return "repeating it: \(candidates[steady ?? best].repetitions.lives) of \(Self.repetitions) lives"
+            return "repeating it: \(candidates[steady ?? best].repetitions.lives) of \(Self.repetitions) runs"
         }
         let tried = candidates.dropFirst().count { $0.probes.lives > 0 }
         return "shrinking: \(ReadableText.count(candidates[best].story.stepCount, "step")) left, \(tried) tried"

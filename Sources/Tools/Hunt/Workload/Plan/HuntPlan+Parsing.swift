@@ -15,7 +15,7 @@ extension HuntPlan {
         ("keep", "What the nodes promise, or a command that checks it."),
         ("keys", "How many keys the clients use; \(defaultKeys) if the requests contain {key}."),
         ("settle", "How long the nodes may take to agree after healing."),
-        ("life", "How long faults go on in each life; measured unless you set it."),
+        ("life", "How long faults go on in each run. By default, the hunt chooses it."),
         ("faults", "The faults to try."),
         ("volume", "The most writes in a burst; 0 for no bursts."),
         ("max_down", "How many nodes one kill may take; all by default."),

@@ -41,7 +41,7 @@ import Testing
         #expect(coverage.doubts(nil).map(\.reason) == ["acknowledged was not checked: no read"])
         coverage.count([.kept], of: [AcknowledgedChecker()])
         #expect(coverage.doubts(nil).isEmpty)
-        #expect(coverage.notesOnUnchecked(isBroken: false) == ["acknowledged was not checked in 1 of 2 lives: no read"])
+        #expect(coverage.notesOnUnchecked(isBroken: false) == ["acknowledged was not checked in 1 of 2 runs: no read"])
     }
 
     @Test func livesWithoutRemovalsDoNotMakeUpForExcuses() {
@@ -52,7 +52,7 @@ import Testing
         #expect(reasons([excused, checked]).isEmpty)
         #expect(
             reasons([excused, excused, checked] + others) == [
-                "leaves and wipes have excused 2 of the 3 writes in their lives"
+                "in runs that removed or wiped a node, 2 of 3 writes could not be checked"
             ]
         )
     }
@@ -87,7 +87,7 @@ import Testing
         crashed.crashes = [History.Crash(of: "node-2", at: .zero, reason: "KeyError")]
         #expect(reasons([crashed, crashed]).isEmpty)
         #expect(reasons([crashed, crashed, crashed, quiet, quiet, quiet]).isEmpty)
-        #expect(reasons([crashed, crashed, crashed, quiet]) == ["the nodes kept crashing, in 3 of 4 lives"])
+        #expect(reasons([crashed, crashed, crashed, quiet]) == ["the nodes kept crashing, in 3 of 4 runs"])
     }
 
     @Test func faultsHaveToOutlastAnElectionTwice() {
@@ -111,7 +111,7 @@ import Testing
         coverage.count(life([PastFault(held, time: .zero ... .milliseconds(5), hadEffect: true)]))
         #expect(coverage.tried == "2 acknowledged writes, 1 kill and 1 late message")
         profile.wantedKinds = [.kill, .cut, .hold, .pause]
-        #expect(coverage.ordeal(profile) == "through 1 restart and 1 change of leader, with up to 1 write in one life")
+        #expect(coverage.ordeal(profile) == "through 1 restart and 1 change of leader, with up to 1 write in one run")
         #expect(coverage.gaps(profile) == ["cut and pause, which have had no effect yet"])
     }
 
@@ -121,7 +121,7 @@ import Testing
         cut.sparedFiles = ["data is too large"]
         #expect(
             reasons([cut], kinds: [.power]) == [
-                "the power cuts could not reach all files that have changed (data is too large)"
+                "the power cuts could not be applied to all files that the nodes changed (data is too large)"
             ]
         )
     }

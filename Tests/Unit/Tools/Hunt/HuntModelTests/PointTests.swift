@@ -160,8 +160,8 @@ extension Profile {
         )
         #expect(
             summary.lines == [
-                "compact: 4 of 4 points tried, 4 in every way",
-                "status: no visible effect, beyond the calls and messages of ordinary writes",
+                "compact: 4 of 4 crash points tried, 4 of them with every kind of failure",
+                "status: has no crash points, because it does nothing that ordinary writes do not also do",
             ]
         )
         #expect(summary.gap == nil)
@@ -190,20 +190,23 @@ extension Profile {
         (recording.events, recording.wasQuiet) = ([], true)
         profile.watch(Self.compact, recording, recording)
         #expect(
-            summary.lines == ["compact: not checked; it did not succeed while it was watched, not even without writers"]
+            summary.lines == ["compact: not checked; it failed when the hunt ran it, even while no client was writing"]
         )
     }
 
     @Test mutating func theSummarySaysWhatIsLeft() throws {
         try play(8)
-        #expect(summary.lines.first == "compact: 2 of 4 points tried, 0 in every way")
+        #expect(summary.lines.first == "compact: 2 of 4 crash points tried, 0 of them with every kind of failure")
         #expect(summary.gap == "4 of the 6 crash points, and the crash points of restart")
         #expect(summary.remainingTime == .seconds(37))
     }
 
     @Test mutating func aPointThatNeverComesAgainIsNotCountedAsTried() throws {
         #expect(try play(48, missing: "unlink old").count { $0.point.deed.text == "unlink old" } == 3)
-        #expect(summary.lines.first == "compact: 3 of 4 points tried, 3 in every way; 1 could not be reached again")
+        #expect(
+            summary.lines.first
+                == "compact: 3 of 4 crash points tried, 3 of them with every kind of failure; 1 could not be reached again"
+        )
     }
 
     @Test mutating func aCrashAtAnotherKindOfFileDoesNotCount() throws {

@@ -121,6 +121,10 @@ struct NodeAction: Sendable {
         let announcements = jobs.map { ($0.jobKind == .always ? JobReason.always : .requested).announcement(of: $0) }
         announcements.distinct.forEach(console.note)
         var report = try begin(on: names, in: before, client, until: deadline)
+        if operation == .start {
+            let running = before.nodes.filter { $0.pid != nil && [.starting, .ready, .unready].contains($0.state) }
+            report.alreadyRunning = Set(running.map(\.name))
+        }
         if !report.done.isEmpty { try wait(for: &report, Self.byName(before), watch, until: deadline) }
         return report
     }

@@ -15,6 +15,8 @@ struct NodeReport {
     var status: ClusterStatus?
     /// The pools that removed nodes could not hand over.
     var keptPools: [KeptPool] = []
+    /// The nodes for which `start` had nothing to do. They succeed, but the report does not call them started.
+    var alreadyRunning: Set<String> = []
     private var news: ChangeNotes?
 
     init(_ done: [String], _ participle: String) {
@@ -79,8 +81,7 @@ struct NodeReport {
         if invocation.wantsJSON {
             try console.print(json)
         } else if !done.isEmpty, !console.isQuiet {
-            let changes = news?.suffix(for: done) ?? ""
-            console.note("\(participle) \(console.labels.list(done))\(changes)")
+            console.note(successes(console.labels))
         }
         for note in notes { console.note(note) }
         for pool in keptPools { console.noteFinishedText(pool.text) }
@@ -89,6 +90,12 @@ struct NodeReport {
         let lines = failures.map { node, failure in TextFallback.naming(node, in: failure.message) }
         let code = done.isEmpty ? first.exitCode : .someOnly
         throw Failure(code, finishedText: lines.joined(separator: "\n"), advice: first.advice)
+    }
+
+    private func successes(_ labels: NodeLabels) -> String {
+        let changed = done.filter { !alreadyRunning.contains($0) }
+        if changed.isEmpty { return "\(labels.list(done)) \(done.count == 1 ? "is" : "are") already running" }
+        return "\(participle) \(labels.list(changed))\(news?.suffix(for: changed) ?? "")"
     }
 
     private var notes: [String] {

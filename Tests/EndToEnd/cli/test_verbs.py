@@ -226,6 +226,12 @@ class TestLifecycle:
         mesh.wait_until_converged()
         assert mesh.node(2)["state"] == "ready"
 
+    def test_start_names_only_the_nodes_that_it_has_started(self, mesh: Cluster) -> None:
+        mesh.do("stop", "2")
+        assert mesh.run("start", "all").stderr == "started node-2\n"
+        again = mesh.run("start", "1", "2")
+        assert (again.returncode, again.stderr) == (0, "node-1 and node-2 are already running\n")
+
     def test_restart_all_gives_new_processes(self, mesh: Cluster) -> None:
         before = {node["pid"] for node in mesh.status()["nodes"]}
         mesh.do("restart", "all")

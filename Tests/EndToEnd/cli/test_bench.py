@@ -5,6 +5,8 @@ from __future__ import annotations
 import json
 import re
 import shutil
+import signal
+import subprocess
 from collections.abc import Callable
 
 import pytest
@@ -37,6 +39,18 @@ def test_the_table_and_one_source(mesh: Cluster) -> None:
     text = mesh.do("bench", "broadcast", "--rate", "max", "--seconds", 1, "--size", 1000, "--from", 2)
     for words in ("as many as possible for 1 s, 1000 bytes each, from node-2", "MEDIAN", "submitted to all nodes", "0 lost"):
         assert words in text
+
+
+def test_a_load_that_is_ended_early_is_reported_with_its_real_time(mesh: Cluster) -> None:
+    command = mesh.command("bench", "broadcast", "--rate", 50, "--seconds", 600)
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as bench:
+        try:
+            eventually(lambda: mesh.node(1)["transactions"] >= 10, "the load has begun")
+        finally:
+            bench.send_signal(signal.SIGINT)
+        text, _ = bench.communicate(timeout=60)
+    assert bench.returncode == DONE
+    assert "of the planned 600 s" in text and "for 600 s" not in text and "were sent in time" not in text
 
 
 def test_nodes_without_websocket_get_nothing_from_it_and_lack_nothing(new_cluster: Callable[..., Cluster]) -> None:

@@ -70,6 +70,8 @@ package final class BroadcastBench {
     package var ownAddress = ""
     /// The error for the first rejected transaction.
     package var firstError: String?
+    /// How long the bench has sent, if Ctrl-C or the limit on transactions has ended the load before its time.
+    package private(set) var shortenedTime: Duration?
     private var ownPort: ObserverPort?
     private var wakeUp: (id: TimerID, at: Instant)?
     private var report: (String) -> Void = { _ in }
@@ -172,6 +174,7 @@ package final class BroadcastBench {
     }
 
     private func interrupted() {
+        if phase == .sending { shortenedTime = loop.now - start }
         if phase == .draining { isInterrupted = true }
         phase = phase == .sending ? .draining : .done
     }
@@ -264,6 +267,7 @@ package final class BroadcastBench {
             let now = MonotonicClock.now()
             let due = load.rate.map { start + .nanoseconds(Int64(ledger.sentCount) * 1_000_000_000 / Int64($0)) } ?? now
             if due >= end || ledger.sentCount == BroadcastLoad.maxTransactions {
+                if due < end { shortenedTime = now - start }
                 phase = .draining
                 return
             }

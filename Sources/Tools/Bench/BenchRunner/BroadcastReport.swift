@@ -25,6 +25,8 @@ struct BroadcastReport {
     private let unchecked: [String]
     /// The reason why the first refused transaction was refused.
     private let firstError: String?
+    /// How long the bench has sent, if that was less than planned.
+    private let shortenedTime: Duration?
     private let labels: NodeLabels
 
     /// - Parameters:
@@ -44,6 +46,7 @@ struct BroadcastReport {
         let isCounted = uncounted.isEmpty && self.restarted.isEmpty
         self.copies = isCounted ? copies.compactMap(\.self).reduce(0, +) - ledger.copiesSeen : nil
         firstError = bench.firstError
+        shortenedTime = bench.shortenedTime
     }
 
     private var unwatched: [String] { nodes.filter { !watched.contains($0) } }
@@ -87,7 +90,9 @@ struct BroadcastReport {
                 "The figures leave out \(ReadableText.list(unwatched)), which did not connect to the bench."
             )
         }
-        if let rate = load.rate, ledger.sentCount * 10 < rate * load.seconds * 9 {
+        if let shortenedTime {
+            warnings.append("The bench stopped sending after \(shortenedTime.brief) of the planned \(load.seconds) s.")
+        } else if let rate = load.rate, ledger.sentCount * 10 < rate * load.seconds * 9 {
             warnings.append(
                 "Only \(Self.grouped(ledger.sentCount)) of \(Self.grouped(rate * load.seconds)) transactions were sent in time."
             )
@@ -127,7 +132,8 @@ struct BroadcastReport {
         let rate = load.rate.map { "\(Self.grouped($0)) per second" } ?? "as many as possible"
         let from = sources.count == 1 ? sources[0] : "\(sources.count) nodes in turn"
         let to = ReadableText.count(watched.count, "node")
-        let head = "\(rate) for \(load.seconds) s, \(load.size) bytes each, from \(from), to \(to)"
+        let time = shortenedTime?.brief ?? "\(load.seconds) s"
+        let head = "\(rate) for \(time), \(load.size) bytes each, from \(from), to \(to)"
         var table = Table([("", .left)] + LatencyQuantiles.shown.map { ($0.name, .right) })
         table.append(Self.row("submitted to SUCCESS", ledger.successLatencies))
         table.append(Self.row("submitted to all nodes", ledger.broadcastLatencies))

@@ -57,7 +57,8 @@ struct SpreadResult {
 
     private var figures: [String] {
         var lines = [
-            "never arrived: \(Self.percent(neverShare)) (\(pairs.missed) of \(pairs.all), after waiting \(timeout.brief))",
+            "never arrived: \(Self.percent(neverShare)) (\(pairs.missed) of \(pairs.all), "
+                + "after waiting up to \(timeout.brief))",
             "bytes sent for each byte delivered: "
                 + (bytesPerByte.map { ReadableText.decimal($0, places: 1) } ?? "not known"),
         ]

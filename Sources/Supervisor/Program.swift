@@ -33,7 +33,7 @@ enum Program {
             let (verb, arguments) = try ArgumentParser.parse(words, verbs: Verb.all)
             console = Console(environment: environment, arguments: arguments)
             for option in arguments.respelled {
-                console.note("\(option) has a typographic dash in your command; it counts as the option anyway")
+                console.note("\(option) was typed with a typographic dash instead of hyphens, but was accepted anyway")
             }
             return try run(verb, arguments, &console, typed: words, since: start).rawValue
         } catch {
@@ -52,8 +52,11 @@ enum Program {
         if arguments.has(.help) { return try explain(verb, arguments, console) }
         if let typed = arguments[.version] {
             if let verb, verb.name != Verb.version.name {
-                let hint = ForeignOption.hint(for: typed, after: verb) ?? "type one of them"
-                throw .usage("\(typed) prints the version, so it cannot go with \(verb.name); \(hint)", of: verb)
+                let hint = ForeignOption.hint(for: typed, after: verb) ?? "leave it out"
+                throw .usage(
+                    "\(typed) only prints the version, and cannot be combined with `\(verb.name)`; \(hint)",
+                    of: verb
+                )
             }
             try Verb.version.run(Invocation(verb: .version, arguments: arguments, console: console))
             return .done
@@ -112,7 +115,7 @@ enum Program {
         }
         throw Failure(
             .usage,
-            "\(verb.name) has not run, because \(typed) asks for its help",
+            "did not run `\(verb.name)`, because \(typed) is the option that shows its help",
             advice: "Leave out \(typed)"
         )
     }

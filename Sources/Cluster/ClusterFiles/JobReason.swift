@@ -13,7 +13,7 @@ package enum JobReason: Equatable {
             switch self {
             case .first: " for the first time"
             case .requested: ", as requested"
-            case .unfinished: ", because it is not done"
+            case .unfinished: ", because it has not succeeded yet"
             case .changed(let names):
                 " again, because \(ReadableText.few(names)) \(names.count == 1 ? "has" : "have") changed"
             case .always: ", because it has `job: always`"

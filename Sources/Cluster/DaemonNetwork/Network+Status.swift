@@ -34,10 +34,16 @@ extension Network {
         let remote =
             book.loopback.confinedTo == nil ? [] : book.outsideServers.map(\.address).filter { !$0.isOfThisMachine }
         status.caveats += Set(
-            remote.map { "the nodes have dialled \($0), which is not copied: what they do there is real" }
+            remote.map {
+                "the nodes have connected to \($0), which is outside the temporary cluster. "
+                    + "Any changes that they make there are permanent"
+            }
         ).sorted()
         if let obstacle = wire.obstacle {
-            status.notes.append("messages and faults need the connections of the nodes to be observed: \(obstacle)")
+            status.notes.append(
+                "messages and network faults work only if the supervisor observes the nodes' connections. "
+                    + "It does not, because \(obstacle)"
+            )
         }
         status.notes += notesOnUnguarded + status.unreached + status.caveats
         status.notes += lateness.notes(now: loop.now) + links.fullLines
@@ -66,18 +72,24 @@ extension Network {
         let nodes = NodeName.text(of: Set(uses.map(\.node)).map(NodeName.name))
         let servers = ReadableText.few(Set(uses.map { "\($0.address)" }).sorted())
         return
-            "\(nodes) talked to \(servers) outside the cluster; that traffic has no distance and crosses partitions, "
-            + "unless you run that program as a node"
+            "\(nodes) talked to \(servers) outside the cluster. Simulated distances and partitions do not apply to "
+            + "that traffic. To include it, run that program as a node"
     }
 
     private var notesOnOldWire: [String] {
         if hasWire, wire.process.revision < .congestionWindows,
             book.places.values.contains(where: { $0.downlinkBytesPerSecond != nil })
         {
-            return ["the upgrade has kept an older wire process, which knows no downlinks; \(WireSupervisor.renewal)"]
+            return [
+                "the cluster's traffic is still relayed by an older version of the supervisor, "
+                    + "which does not support downlinks; \(WireSupervisor.renewal)"
+            ]
         }
         guard hasWire, wire.process.revision < .datagrams else { return [] }
-        return ["the upgrade has kept an older wire process, which carries no datagrams; \(WireSupervisor.renewal)"]
+        return [
+            "the cluster's traffic is still relayed by an older version of the supervisor, "
+                + "which does not support datagrams; \(WireSupervisor.renewal)"
+        ]
     }
 
     /// Names the programs that are called private, and that other nodes can reach.
@@ -89,8 +101,11 @@ extension Network {
         if names.isEmpty { return [] }
         let reason =
             hasWire
-            ? "for datagrams, because the upgrade has kept an older wire process; \(WireSupervisor.renewal)"
-            : "without the wire"
-        return ["other nodes can still reach \(ReadableText.few(names)): being private is not enforced \(reason)"]
+            ? "for datagrams, because an older version of the supervisor still relays the traffic; "
+                + "\(WireSupervisor.renewal)"
+            : "while the supervisor is not observing the nodes' connections"
+        return [
+            "other nodes can still reach \(ReadableText.few(names)), because `public: false` is not enforced \(reason)"
+        ]
     }
 }

@@ -229,7 +229,7 @@ struct ChangeNotes {
     var appliedSettings: String? {
         if comparison.settings.isEmpty { return nil }
         let ports = ". Nodes that have their own `port` in cluster.yaml are not affected by base_port"
-        return "applied \(ReadableText.few(comparison.settings)) without a restart"
+        return "applied the change to \(ReadableText.few(comparison.settings)) without a restart"
             + (comparison.settings.contains("base_port") ? ports : "")
     }
 }

@@ -95,7 +95,8 @@ struct UnexplainedEdits {
         return [
             "\(ReadableText.few(names)) \(have) changed; the supervisor cannot tell whether \(labels.text(of: nodes.map(\.name))) "
                 + "\(nodes.count == 1 ? "uses" : "use") \(them)\n"
-                + "If so, edit \(comparison.file) and list \(them) under \(comparison.placeOfSources(for: nodes))"
+                + "If the change matters, edit \(comparison.file) and list \(them) under "
+                + "\(comparison.placeOfSources(for: nodes))"
                 + advice.joined() + choice
         ]
     }

@@ -47,7 +47,7 @@ enum Down {
         throws(Failure)
     {
         if invocation.wantsJSON { try invocation.console.print(result.json) }
-        for path in result.left { invocation.console.note("left: \(path)") }
+        for path in result.left { invocation.console.note("did not delete \(path)") }
         let labels = invocation.console.labels
         let hasData = { (node: String) in keep || result.kept.contains(node) }
         if result.killed.contains(where: hasData) {
@@ -85,11 +85,12 @@ enum Down {
         if !result.kept.isEmpty {
             if result.kept.count == nodeCount { return "kept all folders, because of `keep_data`" }
             let folders = result.kept.count == 1 ? "folder" : "folders"
-            let others = result.left.isEmpty ? "the others" : "the others that the supervisor had made"
+            let others = result.left.isEmpty ? "the others" : "the other folders that the supervisor had created"
             return
                 "kept the \(folders) of \(labels.text(of: result.kept)) because of `keep_data`, and deleted \(others)"
         }
-        return result.left.isEmpty ? "deleted the nodes' folders" : "deleted only what the supervisor had made"
+        return result.left.isEmpty
+            ? "deleted the nodes' folders" : "deleted only the folders that the supervisor had created"
     }
 
     /// Connects to the daemon. If it was killed, starts a new one that takes its nodes over only to stop them.

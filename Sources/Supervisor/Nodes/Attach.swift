@@ -12,9 +12,9 @@ extension Verb {
         operands: "NODE",
         operandCount: 1...1,
         details: """
-            Sends each line that you type to the standard input of the node's program, and shows the program's output.
-            This needs `worker: {stdin: true}` in cluster.yaml. Press Ctrl-D or Ctrl-C to detach. The node keeps
-            running.
+            Sends each line that you type to the standard input of the node's program, and shows the program's output,
+            beginning with the last ten lines of its log. This needs `worker: {stdin: true}` in cluster.yaml. Press
+            Ctrl-D or Ctrl-C to detach. The node keeps running.
             """,
         examples: [
             ("attach node-2", "type to node-2"), ("attach 2 < commands.txt", "send the lines of a file to node-2"),

@@ -25,6 +25,9 @@ extension Verb {
             Starts the program from cluster.yaml in a temporary cluster of up to three nodes, and talks to them as a
             client and as a peer. Your own nodes and files are not changed.
 
+            With --address, the command checks a node that is already running instead. It sends that node a few test
+            transactions, which stay in the node and spread to its peers.
+
             For each rule that the program breaks, the command prints what it sent, what it expected, what it received,
             and the usual cause. It exits with code 1 if a rule is broken.
             """,
@@ -41,7 +44,11 @@ extension Verb {
 }
 
 enum Check {
-    static let address = CommandOption("address", value: "ADDRESS", "check the node that is running at this address")
+    static let address = CommandOption(
+        "address",
+        value: "ADDRESS",
+        "check the running node at this address, and leave test transactions in it"
+    )
     static let only = CommandOption("only", value: "RULE", "check only the rule with this number")
     static let list = CommandOption("list", "list the rules with their numbers")
 

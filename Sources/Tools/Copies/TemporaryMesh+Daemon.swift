@@ -44,8 +44,8 @@ extension NodeNames {
     package func noteSkippedJobs(on console: Console) {
         if skippedJobs.isEmpty { return }
         console.note(
-            "the copy does not run \(ReadableText.list(skippedJobs)): with `job: once`, a job runs only on an empty store, "
-                + "and the copy of your files may already have data"
+            "the temporary cluster does not run \(ReadableText.list(skippedJobs)): with `job: once`, "
+                + "a job runs only on an empty store, and the copy of your files may already have data"
         )
     }
 }

@@ -15,8 +15,9 @@ extension TemporaryMesh {
         guard let obstacle, plan.runsOwnPrograms || plan.allRoles.contains(where: { !$0.worker.environment.isEmpty })
         else { return warningsOfFiles(labels) }
         return warningsOfFiles(labels) + [
-            "the copy has no loopback of its own: \(obstacle)\n"
-                + "It runs on other ports, but an address that is hard-coded in the program still leads to your own cluster"
+            "the temporary cluster cannot have its own localhost: \(obstacle)\n"
+                + "It runs on other ports, but an address that is hard-coded in the program still "
+                + "reaches your real cluster"
         ]
     }
 
@@ -30,8 +31,8 @@ extension TemporaryMesh {
     private var warningsOfDirectories: [String] {
         let paths = (1...plan.nodes).map { workingPath(of: node($0)) }
         return Set(paths).filter { !$0.isWithin(enclosure.root) }.sorted().map {
-            "the `directory` \($0) is not copied, so the program works in the real one; "
-                + "name a folder of its own, or add: --copy \(ReadableText.forShell($0))"
+            "the `directory` \($0) is not copied, so the program works in the original folder. "
+                + "Choose a folder inside your project, or add: --copy \(ReadableText.forShell($0))"
         }
     }
 
@@ -62,16 +63,16 @@ extension TemporaryMesh {
         let known = [enclosure.root] + contents.outside
         let paths = status.nodes.compactMap(\.pid).flatMap { contents.dataWritten(by: Int32($0)) }
         return paths.filter { !known.contains(where: $0.isWithin) }.min().map {
-            "the nodes write to \($0), which is not copied: what they do there is real; "
-                + "give the program a relative path, such as data"
+            "the nodes write to \($0), which is outside the temporary cluster, so their changes there are permanent. "
+                + "Give the program a relative path, such as data"
         }
     }
 
     /// What may explain that a program does worse in the copy than in the user's cluster; nil if all data is copied.
     package var noteOnLinks: String? {
         guard let first = contents.linkedData.first else { return nil }
-        return "the copy has only read-only links to \(ReadableText.few(contents.linkedData)); "
-            + "if the program needs more, add: --copy \(ReadableText.forShell(first))"
+        return "the temporary cluster has only read-only links to \(ReadableText.few(contents.linkedData)). "
+            + "If the program has to write there, add: --copy \(ReadableText.forShell(first))"
     }
 
     /// What may explain that a node gets ready in the user's cluster, but not in the copy; nil if no port is translated.
@@ -118,7 +119,7 @@ extension TemporaryMesh {
 
     private func advice(on path: String?) -> String {
         let naming =
-            "Name it by a relative path, or pass it in cluster.yaml: both lead to the copy"
+            "To make the program use the copied file, give it a relative path, or pass the path in cluster.yaml"
         guard let path else {
             guard let first = contents.linkedData.first ?? contents.linked.first else { return naming }
             return "The copy has only links to \(ReadableText.few(contents.linked)). "

@@ -170,7 +170,7 @@ package struct TemporaryMesh {
     ) throws(Failure) {
         self.purpose = purpose
         self.contents = contents
-        obstacle = plan.wire == .off ? "`wire: off` in cluster.yaml forbids it" : Self.obstacleOfMachine
+        obstacle = plan.wire == .off ? "cluster.yaml has `wire: off`" : Self.obstacleOfMachine
         if let obstacle, plan.hosts == .separate {
             throw Failure(.configuration, "`hosts: separate` needs the wire, which cannot run here: \(obstacle)")
         }

@@ -54,7 +54,7 @@ extension HuntPlan {
         if showsWrites { return }
         throw Failure(
             .failed,
-            "cannot tell \(question): with the promise `\(keep.name)`, no read shows the values of a node",
+            "cannot tell \(question): with `keep: \(keep.name)`, there is no read that lists all values of a node",
             advice: traits.isAdjustable
                 ? "If the nodes store values, give hunt.yaml a `read`, and `keep: acknowledged`"
                 : "Ask each node with: supervisor send --node NODE REQUEST"

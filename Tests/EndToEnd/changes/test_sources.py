@@ -75,7 +75,7 @@ def test_a_folder_of_the_command_that_is_too_large_to_search_is_named(project):
     project.worker(command=["python3", "../server.py", "../classes"])
     project.say("up", 1)
     said = project.say("up", 1, "--update")
-    assert f"cannot follow the large folder {project.path('classes')}" in said and "no change" not in said
+    assert f"because of the large folder {project.path('classes')}" in said and "no change" not in said
 
 
 def test_sources_replace_the_guess_for_the_cluster_or_a_role(project):
@@ -150,7 +150,7 @@ def test_an_inherited_variable_is_named_before_and_when_it_changes(project):
     project.worker(env={})
     project.say("up", LEVEL="one")
     said = project.say("up", "--update", LEVEL="two", TMUX_PANE="%2")
-    assert "this shell has a new value for LEVEL;" in said and "restart all --update" in said and "no change" not in said
+    assert "shell has a new value for LEVEL, but" in said and "restart all --update" in said and "no change" not in said
     project.say("restart", "all", "--update", LEVEL="two")
     assert project.seen("LEVEL") == ["two"] * 3
     project.write("server.py", program(2))
@@ -258,9 +258,9 @@ def test_a_variable_of_the_shell_that_does_not_arrive_is_named(project):
     project.configure(roles={"app": {"env_file": "app.env"}})
     project.say("up")
     said = project.say("up", "--update", DATABASE="test", LOG_LEVEL="debug")
-    assert "`env_file` overrides this shell's DATABASE" in said and "do not inherit this shell's LOG_LEVEL" in said
+    assert "`env_file` overrides DATABASE from your shell" in said and "do not inherit LOG_LEVEL from your shell" in said
     assert "To use the variables of this shell" not in said
-    assert "`env_file` overrides this shell's DATABASE" in project.say("restart", "all", "--update", DATABASE="test")
+    assert "`env_file` overrides DATABASE from your shell" in project.say("restart", "all", "--update", DATABASE="test")
 
 
 def test_a_wildcard_is_followed_and_a_word_that_cannot_be_is_named(project):
@@ -268,7 +268,7 @@ def test_a_wildcard_is_followed_and_a_word_that_cannot_be_is_named(project):
     project.worker(command="exec python3 ../server.py '../lib/*' $HOME/plugins/extra.jar")
     project.say("up", 1)
     said = project.say("up", 1, "--update")
-    assert "cannot follow $HOME/plugins/extra.jar" in said and "no change" not in said
+    assert "because of $HOME/plugins/extra.jar" in said and "no change" not in said
     for name in "lib/app.jar", "lib/new.jar":
         project.write(name, "two")
         assert f"restarted node-1: {name} has changed" in project.say("up", 1, "--update")

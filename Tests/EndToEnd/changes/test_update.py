@@ -242,7 +242,7 @@ def test_a_new_base_port_moves_the_nodes_onto_each_others_ports(mesh, how):
         ({"worker": {"command": ["node-worker"]}}, 1, "supervisor down --keep && supervisor up"),
         ({"nodes": "many"}, 4, "cluster.yaml:1:"),
         ({"worker": {"command": ["no-such-program"]}}, 4, "not in the PATH"),
-        ({"worker": {"command": ["../no-such-program"]}}, 4, "no-such-program, which is not there"),
+        ({"worker": {"command": ["../no-such-program"]}}, 4, "no-such-program, which does not exist"),
         ({"template": "nowhere"}, 4, "no such folder"),
     ],
 )
@@ -428,7 +428,7 @@ def test_the_control_api_compares_and_updates(running):
 
 def test_another_file_is_not_taken_for_the_running_one(running):
     shutil.copy(running.path("cluster.yaml"), running.path("other.yaml"))
-    assert "follows cluster.yaml, not other.yaml" in running.say("up", "--update", "--file", "other.yaml", code=1)
+    assert "started with cluster.yaml, not with other.yaml" in running.say("up", "--update", "--file", "other.yaml", code=1)
 
 
 def test_status_names_a_file_with_an_error(running):

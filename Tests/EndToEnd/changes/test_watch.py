@@ -64,7 +64,7 @@ def test_it_outlasts_folders_that_go_and_come(project, remove):
     with project.watching() as output:
         output.expect("version 1", 3)
         remove(project.path("out"))
-        output.expect("which is not there")
+        output.expect("which does not exist")
         for version in (2, 3):
             build(version)
             output.expect(f"version {version}", 3)

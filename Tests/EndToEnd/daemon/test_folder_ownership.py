@@ -69,12 +69,12 @@ class TestFolders:
         assert f"{mesh.folder(2)} is not the folder that the supervisor made" in result.stderr
         assert {path.name: path.read_text() for path in mesh.folder(2).iterdir()} == mine
         assert mesh.node(2)["state"] == "failed"
-        assert f"left: {mesh.folder(2)}" in mesh.run("down").stderr
+        assert f"did not delete {mesh.folder(2)}" in mesh.run("down").stderr
 
     def test_copies_of_a_nodes_folder_are_left(self, mesh: Cluster, tmp_path: Path) -> None:
         shutil.copytree(mesh.folder(2), mesh.folder(4))
         shutil.copytree(mesh.folder(2), tmp_path / "homework")
-        assert f"left: {mesh.folder(4)}" in mesh.run("down").stderr
+        assert f"did not delete {mesh.folder(4)}" in mesh.run("down").stderr
         assert mesh.folder(4).is_dir() and (tmp_path / "homework").is_dir()
         assert not mesh.folder(2).exists()
 

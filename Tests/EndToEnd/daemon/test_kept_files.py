@@ -28,7 +28,7 @@ def keep_node_3(mesh: Cluster) -> None:
 def test_up_takes_a_kept_folder_back(mesh, is_down):
     keep_node_3(mesh)
     if is_down:
-        assert f"left: {mesh.folder(3)}: kept by `remove --keep`" in mesh.down().stderr
+        assert f"did not delete {mesh.folder(3)}: kept by `remove --keep`" in mesh.down().stderr
     result = mesh.run("up", 3)
     assert result.returncode == 0 and "took node-3 back" in result.stderr, result.stderr
     mesh.eventually_all_store([{"only": "node-3"}])

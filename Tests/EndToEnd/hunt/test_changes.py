@@ -120,7 +120,7 @@ def test_a_node_that_exits_when_it_is_removed_has_not_crashed(store):
 def test_the_majority_is_never_taken_away(store):
     use(store, "gossip")
     store.story("0ms wipe node-1", "10ms leave node-2")
-    assert "would have taken the majority away" in store.report(*AGAIN)["reasons"][0]
+    assert "would have left the cluster without a majority" in store.report(*AGAIN)["reasons"][0]
 
 
 def test_no_node_leaves_private_nodes_alone(store):

@@ -158,7 +158,7 @@ def test_a_node_that_the_copy_lacks_is_not_the_users(project):
     project.cluster.do("up")
     project.write("hunt/1.story", "nodes 2\n0ms write v1 at node-1\n")
     notes = project.hunt(*AGAIN)["notes"]
-    kept = f"kept from TCP port {project.cluster.port(3)}, which belongs to the running cluster in {project.cluster.directory}"
+    kept = f"not allowed to reach TCP port {project.cluster.port(3)}, because it belongs to the running cluster in {project.cluster.directory}"
     assert sum(kept in note for note in notes) == 1, notes
     project.assert_untouched()
 
@@ -255,8 +255,8 @@ def test_without_the_wire_a_copy_moves_and_warns(project, verb):
     project.write("hunt/1.story", "nodes 1\n0ms write v1 at node-1\n")
     result = project.cluster.run(*verb)
     assert result.returncode == 0, result.stdout + result.stderr
-    assert result.stderr.count("the copy has no loopback of its own: `wire: off`") == 1
-    assert "still leads to your own cluster" in result.stderr
+    assert result.stderr.count("cannot have its own localhost: cluster.yaml has `wire: off`") == 1
+    assert "still reaches your real cluster" in result.stderr
     assert str(project.cluster.port(1)) not in project.reported("ports")["port"]
 
 

@@ -35,5 +35,5 @@ def test_only_the_safe_settings_pass(store, engine, is_safe):
                 hunt.terminate()
         code = hunt.wait()
     # Nodes that fail to start give the same exit code as a breach.
-    is_refused = code == UNKNOWN or code == BROKEN and "✗ life" in said
+    is_refused = code == UNKNOWN or code == BROKEN and "✗ run" in said
     assert code == 0 if is_safe else is_refused, said

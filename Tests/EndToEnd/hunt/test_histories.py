@@ -158,7 +158,7 @@ def test_a_file_that_is_no_history_gets_no_verdict(store, judge, text, said):
         (".", "cannot read a history"),
         ("fresh.json --keep one_sender", 'not "one_sender"'),
         ("fresh.json --times 2", "--times is not for `hunt judge`"),
-        ("fresh.json --junit ./fresh.json", "nothing was written"),
+        ("fresh.json --junit ./fresh.json", "refusing to write"),
     ],
 )
 def test_a_mistake_in_the_command_line_is_named(store, judge, arguments, said):

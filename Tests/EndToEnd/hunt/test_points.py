@@ -91,7 +91,7 @@ def test_shrinking_a_saved_story_adds_the_slow_disk_that_it_needs(steps, tmp_pat
     store.story("0ms kill caller for 20ms before 1 rename compact-*", *AT_COMPACT[1:], nodes=1)
     said = store.run("hunt", "again", 1, "--shrink", "--clusters", 1, code=BROKEN).stdout
     assert "disk node-1 by 100ms" in (store.folder / "hunt/2.story").read_text()
-    assert "✗ life 2:" in said
+    assert "✗ run 2:" in said
 
 
 def test_a_file_that_a_rename_has_replaced_is_kept(steps):

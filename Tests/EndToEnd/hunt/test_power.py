@@ -279,7 +279,7 @@ def test_an_engine_in_the_client_leaves_no_verdict(store):
     write = "write: {command: [sh, -c, 'echo $0 >> $1/data', '{value}', '{name}']}\n"
     store.promises(requests=write + "read: {command: [cat, '{name}/data']}\n")
     store.story(*WRITE_AND_CUT, nodes=1)
-    assert "node-1/data keeps everything: a client writes it" in "".join(store.report(*AGAIN, code=UNKNOWN)["reasons"])
+    assert "node-1/data loses nothing, because only a client writes to it" in "".join(store.report(*AGAIN, code=UNKNOWN)["reasons"])
 
 
 class TestTornJournal:

@@ -116,7 +116,7 @@ def test_a_cas_that_compares_nothing_is_refused(store):
     store.promises("register", KEYS + request("cas", "PUT /{key}/{value}", 'body: "{from}"'))
     store.story(*RIVALS)
     said = store.run(*AGAIN, code=WRONG_FILE).stderr
-    assert "hunt.yaml:3: even without faults, a cas succeeds although the key holds another value" in said
+    assert "hunt.yaml:3: even without faults, a compare-and-set (`cas`) succeeds although the key does not have the expected value" in said
 
 
 @pytest.mark.parametrize(

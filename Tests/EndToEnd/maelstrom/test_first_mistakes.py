@@ -25,7 +25,7 @@ LONG = ["--time-limit", 3600, "--node-count", 1]
     (GREETED + 'send(message["src"], {"type": "echo_ok"}, end="")', r"without a line end"),
     (f'send(message["src"], {INIT_OK}, flush=False)', r"has not answered init[^\n]*\n.*flush"),
     ("pass", r"has not answered init"),
-    ('print("starting up", flush=True)', r"no message: starting up\n.*standard error"),
+    ('print("starting up", flush=True)', r"not a message: starting up\n.*standard error"),
     ("print({'src': me}, flush=True)", r"not JSON .*double quotes"),
     ('print(json.dumps(message, indent=1), flush=True)', r"in the middle of a message"),
     (f'send(message["src"], {INIT_OK}, end=""); reply()', r"more after a message, on the same line"),
@@ -42,7 +42,7 @@ LONG = ["--time-limit", 3600, "--node-count", 1]
     (GREETED + 'send(message["src"], {"type": "echo_ok", "echo": 1})', r"echo, whose msg_id is 1, with a reply that lacks in_reply_to"),
     (GREETED + 'reply(echo=body["echo"], in_reply_to=1)', r"echo, whose msg_id is 2, with a reply that has in_reply_to 1"),
     (GREETED + 'reply(text=body["echo"])', r'lacks echo[^\n]*\n.*"echo": VALUE'),
-    (GREETED + 'reply(echo=body["echo"], more=1)', r"the extra member more"),
+    (GREETED + 'reply(echo=body["echo"], more=1)', r"the unexpected field more"),
     (GREETED + 'body["nothing"]', r"has crashed: KeyError: 'nothing' \(node.py:\d+\)[\s\S]*Traceback"),
     ("reply(); break", r"has ended by itself"),
     ('os.write(1, b"x" * (9 << 20)); time.sleep(3600)', r"a line of more than"),
@@ -59,7 +59,7 @@ def test_a_mistake_ends_the_test_with_a_sentence(tmp_path, lines, sentence):
 def test_only_init_ok_may_have_further_members(tmp_path, kind, code):
     lines = f'if body["type"] == "{kind}": reply(more=1); continue\n' + GREETED + ONE_SET
     result = run(tmp_path, command("broadcast", program(tmp_path, lines), "--node-count", 1))
-    assert (result.returncode, "has the extra member more" in result.stdout) == (code, bool(code)), result
+    assert (result.returncode, "has the unexpected field more" in result.stdout) == (code, bool(code)), result
 
 
 @pytest.mark.parametrize(("workload", "lines", "words"), [
@@ -158,7 +158,7 @@ def test_what_is_not_supported_is_refused_by_name(tmp_path, words, sentence):
 
 def test_the_en_dash_of_challenge_6c_does_not_switch_partitions_off(tmp_path):
     result = run(tmp_path, command("txn-rw-register", NODE, "--json", "txn-rw-register", "\N{EN DASH}-nemesis", "partition"))
-    assert "cut off" in json.loads(result.stdout)["faults"][0] and "--nemesis has a typographic dash" in result.stderr
+    assert "cut off" in json.loads(result.stdout)["faults"][0] and "--nemesis was typed with a typographic dash" in result.stderr
 
 
 def test_a_word_that_goes_to_the_program_is_shown(tmp_path):

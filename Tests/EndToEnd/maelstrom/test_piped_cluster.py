@@ -156,18 +156,18 @@ def test_a_mistake_is_a_warning_and_stops_a_hunt(new_cluster, tmp_path):
     binary = program(tmp_path, 'print("hello", flush=True)')
     cluster = new_cluster(f"template: none\nworker: {{command: [{binary}]}}\nmaelstrom: echo\n")
     cluster.do("up", 1, "--no-wait")
-    eventually(lambda: "node-1 has written a line to standard output that is no message: hello" in cluster.do("events"), "the warning")
+    eventually(lambda: "node-1 has written a line to standard output that is not a message: hello" in cluster.do("events"), "the warning")
     result = cluster.run("hunt")
-    assert result.returncode != 0 and "no message: hello" in result.stderr
+    assert result.returncode != 0 and "not a message: hello" in result.stderr
 
 
 def test_a_topology_ok_of_the_wrong_shape_is_named_and_leaves_the_node_ready(new_cluster, tmp_path):
     binary = program(tmp_path, 'if body["type"] == "topology": reply(more=1); continue\n' + GREETED + ONE_SET)
     cluster = new_cluster(f"template: none\nworker: {{command: [{binary}]}}\nmaelstrom: broadcast\n")
     cluster.do("up", 2)
-    eventually(lambda: "has the extra member more" in cluster.do("events"), "the warning")
+    eventually(lambda: "has the unexpected field more" in cluster.do("events"), "the warning")
     result = cluster.run("hunt", "--json", "--faults", "pause", "--seconds", 1, "--clusters", 1, timeout=120)
-    assert "has the extra member more" in str(json.loads(result.stdout)["notes"]), result
+    assert "has the unexpected field more" in str(json.loads(result.stdout)["notes"]), result
 
 
 def test_a_hunt_does_not_pass_a_store_that_keeps_nothing(new_cluster, tmp_path):
@@ -219,14 +219,14 @@ def test_a_hunt_shrinks_a_lost_broadcast(piped):
     report = json.loads(cluster.run("hunt", "--json", "--clusters", 2, "--seed", 1, timeout=240).stdout)
     [story] = report["stories"]
     assert (story["promise"], story["faults"], story["writes"]) == ("acknowledged", 1, 1)
-    assert f"{story['file']} breaks a rule of ours. Maelstrom may overlook a value that only some nodes lack" in report["notes"]
+    assert f"{story['file']} breaks a rule that is stricter than Maelstrom's. Maelstrom may overlook a value that only some nodes lack" in report["notes"]
 
 
 @pytest.mark.parametrize(("workload", "bug", "steps", "sentence"), [
     ("pn-counter", "one-maximum", ["0ms write v1 at node-1 and wait", "300ms write v3 at node-1"], "add -2 → acknowledged"),
     ("kafka", "doubles", None, "even without faults"),
     ("kafka", "skips", [f"{n}ms write v{n} at node-1 and wait" for n in (1, 2, 3)], "skips 1 at offset 10 of key 1"),
-    ("lin-kv", "false-mismatch", ["0ms cas v1 at node-1 and wait", "1ms read at node-1"], "a cas from the right value"),
+    ("lin-kv", "false-mismatch", ["0ms cas v1 at node-1 and wait", "1ms read at node-1"], "fails although the key has the expected value"),
 ])
 def test_a_story_is_judged_by_the_workloads_checker(piped, workload, bug, steps, sentence):
     cluster = piped(workload, bug)
@@ -235,4 +235,4 @@ def test_a_story_is_judged_by_the_workloads_checker(piped, workload, bug, steps,
     (cluster.directory / "hunt/1.story").write_text("\n".join(["nodes 3", *(steps or ["0ms read at node-1"])]))
     result = cluster.run("hunt", "again", "--times", 1)
     assert result.returncode != 0 and sentence in result.stdout + result.stderr, result
-    assert "a rule of ours" not in result.stderr
+    assert "stricter than Maelstrom's" not in result.stderr

@@ -81,7 +81,7 @@ def test_a_star_that_needs_no_links_is_not_forming(new_cluster: Callable[..., Cl
     (cluster.directory / "node.py").write_text((example / "node.py").read_text())
     cluster.do("up")
     urlopen(Request(f"http://127.0.0.1:{cluster.port(1) + 1000}/values/v1", method="PUT"), timeout=20).close()
-    eventually(lambda: "3 nodes ready, 2 links, none required" in cluster.do("status"), "status counts the links")
+    eventually(lambda: "3 nodes ready, 2 links seen" in cluster.do("status"), "status counts the links")
     with watching(cluster, tmp_path / "profile") as page:
         shows(page, {"ready": 3}, {"open": 2})
         page.wait("document.getElementById('formed').textContent === '3 nodes ready'")

@@ -82,4 +82,4 @@ def test_an_early_dial_gets_no_warning(new_cluster: Callable[..., Cluster], monk
     for name, text in files.items():
         (cluster.folder(1) / name).write_text(text)
     assert [line.split()[0] for line in cluster.run("up", 3).stderr.splitlines()] == ["running", "formed"]
-    assert "the wire held the call" in cluster.do("events")
+    assert "the supervisor delayed the connection" in cluster.do("events")

@@ -71,7 +71,7 @@ def test_sets_registers_counters_and_commands(cluster):
         describe(cluster, f"{WRITE}read: {read}\n")
         assert "written to node-2, and read from 3 of 3" in cluster.do("send", "--trace", "--node", 2)
         waited = cluster.run("wait", "--converged")
-        assert waited.returncode == 0 and ("asks other nodes" in waited.stderr) == ("command" in read)
+        assert waited.returncode == 0 and ("Their data may still differ" in waited.stderr) == ("command" in read)
         run = bench(cluster)
         assert (run["never_share"], run["bytes_per_byte"], run["curve"][-1]) == (0, 1, [run["all_seconds"], 1])
 

@@ -317,7 +317,7 @@ def test_a_copy_that_never_gets_ready_names_the_translation(project, cluster):
 
 def test_a_file_that_nodes_write_outside_the_copy_is_named(redirecting, tmp_path):
     (redirecting.directory / "node.py").write_text(f"data = open({str(tmp_path / 'data.db')!r}, 'a')\n{NODE}")
-    assert f"the nodes write to {tmp_path}/data.db, which is not copied" in redirecting.run("true")[1]
+    assert f"the nodes write to {tmp_path}/data.db, which is outside the temporary cluster" in redirecting.run("true")[1]
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="a network of its own needs root")
@@ -327,4 +327,4 @@ def test_a_server_on_another_machine_is_named(redirecting):
     # The route leads into the loopback, so that the node's packets cannot leave this network.
     script = "ip link set lo up && ip route add 10.77.0.0/24 dev lo && exec supervisor run -- true"
     errors = redirecting.finish(redirecting.start("unshare", "--net", "sh", "-c", script))[1]
-    assert "the nodes have dialled 10.77.0.2:5432, which is not copied" in errors
+    assert "the nodes have connected to 10.77.0.2:5432, which is outside the temporary cluster" in errors

@@ -122,7 +122,7 @@ def test_a_role_without_any_file_is_renamed_too(project):
     assert "the nodes of db now have the role store" in project.say("up", "--update")
     rename(project, "store", "third")
     change(project, "third", command="sleep 600 -- 1")
-    assert "may replace store" in project.say("up", "--update", code=1)
+    assert "should get the data of the old role store" in project.say("up", "--update", code=1)
     assert len(project.cluster.pids()) == 1
 
 
@@ -253,7 +253,7 @@ def test_a_copy_on_separate_hosts_reaches_no_real_node_and_names_other_servers(s
     with socket.create_server(("127.0.0.1", outside)):
         result = shop.cluster.run("run", "--", "sh", "-c", 'cat "$SUPERVISOR_CLUSTER/node-2/node.log"')
     assert result.stdout.split() == ["111", "0"]
-    assert f"kept from TCP port {published}" in result.stderr
+    assert f"not allowed to reach TCP port {published}" in result.stderr
     assert f"use TCP port {outside}" in result.stderr
 
 

@@ -57,7 +57,7 @@ SETTINGS = [
     ("ports: [{target: 80, published: 8080, protocol: udp}]", "only TCP"),
     ("env_file: [{path: .env, format: raw}]", "check its values"),
     ("env_file: [{path: none, required: false}]", "if you create it"),
-    ("healthcheck: {test: ping}", "set `health.ready`"),
+    ("healthcheck: {test: ping}", "put its command in `health.ready`"),
     ("working_dir: /w, volumes: [{type: bind, source: ., target: /w}]", 'directory: "."'),
     ("volumes: ['.:/w:ro']", "`ro` is left out"),
     ("volumes: ['~/d:/w']", "use that path instead"),
@@ -137,7 +137,7 @@ def test_each_other_key_reaches_the_draft(draft):
     for setting, expected in SETTINGS:
         text, gaps = draft(services(setting))
         assert expected in text, setting
-        assert "not translated" not in gaps, setting
+        assert "left out of the draft" not in gaps, setting
 
 
 def test_each_instruction_reaches_the_draft(draft):

@@ -81,7 +81,7 @@ def test_bad_input_writes_nothing(fresh):
     fresh.write("compose.yaml", "services:\n  db: redis\n")
     assert "compose.yaml:2:3: the service 'db' is a string" in fresh.say("init", "--from", "compose.yaml", code=1)
     assert "there is no file" in fresh.say("init", "--from", "app", code=1)
-    assert "cannot go with" in fresh.say("init", "--from", "compose.yaml", "--example", "etcd", code=2)
+    assert "cannot be combined with" in fresh.say("init", "--from", "compose.yaml", "--example", "etcd", code=2)
     assert not fresh.path("cluster.yaml").exists()
 
 

@@ -58,7 +58,7 @@ def test_a_folded_role_grows_and_one_command_tells_the_others(folded):
     assert folded.path("node-6/data").resolve() == folded.path("data/peer4") and folded.path("data/peer4").is_dir()
     folded.say(*advice.split())
     eventually(lambda: "reached peer4" in folded.cluster.do("logs", "raft-0"), "the first node knows the newcomer")
-    assert "earlier members" not in folded.say("up", "--update")
+    assert "old list of nodes" not in folded.say("up", "--update")
     assert advice in folded.say("remove", "peer4")
 
 

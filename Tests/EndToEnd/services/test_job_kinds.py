@@ -117,7 +117,7 @@ def test_a_requested_run_that_fails_is_not_repeated(shop):
     shop.failure.unlink()
     shop.say("start", "all")
     shop.say("down")
-    assert "not running the job seed, because db is not new" in shop.say("up")
+    assert "not running the job seed, because db has run before" in shop.say("up")
     assert shop.rows == "mine"
     assert "skipped" in shop.project.cluster.do("status")
 
@@ -201,7 +201,7 @@ def test_data_outside_the_folder_of_the_node_is_not_seeded(shop, folder, keys):
     shop.fill()
     with Control(shop.project.cluster.directory) as control:
         assert control.ask("POST", "/v1/reset")[0] == 200
-    assert "the copy does not run seed" in shop.say("run", "--", "true")
+    assert "the temporary cluster does not run seed" in shop.say("run", "--", "true")
     shop.say("down")
     said = shop.say("up")
     assert f"because db may already have data, such as {shop.path(folder) / 'rows'}" in said
@@ -410,7 +410,7 @@ def test_recover_says_that_keep_data_protects_a_folder(shop):
     shutil.rmtree(shop.path(".supervisor"))
     said = shop.say("up", "--recover")
     assert "took node-1 back as db with its data; `keep_data` protects it" in said
-    assert "took node-4 back as web with its data; `down` will delete" in said
+    assert "took node-4 back as web with its data; the next `down` will delete" in said
 
 
 def test_a_job_is_offered_before_the_servers(shop):

@@ -65,7 +65,7 @@ def test_a_directory_that_a_clean_build_replaces_restarts_its_node(shop):
 def test_a_list_in_a_shell_command_needs_single_quotes(shop):
     lists = {"all": {"each": "{{name}}", "join": ";"}}
     shop.configure(lists=lists, roles={"web": {"command": "echo --peers={{list.all}} && exec python3 service.py"}})
-    assert "put it in single quotes" in shop.say("up", code=4)
+    assert "put the placeholder in single quotes" in shop.say("up", code=4)
     shop.configure(lists=lists, roles={"web": {"command": "echo '--peers={{list.all}}' && exec python3 service.py"}})
     shop.say("up")
 

@@ -140,7 +140,7 @@ def test_a_cluster_with_roles_is_not_sent_to_check(cluster: Cluster, monkeypatch
     eventually(lambda: cluster.do("logs").count("linked with") == 6, "all have dialled all")
     cluster.do("partition", "1,2", "3")
     cluster.do("heal")
-    assert "supervisor check" not in notes_with(cluster, "dial again")
+    assert "supervisor check" not in notes_with(cluster, "has to reconnect")
 
 
 def test_the_last_messages_of_a_connection_do_not_hide_its_loss(lab: Cluster) -> None:

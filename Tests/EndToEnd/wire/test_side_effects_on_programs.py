@@ -114,7 +114,7 @@ def test_the_same_in_javascript(own_program):
 def test_the_probe_is_not_blamed_for_a_crash_before_the_first_accept(own_program):
     program = LISTEN + "while not select.select([listener], [], [], 0)[0]: time.sleep(0.05)\n1 / 0"
     said = python(own_program, program, QUICK + "restart: {policy: never}\n").run("up", 1).stderr
-    assert "ZeroDivisionError" in said and "health probe" not in said
+    assert "ZeroDivisionError" in said and "health check had just" not in said
 
 
 # Ends without an error

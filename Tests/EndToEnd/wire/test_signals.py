@@ -185,7 +185,7 @@ def test_a_failed_test_hears_of_eintr_only_if_there_was_one(server):
 def test_a_test_that_takes_the_guard_for_a_debugger_is_told_of_the_guard(server, wrapper):
     command = ["run", "--", *wrapper, sys.executable, "-c", BREAKS_IF_TRACED]
     said = server().run(*command).stderr
-    assert "died of SIGTRAP while the signal guard traced it" in said and "`signal_guard: off`" in said
+    assert "died of SIGTRAP while the supervisor was tracing it" in said and "`signal_guard: off`" in said
     assert "1 check failed" in server(config="signal_guard: off\n").run(*command).stderr
 
 
@@ -203,7 +203,7 @@ def test_the_guard_is_not_blamed_for_another_sigtrap(server, program):
 def test_the_exit_of_a_node_that_takes_the_guard_for_a_debugger_names_the_guard(node, wrapper):
     cluster = node([*wrapper, sys.executable, "-c", BREAKS_IF_TRACED], "signal_guard: all\nrestart: {policy: never}\n")
     said = cluster.run("up").stderr
-    assert "SIGTRAP while the signal guard traced it" in said and "`signal_guard: off`" in said
+    assert "SIGTRAP while the supervisor was tracing it" in said and "`signal_guard: off`" in said
 
 
 def test_a_passed_test_is_told_of_a_shortened_write(server):
@@ -213,7 +213,7 @@ def test_a_passed_test_is_told_of_a_shortened_write(server):
         "os.write(child.stdin.fileno(), bytes(1 << 22))"
     )
     passed = server().run("run", "--", sys.executable, "-c", program)
-    assert passed.returncode == 0 and "blocking write return early" in passed.stderr
+    assert passed.returncode == 0 and "MSG_WAITALL, returned early" in passed.stderr
 
 
 def test_a_write_that_tracing_has_shortened_is_named(server):
@@ -222,7 +222,7 @@ def test_a_write_that_tracing_has_shortened_is_named(server):
         "Popen(['head', '-c1'], stdin=child.stdout, stdout=PIPE); os.write(child.stdin.fileno(), bytes(1 << 22))"
     )
     cluster.do("up")
-    eventually(lambda: "blocking write return early" in str(cluster.status()["interruptions"]), "status names the write")
+    eventually(lambda: "MSG_WAITALL, returned early" in str(cluster.status()["interruptions"]), "status names the write")
 
 
 def test_so_is_a_shortened_write_to_a_terminal(server):
@@ -231,7 +231,7 @@ def test_so_is_a_shortened_write_to_a_terminal(server):
         "Popen(['head', '-c1'], stdin=screen, stdout=PIPE); os.write(terminal, bytes(1 << 22))"
     )
     cluster.do("up")
-    eventually(lambda: "blocking write return early" in str(cluster.status()["interruptions"]), "status names the write")
+    eventually(lambda: "MSG_WAITALL, returned early" in str(cluster.status()["interruptions"]), "status names the write")
 
 
 def test_a_guarded_node_pauses_exits_and_outlives_its_daemon_like_any_other(server):

@@ -202,7 +202,7 @@ def test_a_node_whose_port_another_has_gets_the_advice_to_separate_them(cluster,
 @pytest.mark.parametrize("config", ["hosts: shared", "hosts: separate"])
 def test_an_address_that_the_machine_lacks_gets_the_kernels_error_and_a_sentence(cluster, config):
     for text in start_binding(cluster, config, "SOCK_STREAM", ("192.0.2.1", 7501)):
-        assert "cannot listen on 192.0.2.1, which is no address of this machine" in text, text
+        assert "cannot listen on 192.0.2.1, which is not an address of this machine" in text, text
     assert "Cannot assign requested address" in cluster.logs()
 
 

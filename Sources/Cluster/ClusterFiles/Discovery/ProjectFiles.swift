@@ -41,7 +41,7 @@ enum ProjectFiles {
         let command = source.flatMap(command) ?? "PROGRAM, ARGUMENT"
         return
             "the nodes run the built-in program, not your project (\(found.joined(separator: " and "))). To run your "
-            + "program, delete the nodes with `supervisor down`, and write `worker: {command: "
+            + "program, delete any existing nodes with `supervisor down`, and write `worker: {command: "
             + "[\(command)]}` into cluster.yaml"
     }
 

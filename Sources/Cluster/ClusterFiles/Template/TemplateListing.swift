@@ -191,8 +191,8 @@ package struct TemplateListing: Equatable, Sendable {
         return APIError(
             .configuration,
             "`template` copies more than \(limit) for each node, and most of that is in \(largest)\n"
-                + "If the nodes do not need it, add \"!\(largest)\" to the list. "
-                + "If they only read it, add a link as well, such as \"\(largest):\(largest):link\""
+                + "If the nodes do not need it, exclude it by adding \"!\(largest)\" to `template`. "
+                + "If they only read it, exclude it, and add a link to it with \"\(largest):\(largest):link\""
         )
     }
 

@@ -224,7 +224,7 @@ extension MeshProgress {
         if isLinkless {
             guard let linksSeen else { return "no links required" }
             return linksSeen == 0
-                ? "no links between them seen" : "\(ReadableText.count(linksSeen, "link")), none required"
+                ? "no links between them seen" : ReadableText.count(linksSeen, "link") + " seen"
         }
         if mesh.isSparse, let linksPossible { return "\(mesh.links) of \(linksPossible) possible links" }
         return "\(mesh.links) of \(ReadableText.count(mesh.linksExpected, "link"))"

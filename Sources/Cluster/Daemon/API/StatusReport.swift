@@ -101,7 +101,7 @@ final class StatusReport {
             let jobs = edited.filter { $0.role == role }
             let edits = ReadableText.few(jobs.flatMap(\.edited).distinct)
             return "the job \(role) has been edited (\(edits)), but will not run again, because it has `job: once`\n"
-                + Advice.start(jobs, updating: true).offered("If your data needs the change, type")
+                + Advice.start(jobs, updating: true).offered("To apply the change to your data")
         }
     }
 

@@ -73,7 +73,9 @@ struct NodeUpdater {
         let lacking = compared.filter { !$0.diff.program.missing.isEmpty }
         guard let first = lacking.first?.diff else { return }
         let problem = "the command needs \(first.program.missing[0]), which does not exist; nothing was restarted"
-        let restart = Advice.restart(lacking.map(\.node), of: nodes.all.count).offered("If it is not needed")
+        let restart = Advice.restart(lacking.map(\.node), of: nodes.all.count).offered(
+            "If the program works without it, restart the nodes with"
+        )
         let advice = first.changes.contains(.setting(.command)) ? "Create it, or correct the command" : restart
         throw APIError(.configuration, "\(problem). \(advice)")
     }

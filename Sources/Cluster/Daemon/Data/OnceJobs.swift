@@ -162,13 +162,13 @@ extension OnceRule.Obstacle {
     func announcement(of job: Node) -> String {
         let reason =
             switch self {
-            case .usedStore(let store): "\(store) is not new and may have data"
+            case .usedStore(let store): "\(store) has run before and may already have data"
             case .possibleData(let store, let path):
                 "\(store) may already have data, such as \(ReadableText.harmless(path))"
             case .ownData(let path): "it may overwrite existing data, such as \(ReadableText.harmless(path))"
             }
         return "not running the job \(job.role ?? job.name), because \(reason)\n"
-            + Advice.start([job]).offered("To run it anyway, type")
+            + Advice.start([job]).offered("To start it anyway")
     }
 }
 

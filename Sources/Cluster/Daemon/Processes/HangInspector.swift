@@ -110,7 +110,7 @@ final class HangInspector {
         node.warn(
             facts.compactMap(\.self).joined(separator: "; "),
             advice:
-                Advice.restart([node]).offered("If it hangs, type")
+                Advice.restart([node]).offered("If it hangs, restart it with")
                 + ". To kill such a node automatically, set \(key) in cluster.yaml"
         )
     }

@@ -55,7 +55,8 @@ final class InterceptedNodes {
     var notes: [String] {
         let old = calls.values.filter { !$0.isComplete }.map(\.node).sorted(by: NodePair.isBefore)
         let ofOld =
-            "an earlier release has started \(ReadableText.few(old)), so datagrams from there are not observed; "
+            "the datagrams of \(ReadableText.few(old)) are not observed, "
+            + "because an older version of the supervisor started these nodes; "
             + Advice.restartAll().offered("to start them again")
         return unobserved.sorted(on: \.key, by: NodePair.isBefore).map { node, reason in
             "the connections of \(node) are not observed until it is restarted: \(reason)"

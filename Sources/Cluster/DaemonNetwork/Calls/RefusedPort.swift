@@ -17,17 +17,17 @@ struct RefusedPort {
         let separate = "put `hosts: separate` and `worker: {port: \(number)}` into cluster.yaml"
         if error.isPermissionDenied {
             let advice =
-                isShared ? "Use a port from 1024 on, or \(separate)" : "Listen on {{host}}, or on all addresses"
+                isShared ? "Use port 1024 or higher, or \(separate)" : "Listen on {{host}}, or on all addresses"
             return .init("may not listen on \(port), which is reserved for root", advice: advice)
         }
         if error.isMissingAddress, asked.ipFamily == .ipv4 {
-            let summary = "cannot listen on \(asked.host), which is no address of this machine"
+            let summary = "cannot listen on \(asked.host), which is not an address of this machine"
             return .init(summary, advice: "Listen on {{host}}, or on all addresses")
         }
         guard error.isAddressInUse else { return nil }
         if isShared, transport == .tcp, book.aliases.published[number] != nil {
             return .init(
-                "cannot listen on \(port), because `publish` takes it",
+                "cannot listen on \(port), because that port is listed under `publish`",
                 advice: "Delete that entry, or \(separate)"
             )
         }
@@ -39,14 +39,14 @@ struct RefusedPort {
                 isShared
                 ? "Listen on the port in the variable PORT. If all nodes need this port, \(separate)"
                 : "Listen on {{host}}, or on all addresses"
-            return .init("cannot listen on \(port), because \(NodeName.name(of: other)) does", advice: advice)
+            return .init("cannot listen on \(port), because \(NodeName.name(of: other)) is using it", advice: advice)
         }
         guard book.socket(transport, at: destination.address) == nil,
             let inode = try? TCPSocket.inode(serving: destination.address, transport)
         else { return nil }
         let holder = (try? PortHolder.find(inode: inode)).map { "pid \($0.pid) (\(ReadableText.harmless($0.command)))" }
         return .init(
-            "cannot listen on \(port), because \(holder ?? "another user's process") does",
+            "cannot listen on \(port), because \(holder ?? "another user's process") is using it",
             advice: "End that process, or give the nodes another port"
         )
     }

@@ -244,8 +244,8 @@ final class Connector {
         else { return }
         hasExplainedHolding = true
         let message =
-            "dialled \(to) before it listened, and the wire held the call; to see how the program takes a "
-            + "refusal, type: supervisor check --only 16"
+            "connected to \(to) before that node was listening, so the supervisor delayed the connection. "
+            + "To see how the program handles a refused connection, type: supervisor check --only 16"
         report(.hint(message, node: from))
     }
 }

@@ -155,7 +155,8 @@ final class RelayedLinks {
     var overflows: [String] {
         let limit = ReadableText.byteCount(DatagramQueue.maxBytes)
         return overflow.sorted(on: \.value, by: >).prefix(Self.maxFindings).map { ends, count in
-            "dropped \(ReadableText.count(count, "datagram")) from \(ends.from) to \(ends.to), because \(limit) waited already"
+            "dropped \(ReadableText.count(count, "datagram")) from \(ends.from) to \(ends.to), "
+                + "because \(limit) were already waiting"
         }
     }
 
@@ -250,7 +251,7 @@ final class RelayedLinks {
         let hasRoles = endpoints.all.contains { $0.settings.role != nil }
         let test = hasRoles ? "" : "; see also: supervisor check --only 14"
         return findings.sorted().prefix(Self.maxFindings) + (rest > 0 ? ["and \(rest) more"] : [])
-            + ["a node has to forget a closed connection and dial again\(test)"]
+            + ["a node has to reconnect after a connection is closed\(test)"]
     }
 
     /// Returns what two nodes speak with each other; if several protocols, one whose messages can be dropped by type.

@@ -60,7 +60,10 @@ final class WireSupervisor {
     func require(_ revision: WireRevision? = nil, for purpose: String) throws(APIError) {
         if isNeeded, !isActive {
             let why = obstacle ?? "the wire process has not started"
-            throw APIError(.conflict, "\(purpose) need the connections of the nodes to be observed: \(why)")
+            throw APIError(
+                .conflict,
+                "\(purpose) work only if the supervisor observes the nodes' connections. It does not, because \(why)"
+            )
         }
         guard let revision, !isActive || process.revision < revision else { return }
         let need = isActive ? "a newer wire process than the upgrade has kept" : "`wire: all` in cluster.yaml"
@@ -88,11 +91,12 @@ final class WireSupervisor {
             isTakingOver = true
         } else if plan.observesConnections, let record, WireRecovery.hasUnfilteredNodes(in: record, layout) {
             obstacle =
-                "the nodes were started without that; start them again with: supervisor down --keep && supervisor up"
+                "the nodes were started with other settings; "
+                + "start them again with: supervisor down --keep && supervisor up"
         } else if isWanted, mayStart {
             startProcess()
         }
-        if isNeeded, !isWanted, plan.wire == .off { obstacle = "`wire: off` in cluster.yaml forbids it" }
+        if isNeeded, !isWanted, plan.wire == .off { obstacle = "cluster.yaml has `wire: off`" }
     }
 
     /// Replaces an earlier daemon's process if it cannot serve this cluster. It must have returned the nodes' calls.

@@ -27,7 +27,7 @@ extension Mistake {
 
     static func logLine(_ line: UnsafeRawBufferPointer) -> Mistake {
         Mistake(
-            "has written a line to standard output that is no message: \(quote(line))",
+            "has written a line to standard output that is not a message: \(quote(line))",
             advice: "Standard output is only for messages. Write your log to standard error"
         )
     }

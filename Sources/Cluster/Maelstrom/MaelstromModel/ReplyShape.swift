@@ -31,7 +31,7 @@ package indirect enum ReplyShape: Sendable {
         let stranger = reply.object?.members.first { member in
             !["type", "in_reply_to", "msg_id"].contains(member.key) && !members.contains { $0.key == member.key }
         }
-        return stranger.map { "has the extra member \(Mistake.quote($0.key.utf8))" }
+        return stranger.map { "has the unexpected field \(Mistake.quote($0.key.utf8))" }
     }
 
     private func fits(_ value: JSONValue) -> Bool {

@@ -23,7 +23,11 @@ package struct OutputFile {
             throw Failure(.failed, "\(path) is a folder", advice: "Name a file in it")
         }
         if let purpose = purpose(in: layout) {
-            throw Failure(.usage, "\(path) is \(purpose); nothing was written", advice: "Name another file")
+            throw Failure(
+                .usage,
+                "refusing to write to \(path), because it is \(purpose)",
+                advice: "Choose another file"
+            )
         }
         let folder = File.split(target).folder
         if !isStream, try reporting(FileInfo.ifExists(at: folder))?.kind != .folder {
@@ -72,13 +76,13 @@ package struct OutputFile {
         if names.contains(where: ["cluster.yaml", "hunt.yaml"].contains)
             || target == Directory.resolved(layout.configFile)
         {
-            return "the configuration of a cluster"
+            return "a configuration file of a cluster"
         }
         if names.contains(where: { $0.hasSuffix(".story") }) { return "a story of the hunt" }
-        if folder.split(separator: "/").contains(".supervisor") { return "in the folder of a daemon" }
+        if folder.split(separator: "/").contains(".supervisor") { return "inside a .supervisor folder" }
         guard let existing, existing.kind == .regular else { return nil }
         if name.hasSuffix(".html") || name.hasSuffix(".json"), Self.exists("\(target.dropLast(".html".count)).story") {
-            return "the page or the history of a story"
+            return "a file that the hunt saved for a story"
         }
         if Self.isInNode(folder) || target.isWithin(Directory.resolved(layout.nodePath("node-1"))) {
             return "a file of a node"
@@ -90,7 +94,7 @@ package struct OutputFile {
         }
         if NamedPaths(of: plan, in: layout).contains(target) { return "named in the cluster's configuration" }
         return NameHint(name).isProgram || name == ".env" || File.beginsLikeProgram(target)
-            ? "a part of a program" : nil
+            ? "a file of a program" : nil
     }
 
     /// Returns whether the folder is in a node's folder, judged by its marker files. A hand-made node-1 may lack them.

@@ -11,7 +11,7 @@ extension Hunt {
     func follow(_ life: Life, number: Int, _ evidence: Evidence, _ hunter: Hunter) throws(Failure) -> Bool {
         let mayBeSlow = evidence.breach.property == .convergence && life.load.isHigh
         if report.coverage.lives > 0, report.stories.isEmpty { try print(report.prelude) }
-        try print(style(.bad, "✗ life \(number): ") + ReadableText.onOneLine(evidence.headline))
+        try print(style(.bad, "✗ run \(number): ") + ReadableText.onOneLine(evidence.headline))
         let file = try save(life.story, evidence)
         report.stories.append(
             .init(file: file, story: life.story, trial: Trial(lives: 1, breaches: 1), evidence: evidence)

@@ -139,8 +139,8 @@ final class Hunt {
             if operands.dropFirst().map(Directory.resolved).contains(Directory.resolved(path)) {
                 throw Failure(
                     .usage,
-                    "\(path) is an input of this hunt, so it was not overwritten",
-                    advice: "Name another file for --junit"
+                    "refusing to write to \(path), because this hunt reads it",
+                    advice: "Choose another file for --junit"
                 )
             }
             return try JUnitFile(path, beside: try invocation.layout())
@@ -285,7 +285,7 @@ final class Hunt {
         let isLong = report.stories.first { $0.evidence != nil }?.story.stepCount ?? 0 > Self.maxReadableSteps
         throw Failure(
             .failed,
-            "a promise is broken by \(ReadableText.list(broken.map(\.path)))",
+            "the program breaks a promise in \(ReadableText.list(broken.map(\.path)))",
             advice:
                 "Again:         \(again)\nSee it:        \(broken.map(\.pagePath).joined(separator: " "))\nStep by step:  \(steps)"
                 + (folders.isEmpty ? "" : "\nNodes' files:  \(folders)")

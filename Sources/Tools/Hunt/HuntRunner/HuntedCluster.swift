@@ -225,7 +225,7 @@ final class HuntedCluster {
             else { return false }
             return layout.isInNodeFolder(path) || path.isBelow(layout.directory) && !use.hasChanges
         }
-        return Set(data.map { "\(layout.name(of: $0)) keeps everything: a client writes it, and no node" })
+        return Set(data.map { "\(layout.name(of: $0)) loses nothing, because only a client writes to it" })
     }
 
     /// Returns how the nodes' messages have travelled so far.
@@ -279,8 +279,8 @@ final class HuntedCluster {
         let usual = plan.dialect.advice(on: call, afterWaiting: flaw.wait)
         let roles = call.isRead ? plan.traits.rolesOfReads : plan.traits.rolesOfWrites
         let mayLackRole = plan.traits.isDescribed && roles == nil && mesh.plan.memberRoles.count > 1
-        let requests = plan.traits.isAdjustable ? "write and read" : "client"
-        var hint = mayLackRole ? "If only some nodes take requests, name their `role` in \(requests)\n" : ""
+        let requests = plan.traits.isAdjustable ? "`write` and `read`" : "`client`"
+        var hint = mayLackRole ? "If only some nodes take requests, set `role` under \(requests) in hunt.yaml\n" : ""
         if flaw.isOldData { hint = hintOnOldData ?? "" }
         return Failure(
             .configuration,
@@ -361,10 +361,12 @@ final class HuntedCluster {
     }
 
     private func obstacle(to need: Fault.Need) throws(Failure) -> String? {
-        let wireObstacle = mesh.plan.needsWireProcess ? nil : "`wire: off` in cluster.yaml forbids it"
+        let wireObstacle = mesh.plan.needsWireProcess ? nil : "cluster.yaml has `wire: off`"
         switch need {
         case .links:
-            guard wireObstacle == nil, nodes.count > 1 else { return wireObstacle ?? "one node has no links" }
+            guard wireObstacle == nil, nodes.count > 1 else {
+                return wireObstacle ?? "a cluster of one node has no links"
+            }
             let network = ActiveFault.network(under: [.slightDelay], nodes: nodes)
             return try refusal(of: APICall(.setFaults, body: network.json.bytes()))
         case .interceptedSyncs, .trackedWrites, .interceptedWrites: return wireObstacle ?? mesh.obstacle

@@ -35,16 +35,18 @@ package struct Trial: Sendable {
     package var gap: String? {
         if !wereFaultsComplete, hasLastingFaults {
             return
-                "a fault never happened; it may lack its node or its message, or it would have taken the majority away"
+                "a fault never happened. Either its node or its message was missing, "
+                + "or it would have left the cluster without a majority"
         }
         if !wereFaultsComplete {
-            let question = "a fault never happened; does the program still"
-            guard let (call, nth) = missingCall else { return "\(question) send its message?" }
-            return "\(question) make the call `\(nth) \(call.text)`?"
-                + (call.operation == .rename ? " For a rename, give the file's old name" : "")
+            let problem = "a fault never happened, because the program did not"
+            guard let (call, nth) = missingCall else { return "\(problem) send the message that triggers it" }
+            return "\(problem) make the call that triggers it (`\(nth) \(call.text)`)"
+                + (call.operation == .rename ? ". For a rename, give the file's old name" : "")
         }
         if !wereMovesComplete {
-            return "a race never got through its moves; does the program still send their messages?"
+            return
+                "a race could not be replayed to its end. Check that the program still sends the messages that it lists"
         }
         return hadEffect ? nil : Coverage.noEffect
     }

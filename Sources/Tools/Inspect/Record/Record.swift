@@ -36,8 +36,8 @@ extension Verb {
             """,
         examples: [
             ("record run.html", "save everything that is still available"),
-            ("record --last 5m run.html", "save the last five minutes"),
-            ("record --follow run.html", "record from now until Ctrl-C"),
+            ("record --last 5m recent.html", "save the last five minutes"),
+            ("record --follow next.html", "record from now until Ctrl-C"),
         ],
         run: Record.run
     )

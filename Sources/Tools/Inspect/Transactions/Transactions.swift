@@ -63,7 +63,10 @@ enum Transactions {
             return try list(last: count, of: name, follows: arguments.has(follow), invocation)
         }
         if arguments.has(follow) || arguments.has(lines) {
-            throw .usage("an id names a single transaction, so it cannot go with -f or -n", of: invocation.verb)
+            throw .usage(
+                "an id names a single transaction, so it cannot be combined with -f or -n",
+                of: invocation.verb
+            )
         }
         try show(id, of: name, invocation)
     }

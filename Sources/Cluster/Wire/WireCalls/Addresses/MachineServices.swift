@@ -90,10 +90,13 @@ struct MachineServices {
             if transport == .udp, address.port ?? 0 >= firstEphemeralPort { return Access(isAllowed: true) }
             let name = holder.map { ReadableText.harmless($0.command) } ?? "a process of another user"
             let remark =
-                "the nodes use \(port) of this machine (\(name)), which is not copied: what they do there is real"
+                "the nodes use \(port) of this machine (\(name)), which is outside the temporary cluster. "
+                + "Any changes that they make there are permanent"
             return Access(isAllowed: true, remark: remark)
         }
-        let remark = "the nodes were kept from \(port), which belongs to the running cluster in \(cluster)"
+        let remark =
+            "the temporary nodes were not allowed to reach \(port), "
+            + "because it belongs to the running cluster in \(cluster)"
         return Access(isAllowed: false, remark: remark)
     }
 }

@@ -106,8 +106,8 @@ package final class SignalGuard {
 
     /// Returns the sentence about a program that has no guard.
     package static func doubt(about name: String, because reason: String) -> String {
-        "a signal may have made a call of \(name) fail with EINTR, only because the supervisor had suspended that call; "
-            + "the program is not guarded against this, because \(reason)"
+        "a system call of \(name) may have failed with EINTR, because a signal arrived while the supervisor was "
+            + "intercepting the call. `signal_guard` could not prevent this, because \(reason)"
     }
 
     /// Returns the sentence about one of the ``GuardThread/strayInterruptions``.
@@ -118,8 +118,9 @@ package final class SignalGuard {
 
     /// The sentence about the ``GuardThread/shortenedWrites``.
     package static let doubtOnWrites =
-        "an ignored signal has made a blocking write return early, or a read with MSG_WAITALL, only because the signal guard "
-        + "traces the program; check how many bytes such a call has moved, or set `signal_guard: off` in cluster.yaml"
+        "a blocking write, or a read with MSG_WAITALL, returned early. This is a side effect of `signal_guard`, which "
+        + "lets even ignored signals interrupt such calls. "
+        + "Make the program check how many bytes were transferred, or set `signal_guard: off` in cluster.yaml"
 
     /// The sentence about the ``GuardThread/fatalTraps`` of a test.
     static let remarkOnTrap =

@@ -5,7 +5,7 @@ struct EqualChecker: Checker {
     let needs = CheckerNeeds(severalReaders: true)
 
     var name: String { isOrdered ? "ordered" : "equal" }
-    var promise: String { "all nodes come to hold the same" + (isOrdered ? ", in the same order" : "") }
+    var promise: String { "all nodes end up with the same values" + (isOrdered ? ", in the same order" : "") }
 
     func verdict(on observation: Observation) -> Verdict {
         let (history, reads) = (observation.history, FinalReads(observation.history))

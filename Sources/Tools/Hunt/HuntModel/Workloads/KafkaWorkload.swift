@@ -206,7 +206,7 @@ struct LogChecker: Checker {
     private static let minMissedCommits = 10
 
     let name = "kafka"
-    let promise = "no message of a log is lost, doubled, skipped or out of order"
+    let promise = "no message of a log is lost, duplicated, skipped or out of order"
     let needs = CheckerNeeds(distinctValues: true, readsDuringFaults: true)
 
     func verdict(on observation: Observation) -> Verdict {

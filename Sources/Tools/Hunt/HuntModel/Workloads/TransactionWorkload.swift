@@ -136,7 +136,7 @@ struct IsolationChecker: Checker {
     var promise: String {
         isolation == .readUncommitted
             ? "transactions do not overwrite each other in a cycle"
-            : "no transaction reads a refused or intermediate value, or depends on another in a cycle"
+            : "transactions read only final, committed values, and do not depend on each other in a cycle"
     }
 
     func verdict(on observation: Observation) -> Verdict {

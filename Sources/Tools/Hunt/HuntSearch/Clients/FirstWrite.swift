@@ -90,14 +90,15 @@ package struct FirstWrite: Sendable {
             guard let old = read.answer.values.first(where: isOld) else { continue }
             var advice = """
                 A hunt's nodes get new folders, but they see a copy of your other files, including any data in them
-                Let the program store its data in the node's own folder, or move the old data out of your project
+                Make the program store its data in the node's own folder, or move the old data out of your project
                 If the program writes outside your project, the hunt has added values such as v0 and v1 there
                 """
             if traits.isAdjustable {
                 advice +=
-                    "\nIf \(old) is not a stored value, add an `each` to read in hunt.yaml that matches only the values"
+                    "\nIf \(old) is not a stored value, add `each` to `read` in hunt.yaml, "
+                    + "with a pattern that matches only stored values"
             }
-            let problem = "a new cluster already holds \(old), so its data does not seem to start empty"
+            let problem = "a new cluster already holds the value \(old), so it seems to start with old data"
             var flaw = Flaw(problem: problem, call: read, advice: advice)
             flaw.isOldData = true
             throw flaw

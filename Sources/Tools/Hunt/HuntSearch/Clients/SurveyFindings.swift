@@ -31,7 +31,7 @@ package struct SurveyFindings: Sendable {
         profile.missingKeyAnswer = read.answer
         note(
             "a read of a missing key fails (\(read.answer.text))",
-            "if it always means that",
+            "if this error always has that meaning",
             "missing",
             read,
             successes
@@ -68,19 +68,26 @@ package struct SurveyFindings: Sendable {
     /// Checks that a compare-and-set succeeds with the right value only.
     package mutating func sawComparisons(wrong: Call, right: Call) throws(Flaw) {
         if wrong.isAcknowledged {
-            let advice = "Add `mismatch:` to cas, with an expression for the answer that says so"
-            throw Flaw(problem: "a cas succeeds although the key holds another value", call: wrong, advice: advice)
+            let advice =
+                "In hunt.yaml, add `mismatch:` to `cas`, with a pattern for the answer that reports a different value"
+            throw Flaw(
+                problem: "a compare-and-set (`cas`) succeeds although the key does not have the expected value",
+                call: wrong,
+                advice: advice
+            )
         }
         if wrong.outcome != .mismatch {
             note(
-                "a cas from a wrong value fails (\(wrong.answer.text))",
-                "if it always means that",
+                "a compare-and-set (`cas`) that expects the wrong value fails (\(wrong.answer.text))",
+                "if this error always has that meaning",
                 "mismatch",
                 wrong,
                 [right]
             )
         }
-        guard right.isAcknowledged else { throw Flaw(problem: "a cas from the right value fails", call: right) }
+        guard right.isAcknowledged else {
+            throw Flaw(problem: "a compare-and-set (`cas`) fails although the key has the expected value", call: right)
+        }
     }
 
     /// Learns whether one node leads, and how the others answer.
@@ -92,8 +99,8 @@ package struct SurveyFindings: Sendable {
             let write = survey.rounds.last?.first(where: { $0.outcome == .unknown && $0.answer.isFromNode })
         {
             let finding =
-                "a write at a follower fails (\(write.answer.text)), and the hunt assumes that it may take effect"
-            note(finding, "if it never does", "no", write, writes)
+                "a write at a follower fails (\(write.answer.text)), and the hunt assumes that it may still take effect"
+            note(finding, "if such a write never takes effect", "no", write, writes)
         }
         for write in writes { sawWrite(write) }
     }
@@ -106,14 +113,21 @@ package struct SurveyFindings: Sendable {
     private mutating func sawID(_ id: String) {
         guard NodeAnswer.words(of: id).count(where: { $0.contains(where: \.isNumber) }) > 1 else { return }
         let quote = ReadableText.onOneLine(String(id.prefix(NodeAnswer.maxTextLength)))
-        notes.append("all of \"\(quote)\" counts as one id; if only a part is, add `each` to write in hunt.yaml")
+        notes.append(
+            "the hunt uses the whole answer \"\(quote)\" as the id. "
+                + "If the id is only a part of it, add `each` to `write` in hunt.yaml"
+        )
     }
 
     /// Learns how a read shows the values of several writes.
     package mutating func sawValues(_ reads: [Call], earlier: Set<String>) throws(Flaw) {
         if needs.writes == .replace, let read = reads.first(where: { $0.answer.values.count > 1 }) {
-            let remedy = traits.hasExactReads ? "Let the client answer with" : "Tell read with `each` how to find"
-            let advice = "\(remedy) the current value, or say `keep: acknowledged` if writes add up"
+            let remedy =
+                traits.hasExactReads
+                ? "Make the client return only" : "In hunt.yaml, add `each` to `read`, with a pattern that matches only"
+            let advice =
+                "\(remedy) the current value. If each write adds a value instead of replacing it, set `keep: "
+                + "acknowledged`"
             throw Flaw(problem: "a read of one key shows several values", call: read, advice: advice)
         }
         if !traits.hasExactReads,
@@ -121,21 +135,24 @@ package struct SurveyFindings: Sendable {
         {
             profile.habits.insert(.repeatsValues)
             notes.append(
-                "a read repeats values (\(read.answer.text)), so doubled writes go unnoticed; to check that, let `each` in hunt.yaml find each value once"
+                "a read repeats values (\(read.answer.text)), so the hunt cannot detect duplicated writes. "
+                    + "To check for them, make `each` in hunt.yaml match each value only once"
             )
         }
         if !traits.hasExactReads, let word = reads.flatMap(\.answer.values).first(where: { !ClientRequest.isValue($0) })
         {
             profile.habits.insert(.showsOtherWords)
-            let finding = "`each` also finds \(ReadableText.onOneLine(word)), so some invented values go unnoticed"
-            if needs.lastingWrites { notes.append("\(finding); to check that, let it find only the values") }
+            let finding =
+                "the pattern `each` also matches \(ReadableText.onOneLine(word)), "
+                + "so the hunt may miss values that nobody wrote"
+            if needs.lastingWrites { notes.append("\(finding). To check for them, make it match only stored values") }
         }
         let current = reads.filter(showsNew).map(\.answer.values)
         guard traits.isDescribed, let read = reads.last(where: showsNew), current.allSatisfy(earlier.isDisjoint) else {
             return
         }
         if needs.transactions {
-            let advice = "Let the client add the value to the end of the list, and read the whole list"
+            let advice = "Make the client add the value to the end of the list, and read the whole list"
             throw Flaw(problem: "an append replaces the value before it", call: read, advice: advice)
         }
         guard needs.lastingWrites else { return }
@@ -144,14 +161,14 @@ package struct SurveyFindings: Sendable {
             "a write replaces the value before it, so "
                 + (traits.writesKeys
                     ? "each write gets a key of its own" : "the nodes have to keep only the latest value")
-                + "; to check that reads return the latest write, say `keep: register` in hunt.yaml"
+                + "; to check that reads return the latest write, set `keep: register` in hunt.yaml"
         )
     }
 
     private mutating func note(_ finding: String, _ condition: String, _ key: String, _ call: Call, _ others: [Call]) {
         let successes = others.filter(\.isAcknowledged).map(\.answer)
         let line = traits.isAdjustable ? call.answer.matchingLine(key, unlike: successes) : nil
-        let remedy = line.map { "; \(condition), add `\($0)` to \(call.operation.name) in hunt.yaml" }
+        let remedy = line.map { "; \(condition), add `\($0)` to `\(call.operation.name)` in hunt.yaml" }
         notes.append(finding + (remedy ?? ""))
     }
 }

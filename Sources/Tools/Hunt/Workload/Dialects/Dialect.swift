@@ -42,8 +42,10 @@ extension Dialect {
             let time = ReadableText.duration(seconds: $0.seconds)
             return "The hunt has waited \(time); if the nodes need longer, raise `settle` in hunt.yaml"
         }
-        return ["Try the request by hand, after: supervisor up", hint, slowness].compactMap(\.self)
-            .joined(separator: "\n")
+        return ["Start the cluster with `supervisor up`, and try the request by hand", hint, slowness].compactMap(
+            \.self
+        )
+        .joined(separator: "\n")
     }
 }
 

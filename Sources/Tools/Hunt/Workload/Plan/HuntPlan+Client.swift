@@ -16,7 +16,7 @@ extension HuntPlan {
 
     mutating func readClient(_ file: ConfigSection) {
         for key in ["write", "read", "cas"] where file.has(key) {
-            file.report(key, "cannot go with client, which takes all requests; delete one of them")
+            file.report(key, "cannot be combined with `client`, which handles all requests; delete one of them")
         }
         let isMapping = file.node("client")?.entries != nil
         let section =

@@ -80,7 +80,7 @@ package struct HuntPlan {
     package func legend(_ labels: NodeLabels) -> String? {
         let firstNode = labels.label(of: NodeName.name(of: 1))
         let parts = [nameInMessages.map { "\(firstNode) is \($0)" }, traits.legend].compactMap(\.self)
-        return parts.isEmpty ? nil : "in messages, " + parts.joined(separator: ", and ")
+        return parts.isEmpty ? nil : "in the messages that the nodes exchange, " + parts.joined(separator: ", and ")
     }
 
     /// Returns a note on the usual faults that this plan skips, and on how to add them.

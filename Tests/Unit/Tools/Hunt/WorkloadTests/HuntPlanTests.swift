@@ -41,7 +41,7 @@ struct HuntPlanTests {
 
     @Test(arguments: [
         ("keep: serializable", "needs a program for transactions"),
-        ("{client: [a], write: {http: GET /}}", "write cannot go with client"),
+        ("{client: [a], write: {http: GET /}}", "write cannot be combined with `client`"),
         ("client: [a, '{value}']", "client cannot contain {value}"),
         ("client: {command: [a, '{prot}']}", "client.command has the unknown placeholder {prot}"),
         ("client: {processes: 2}", "client lacks a command"),

@@ -40,10 +40,7 @@ extension Network {
             }
         ).sorted()
         if let obstacle = wire.obstacle {
-            status.notes.append(
-                "messages and network faults work only if the supervisor observes the nodes' connections. "
-                    + "It does not, because \(obstacle)"
-            )
+            status.notes.append("messages and network faults are not available, because \(obstacle)")
         }
         status.notes += notesOnUnguarded + status.unreached + status.caveats
         status.notes += lateness.notes(now: loop.now) + links.fullLines

@@ -43,8 +43,8 @@ extension Network {
         else { return }
         throw APIError(
             .configuration,
-            "`hosts: separate` needs the wire, which cannot run here: \(reason)\n"
-                + "Or share the machine's addresses: delete `hosts` and `worker.port`, and use {{port}}"
+            "`hosts: separate` needs the supervisor to intercept connections, which is not possible here: \(reason)\n"
+                + "Or let all nodes use this machine's address: delete `hosts` and `worker.port`, and use {{port}}"
         )
     }
 

@@ -110,7 +110,7 @@ enum Check {
             )
         }
         if let advice = OriginalNode.advice(in: layout) {
-            throw Failure(.configuration, "there is no program in node-1 that is recognised", advice: advice)
+            throw Failure(.configuration, "cannot tell how to run the program in node-1", advice: advice)
         }
         let command = plan.worker.command
         let subject = command == ClusterPlan().worker.command ? "the built-in node" : command.joined(separator: " ")

@@ -122,8 +122,8 @@ extension TemporaryMesh {
             "To make the program use the copied file, give it a relative path, or pass the path in cluster.yaml"
         guard let path else {
             guard let first = contents.linkedData.first ?? contents.linked.first else { return naming }
-            return "The copy has only links to \(ReadableText.few(contents.linked)). "
-                + "If it is one of these, add: --copy \(ReadableText.forShell(first))\n\(naming)"
+            return "The temporary cluster has links to \(ReadableText.few(contents.linked)) instead of copies. "
+                + "If the program has to write there, add: --copy \(ReadableText.forShell(first))\n\(naming)"
         }
         let name = File.split(path).name
         if let variable = name.hasSuffix(".gcda") ? "GCOV_PREFIX" : name.hasPrefix(".coverage") ? "COVERAGE_FILE" : nil
@@ -136,6 +136,7 @@ extension TemporaryMesh {
         }
         guard let linked = contents.linked.first(where: path.isWithin) else { return naming }
         return
-            "It was not copied, because it is large or lies among libraries. Add: --copy \(ReadableText.forShell(linked))"
+            "It was not copied, because it is large or is inside a folder of libraries. "
+            + "To copy it, add: --copy \(ReadableText.forShell(linked))"
     }
 }

@@ -172,10 +172,17 @@ package struct TemporaryMesh {
         self.contents = contents
         obstacle = plan.wire == .off ? "cluster.yaml has `wire: off`" : Self.obstacleOfMachine
         if let obstacle, plan.hosts == .separate {
-            throw Failure(.configuration, "`hosts: separate` needs the wire, which cannot run here: \(obstacle)")
+            throw Failure(
+                .configuration,
+                "`hosts: separate` needs the supervisor to intercept connections, which is not possible here: "
+                    + "\(obstacle)"
+            )
         }
         if let obstacle, hasClient {
-            throw Failure(.configuration, "--client-faults needs the wire, which cannot run here: \(obstacle)")
+            throw Failure(
+                .configuration,
+                "--client-faults needs the supervisor to intercept connections, which is not possible here: \(obstacle)"
+            )
         }
         var own = own
         // A copy has none of the data that `keep_data` protects.

@@ -8,7 +8,7 @@ extension Failure {
     /// The same failure, with advice for a program that takes no transactions.
     package var advisingToDescribe: Failure {
         let example = """
-            For a program without transactions, say in hunt.yaml how to write and read, such as:
+            For a program without transactions, add `write` and `read` to hunt.yaml, such as:
               write: {http: "PUT /values/{value}"}
               read: {http: GET /values}
             """

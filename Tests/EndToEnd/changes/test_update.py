@@ -86,7 +86,7 @@ def test_policies_take_effect_without_a_restart(running):
     pids = running.cluster.pids()
     running.configure(name="other", restart={"policy": "never"}, logs={"max_size": 4096})
     assert f"cluster.yaml has changed: logs.max_size, name and restart.policy. To apply that: {ADVICE}" in running.say("up")
-    assert "applied logs.max_size, name and restart.policy without a restart" in running.say("up", "--update")
+    assert "applied the change to logs.max_size, name and restart.policy without a restart" in running.say("up", "--update")
     assert (running.cluster.pids(), running.cluster.status()["name"]) == (pids, "other")
     with running.path("node-2/node.log").open("a") as log:
         log.write("a line\n" * 2000)

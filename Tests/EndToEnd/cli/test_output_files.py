@@ -58,7 +58,7 @@ def run(project, arguments, **options):
 def test_no_file_of_the_cluster_is_replaced(project, writer, path):
     before = (project.directory / path).read_bytes()
     result = run(project, WRITERS[writer](path))
-    assert result.returncode == 2 and f"{path} is " in result.stderr, result.stderr
+    assert result.returncode == 2 and f"refusing to write to {path}, because" in result.stderr, result.stderr
     assert (project.directory / path).read_bytes() == before
 
 

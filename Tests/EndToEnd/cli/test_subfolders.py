@@ -60,7 +60,7 @@ def test_up_and_run_say_what_lies_above(cluster: Cluster) -> None:
     tests = cluster.directory / "tests"
     note = f"{cluster.directory}/cluster.yaml is in a parent folder, and is not used"
     result = typed(tests, "run 1 -- true")
-    assert result.returncode == 0 and f"{note}; to use it, type: supervisor -C .. run 1 -- true" in result.stderr
+    assert result.returncode == 0 and f"{note}. To use it, type: supervisor -C .. run 1 -- true" in result.stderr
     try:
         assert note in typed(tests, "up 1 --no-wait").stderr
         assert f'"{tests}/node-1"' in typed(tests, "status --json").stdout

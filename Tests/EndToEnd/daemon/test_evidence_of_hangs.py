@@ -87,7 +87,7 @@ def test_only_nodes_that_cannot_go_on_are_killed(new_cluster, request, wire):
         assert not [case for case in HANGING if not nodes[case]["last_exit"]]
         events = cluster.do("events")
         for case in DOUBTFUL:
-            assert not nodes[case]["last_exit"] and "keeps running" in (nodes[case]["reason"] or ""), case
+            assert not nodes[case]["last_exit"] and "has not killed it" in (nodes[case]["reason"] or ""), case
             assert events.count(f"{nodes[case]['name']}: fails the health check after 5 s") == 1, case
         return nodes
 

@@ -30,7 +30,7 @@ def test_up_takes_a_kept_folder_back(mesh, is_down):
     if is_down:
         assert f"did not delete {mesh.folder(3)}: kept by `remove --keep`" in mesh.down().stderr
     result = mesh.run("up", 3)
-    assert result.returncode == 0 and "took node-3 back" in result.stderr, result.stderr
+    assert result.returncode == 0 and "node-3 starts with the data that was kept" in result.stderr, result.stderr
     mesh.eventually_all_store([{"only": "node-3"}])
     mesh.do("down")
     assert mesh.leftovers() == []

@@ -59,7 +59,7 @@ def test_an_old_daemon_gets_lines_one_by_one(mesh, old_daemon):
 def test_options_that_an_old_daemon_would_ignore_are_refused(mesh, old_daemon):
     for words in ["link 1 2 --drop TRANSACTION", "kill 1 --for 1s", "restart 1 --update", "ui"]:
         result = mesh.run(*words.split())
-        assert result.returncode == 1 and "earlier version" in result.stderr and "supervisor up" in result.stderr
+        assert result.returncode == 1 and "an older version" in result.stderr and "supervisor up" in result.stderr
 
 
 def test_programs_that_were_started_unobserved_say_so_instead_of_ignoring_faults(new_cluster):

@@ -37,7 +37,7 @@ def test_a_redirect_is_followed_nowhere_else(store):
         address = store.environment["ELSEWHERE"] = f"127.0.0.1:{stranger.getsockname()[1]}"
         store.runs("redirects")
         note = only(store.passes(*WRITES), "no reads")
-        assert f"HTTP 307 to http://{address}/log/all, which is no node of the cluster" in note
+        assert f"HTTP 307 to http://{address}/log/all, which is not a node of the cluster" in note
         assert select.select([stranger], [], [], 0)[0] == []
 
 

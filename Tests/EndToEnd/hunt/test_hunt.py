@@ -82,7 +82,7 @@ def test_data_outside_the_directory_of_the_cluster_stops_the_hunt(folder):
     program = folder / "node.py"
     program.write_text(program.read_text().replace('"values.txt"', '"../../data/" + os.environ["NUMBER"]'))
     result = run(folder, "hunt")
-    assert result.returncode == 4 and "a new cluster already holds v1" in result.stderr
+    assert result.returncode == 4 and "a new cluster already holds the value v1" in result.stderr
 
 
 def test_a_breach_is_reported_although_its_page_cannot_be_saved(folder):

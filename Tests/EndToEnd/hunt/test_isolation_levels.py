@@ -18,7 +18,7 @@ def test_a_server_keeps_its_own_level(lists, level):
 
 def test_a_lost_update_is_named_and_judged_again(lists):
     story = lists("read-committed", keep="serializable").finding(*LOST_UPDATE, nodes=1)
-    assert re.fullmatch(r"lost update \(G-single\): .* keeps only read-committed", story["steps"][-1])
+    assert re.fullmatch(r"lost update \(G-single\): .* satisfies only read-committed", story["steps"][-1])
     assert story["steps"][0] == "a client repeats a transaction at node-1: read k1, append k1"
 
 
@@ -78,7 +78,7 @@ def test_lost_answers_do_not_void_a_story(lists):
 
 def test_transactions_need_a_level(store):
     store.story(*SKEW)
-    assert "has a step txn, but `keep` is no isolation level" in store.run(*AGAIN, code=WRONG_FILE).stderr
+    assert "has a step txn, but `keep` is not an isolation level" in store.run(*AGAIN, code=WRONG_FILE).stderr
 
 
 def events(*rows):

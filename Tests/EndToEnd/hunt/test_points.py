@@ -135,7 +135,7 @@ def test_the_next_hunt_goes_on_unless_something_has_changed(steps):
     with store.start(*HUNT) as hunt:
         eventually(lambda: ledger.exists() and '"survived":1' in ledger.read_text(), "a point is tried", within=100)
         hunt.send_signal(signal.SIGINT)
-        assert re.search(r"compact: [12] of 2 points tried", hunt.communicate()[0])
+        assert re.search(r"compact: [12] of 2 crash points tried", hunt.communicate()[0])
     saved = ledger.read_text()
     store.write("report.json", "{}")
     report = brief_hunt(store)

@@ -35,7 +35,7 @@ def test_run_starts_the_same_nodes_as_up(new_cluster, config, sizes):
 def test_the_size_of_the_whole_cluster_changes_no_role(new_cluster):
     result = new_cluster(GATEWAY).run("run", 3, *STATUS)
     assert roles_in(result.stdout) == ["gateway", "peer", "peer"]
-    assert "the role peer keeps its 2 nodes" in result.stderr
+    assert "the role peer stays at 2 nodes" in result.stderr
 
 
 def test_one_number_is_refused_for_two_roles_with_several_nodes(new_cluster):

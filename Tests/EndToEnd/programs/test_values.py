@@ -97,7 +97,7 @@ def test_a_description_that_cannot_answer_says_what_to_write(cluster):
         assert "redirects reads to node-1" in cluster.run(*words).stderr
     (cluster.directory / "hunt.yaml").unlink()
     for words in verbs:
-        assert "say in hunt.yaml how to write and read" in cluster.run(*words).stderr
+        assert "add `write` and `read` to hunt.yaml" in cluster.run(*words).stderr
 
 
 def test_reads_that_may_mislead(cluster):
@@ -162,7 +162,7 @@ def test_churn_spares_the_users_nodes_and_pages_are_compared(cluster):
     assert json.loads(re.search(r'id="run">([^<]*)', third.read_text())[1])["runs"] == runs
     first.write_text("my notes")
     assert "holds no runs" in cluster.run("bench", "broadcast", "--beside", first).stderr
-    assert "is no page of bench" in cluster.run("bench", "broadcast", "--output", first).stderr
+    assert "is not a page of bench" in cluster.run("bench", "broadcast", "--output", first).stderr
 
 
 @pytest.mark.parametrize("end", [signal.SIGINT, signal.SIGKILL])

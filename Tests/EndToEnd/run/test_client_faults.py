@@ -94,7 +94,7 @@ def test_without_the_option_there_is_no_client(project, words):
 
 @pytest.mark.parametrize(
     "settings, options, code, advice",
-    [("", ["--direct"], 2, "leave out --direct"), ("wire: off\n", [], 4, "needs the wire"), ("roles: {client: {}}\n", [], 4, "rename")],
+    [("", ["--direct"], 2, "leave out --direct"), ("wire: off\n", [], 4, "needs the supervisor to intercept"), ("roles: {client: {}}\n", [], 4, "rename")],
 )
 def test_a_client_that_faults_could_not_reach_does_not_run(project, settings, options, code, advice):
     project.write("cluster.yaml", settings)

@@ -54,7 +54,7 @@ SETTINGS = [
     ("stdin_open: true", "stdin: true"),
     ("expose: [81]", "port: 81"),
     ("ports: [{target: 80, published: 8080, host_ip: 10.0.0.1}]", "only at localhost"),
-    ("ports: [{target: 80, published: 8080, protocol: udp}]", "only TCP"),
+    ("ports: [{target: 80, published: 8080, protocol: udp}]", "UDP ports cannot be published"),
     ("env_file: [{path: .env, format: raw}]", "check its values"),
     ("env_file: [{path: none, required: false}]", "if you create it"),
     ("healthcheck: {test: ping}", "put its command in `health.ready`"),
@@ -169,9 +169,9 @@ def test_a_named_volume_warns_of_down(draft):
 
 def test_a_required_service_needs_an_active_profile(draft):
     compose = services("profiles: [p]", "depends_on: [a]")
-    assert "a has no nodes" in draft(compose)[1]
+    assert "a has `nodes: 0`" in draft(compose)[1]
     assert "nodes" not in draft(compose, {".env": "COMPOSE_PROFILES=o,p"})[0]
-    assert "no nodes" not in draft(services("profiles: [p]", "depends_on: {a: {required: false}}"))[1]
+    assert "`nodes: 0`" not in draft(services("profiles: [p]", "depends_on: {a: {required: false}}"))[1]
 
 
 def test_only_equal_builds_share_a_gap(draft):

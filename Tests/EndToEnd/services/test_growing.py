@@ -139,7 +139,7 @@ def star(shop):
 
 @pytest.mark.parametrize(
     ("commands", "event"),
-    [([], "has crashed"), (["kill hub"], "was killed"), (["kill hub --for 100ms"], "was killed"), (["pause hub", "kill hub"], "was killed")],
+    [([], "crashed"), (["kill hub"], "was killed"), (["kill hub --for 100ms"], "was killed"), (["pause hub", "kill hub"], "was killed")],
 )
 def test_a_mesh_that_a_crash_has_split_is_not_formed(star, commands, event):
     first_pid = star.cluster.node(1)["pid"]

@@ -185,7 +185,7 @@ def test_an_upgrade_of_the_daemon_keeps_nodes_ports_and_faults(separate):
             old.stdin.close()
             assert old.stdout.readline() == "ready\n"
             refused = cluster.run("link", 1, 2, "--duplicate", "10%")
-            assert refused.returncode == 1 and "earlier version" in refused.stderr, refused.stderr
+            assert refused.returncode == 1 and "an older version" in refused.stderr, refused.stderr
             separate.up()
         finally:
             old.kill()

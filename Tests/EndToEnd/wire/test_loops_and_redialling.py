@@ -104,7 +104,7 @@ def test_the_page_names_a_loop(lab: Cluster, tmp_path: Path) -> None:
 def test_a_held_dial_is_mentioned_once(lab: Cluster) -> None:
     # node-3 listens only when a dial has been held.
     late = f"""
-        while (port === {lab.port(3)} && !fs.readFileSync('../.supervisor/events.jsonl', 'utf8').includes('held'))
+        while (port === {lab.port(3)} && !fs.readFileSync('../.supervisor/events.jsonl', 'utf8').includes('delayed the connection'))
           Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
         const server ="""
     assert "--only 16" not in up(lab, changed(("const server =", late)))

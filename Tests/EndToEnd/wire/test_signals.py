@@ -121,7 +121,7 @@ def test_every_connect_of_a_test_connects(server, count):
 def test_a_failed_test_is_told_that_it_had_no_guard(server):
     cluster = server(config="signal_guard: off\n")
     failed = cluster.run("run", "--", sys.executable, "-c", CONNECTS, 1_000_000)
-    assert failed.returncode != 0 and "fail with EINTR" in failed.stderr and "`signal_guard: off`" in failed.stderr
+    assert failed.returncode != 0 and "failed with EINTR" in failed.stderr and "`signal_guard: off`" in failed.stderr
     assert "EINTR" not in cluster.run("run", "--", sys.executable, "-c", CONNECTS, 0).stderr
 
 
@@ -132,7 +132,7 @@ def test_a_hunt_accuses_nobody_of_an_interrupted_rename(server, config, renames,
     (cluster.directory / "hunt/1.story").write_text("nodes 1\n0ms write v77 at node-1 and wait\n500ms power node-1 for 10ms\n")
     hunt = cluster.run("hunt", "again", "--times", 1)
     assert hunt.returncode == code, hunt.stdout + hunt.stderr
-    assert ("fail with EINTR" in hunt.stdout + hunt.stderr) == (code == 7)
+    assert ("failed with EINTR" in hunt.stdout + hunt.stderr) == (code == 7)
 
 
 @pytest.mark.parametrize(
@@ -196,7 +196,7 @@ def test_a_test_that_takes_the_guard_for_a_debugger_is_told_of_the_guard(server,
 )
 def test_the_guard_is_not_blamed_for_another_sigtrap(server, program):
     failed = server().run("run", "--", sys.executable, "-S", "-c", f"import resource, signal; resource.setrlimit(resource.RLIMIT_CORE, (0, 0)); {program}")
-    assert failed.returncode != 0 and "signal guard" not in failed.stderr
+    assert failed.returncode != 0 and "signal_guard" not in failed.stderr
 
 
 @pytest.mark.parametrize("wrapper", [[], ["sh", "-c", '"$@"; exit 1', "sh"]], ids=["directly", "below a script"])

@@ -236,5 +236,5 @@ def test_separate_hosts_are_refused_where_the_wire_cannot_run(new_cluster):
     cluster = new_cluster("hosts: separate")
     command = [sys.executable, SUPPORT / "programs/refuse.py", "pidfd_getfd", *cluster.command("up")]
     result = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
-    assert result.returncode != 0 and "needs the wire" in result.stderr and "SYS_PTRACE" in result.stderr, result.stderr
+    assert result.returncode != 0 and "needs the supervisor to intercept" in result.stderr and "SYS_PTRACE" in result.stderr, result.stderr
     assert not list(cluster.directory.glob("node-*"))

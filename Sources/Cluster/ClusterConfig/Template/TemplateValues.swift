@@ -253,7 +253,7 @@ package struct TemplateValues: Equatable, Sendable {
         guard isKnownElsewhere else {
             return TemplateError(
                 "unknown placeholder {{\(name.abridged)}}" + NearestName.advice(name, in: names)
-                    + "; for a literal '{{' write '{{{{'"
+                    + " (for a literal '{{' write '{{{{')"
             )
         }
         let here =

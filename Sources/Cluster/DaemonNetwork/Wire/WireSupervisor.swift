@@ -62,7 +62,7 @@ final class WireSupervisor {
             let why = obstacle ?? "the wire process has not started"
             throw APIError(
                 .conflict,
-                "\(purpose) work only if the supervisor observes the nodes' connections. It does not, because \(why)"
+                "\(purpose) are not available, because \(why)"
             )
         }
         guard let revision, !isActive || process.revision < revision else { return }

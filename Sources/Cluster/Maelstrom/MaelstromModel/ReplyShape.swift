@@ -27,7 +27,7 @@ package indirect enum ReplyShape: Sendable {
             guard let value = reply[name] else { return "lacks \(name)" }
             if !shape.fits(value) { return "has \(name) in another form than \(shape.example)" }
         }
-        if let id = reply["msg_id"], id.integer == nil { return "has a msg_id which is no whole number" }
+        if let id = reply["msg_id"], id.integer == nil { return "has a msg_id that is not a whole number" }
         let stranger = reply.object?.members.first { member in
             !["type", "in_reply_to", "msg_id"].contains(member.key) && !members.contains { $0.key == member.key }
         }

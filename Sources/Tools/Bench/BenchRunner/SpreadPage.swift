@@ -41,7 +41,7 @@ struct SpreadPage {
         if let file, !file.isStream, file.existing?.sizeInBytes ?? 0 > 0, (try? Self.runs(in: file.path)) == nil {
             throw Failure(
                 .failed,
-                "\(file.path) exists, and is no page of bench broadcast",
+                "\(file.path) exists, and is not a page of bench broadcast",
                 advice: "Name another file"
             )
         }

@@ -233,14 +233,15 @@ package struct Profile: FaultProfile {
         if !compares, story.requests.contains(where: { $0.expectation != nil }) {
             return "has a step cas, but hunt.yaml has no request cas"
         }
-        return story.hasTransactions && !sendsTransactions ? "has a step txn, but `keep` is no isolation level" : nil
+        return story.hasTransactions && !sendsTransactions
+            ? "has a step txn, but `keep` is not an isolation level" : nil
     }
 
     /// Returns why a fault of a written story cannot happen; nil if it may.
     package func obstacle(to fault: Fault) -> String? {
         if let name = fault.command, commands[name] == nil {
             let known = commands.isEmpty ? "" : ", only \(ReadableText.list(commands.keys.sorted()))"
-            return "hunt.yaml has no \(name) among its `commands`\(known)"
+            return "`commands` in hunt.yaml does not define \(name)\(known)"
         }
         if fault.kind == .wipe, !candidates(for: fault.titles.first).contains(where: cast.canWipe),
             !cast.workingElsewhere.isEmpty

@@ -40,7 +40,7 @@ struct HuntSetup {
         cluster = try invocation.builtPlan(in: layout)
         invocation.noteUnused(by: cluster, in: layout)
         if let advice = OriginalNode.advice(in: layout) {
-            throw Failure(.configuration, "there is no program in node-1 that is recognised", advice: advice)
+            throw Failure(.configuration, "cannot tell how to run the program in node-1", advice: advice)
         }
         let count = try arguments.number(Hunt.nodes, in: Story.nodeCounts, of: verb)
         try cluster.setNodes(count, from: "--nodes", invocation.console)
@@ -156,7 +156,7 @@ struct HuntSetup {
                 throw .usage("--faults names \(role), which is a job and gets no faults", of: verb)
             }
             throw .usage(
-                "--faults names \(role), which is no role in cluster.yaml" + NearestName.advice(role, in: roles),
+                "--faults names \(role), which is not a role in cluster.yaml" + NearestName.advice(role, in: roles),
                 of: verb
             )
         }

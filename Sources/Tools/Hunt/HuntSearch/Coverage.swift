@@ -303,7 +303,8 @@ package struct Coverage: Sendable {
         return [
             kinds.isEmpty
                 ? nil
-                : "\(ReadableText.list(kinds.map(\.name))), which \(kinds.count == 1 ? "has" : "have") had no effect yet",
+                : "the \(kinds.count == 1 ? "fault" : "faults") \(ReadableText.list(kinds.map(\.name))), "
+                    + "which \(kinds.count == 1 ? "has" : "have") had no effect yet",
             failed.isEmpty
                 ? nil : "\(ReadableText.list(failed)), which \(failed.count == 1 ? "has" : "have") not succeeded yet",
             isLeaderIdle ? "a change of leader" : nil,

@@ -112,8 +112,9 @@ package final class SignalGuard {
 
     /// Returns the sentence about one of the ``GuardThread/strayInterruptions``.
     package static func doubtOnTracing(_ name: String) -> String {
-        "an ignored signal may have made a blocking call of \(name) fail with EINTR, because the signal guard traces the "
-            + "program; retry the call after EINTR, or set `signal_guard: off` in cluster.yaml"
+        "a blocking call of \(name) may have failed with EINTR. This is a side effect of `signal_guard`, which lets "
+            + "even ignored signals interrupt such calls. "
+            + "Make the program retry after EINTR, or set `signal_guard: off` in cluster.yaml"
     }
 
     /// The sentence about the ``GuardThread/shortenedWrites``.
@@ -124,8 +125,8 @@ package final class SignalGuard {
 
     /// The sentence about the ``GuardThread/fatalTraps`` of a test.
     static let remarkOnTrap =
-        "a program of the test has died of SIGTRAP while the signal guard traced it; if its test framework takes the guard "
-        + "for a debugger, as doctest does, set `signal_guard: off` in cluster.yaml to get its report"
+        "a program of the test died of SIGTRAP while the supervisor was tracing it. Test frameworks such as doctest "
+        + "mistake the tracing for a debugger. To get the test's report, set `signal_guard: off` in cluster.yaml"
 
     private func start(for process: Int32) {
         if policy == .off {

@@ -99,7 +99,7 @@ package struct Anomaly: Error, Equatable, Sendable {
 
     func breach(of level: IsolationLevel) -> Breach {
         let kept =
-            keptLevel.map { "the history keeps \(mayKeepMore ? "at least" : "only") \($0.rawValue)" }
+            keptLevel.map { "the history satisfies \(mayKeepMore ? "at least" : "only") \($0.rawValue)" }
             ?? "this breaks even read-committed"
         let text = name.common + (name.formal.map { " (\($0))" } ?? "") + ": \(summary)"
         var breach = Breach(

@@ -46,7 +46,7 @@ final class GossipDialect: Dialect {
     func advice(on call: Call, afterWaiting wait: Duration?) -> String {
         guard canBeChecked else { return "Say in hunt.yaml how to write and read; see: supervisor hunt --help" }
         return "If the program speaks HANDSHAKE and TRANSACTION, begin with: supervisor check\n"
-            + "Otherwise say in hunt.yaml how to write and read; see: supervisor hunt --help"
+            + "Otherwise add `write` and `read` to hunt.yaml; see: supervisor hunt --help"
     }
 
     private func write(_ value: String, at node: NodeSettings, from client: WorkloadClient, for exchange: Exchange) {

@@ -80,7 +80,7 @@ extension Exchange {
             finish(answer)
         }
         guard let (port, target) = nodes.resolve(location, from: request) else {
-            return giveUp("which is no node of the cluster")
+            return giveUp("which is not a node of the cluster")
         }
         guard isUndone || port.node != request.port.node else {
             guard rules.acknowledges(redirect: status, body: response.body) else {

@@ -35,7 +35,11 @@ package struct NeverRules {
         }
         if expressions.isEmpty, !forbidsCrashes {
             if !alike.isEmpty {
-                file.report("never", "forbids nothing; add an expression beside `alike`, which only compares lines")
+                file.report(
+                    "never",
+                    "forbids nothing, because `alike` only groups similar lines; "
+                        + "add a pattern for the lines that must never be logged"
+                )
             }
             return nil
         }

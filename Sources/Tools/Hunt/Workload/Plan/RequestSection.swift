@@ -182,7 +182,7 @@ struct RequestSection {
             let value = ConfigValueKind.verbatim.read(entry.value, path: path, section.problems)
             func report(_ problem: String) { section.problems.report("\(path) \(problem)", at: entry.keyPosition) }
             if name.isEmpty || !name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) }) {
-                report("is no name of a header; expected letters, digits and hyphens")
+                report("is not a valid header name; expected letters, digits and hyphens")
             } else if ["content-length", "transfer-encoding"].contains(name.lowercased()) {
                 report("follows from the body; delete it")
             } else if value.map(HTTPCall.fitsInHeader) == false {

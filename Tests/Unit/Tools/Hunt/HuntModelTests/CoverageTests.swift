@@ -112,7 +112,7 @@ import Testing
         #expect(coverage.tried == "2 acknowledged writes, 1 kill and 1 late message")
         profile.wantedKinds = [.kill, .cut, .hold, .pause]
         #expect(coverage.ordeal(profile) == "through 1 restart and 1 change of leader, with up to 1 write in one run")
-        #expect(coverage.gaps(profile) == ["cut and pause, which have had no effect yet"])
+        #expect(coverage.gaps(profile) == ["the faults cut and pause, which have had no effect yet"])
     }
 
     @Test func aFileThatPowerCutsHaveSparedLeavesNoVerdict() {

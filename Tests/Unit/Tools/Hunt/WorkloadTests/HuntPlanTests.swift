@@ -49,7 +49,7 @@ struct HuntPlanTests {
         ("{client: {command: [a], processes: 1}, keep: serializable}", "no transactions would overlap"),
         ("{client: [a], keep: serializable, volume: 0}", "transactions come in bursts"),
         ("write: {line: a, headers: {A: b}}", "works only with 'http'"),
-        ("write: {http: GET /, headers: {'A b': c}}", "is no name of a header"),
+        ("write: {http: GET /, headers: {'A b': c}}", "is not a valid header name"),
         ("write: {http: GET /, headers: {Content-Length: 1}}", "follows from the body"),
         (#"write: {http: GET /, headers: {A: "b\nC: d"}}"#, "has a line break"),
     ])

@@ -120,7 +120,7 @@ def test_a_program_with_a_fixed_port_is_told_so(course: Cluster) -> None:
     remark = f"listens on {wrong}, not on its PORT {course.port(1)}"
     result = course.run("up", 1, "--timeout", "6s")
     assert result.returncode == 5
-    assert result.stderr.splitlines()[1].startswith(f"node-1: {remark}. Listen on "), "it is said while the command waits"
+    assert result.stderr.splitlines()[1].startswith(f"node-1: {remark}. Make the program listen on "), "it is said while the command waits"
     assert f"node-1 is starting: {remark}\n" in result.stderr and "the variable PORT" in result.stderr
     assert (course.node(1)["reason"], remark in course.do("status")) == (remark, True)
     assert f"node-1: {remark}" in course.run("restart", 1, "--timeout", "6s").stderr

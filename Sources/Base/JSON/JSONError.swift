@@ -106,7 +106,7 @@ extension JSONError: CustomStringConvertible {
 
     private var problem: String {
         switch self {
-        case .unexpectedEnd(let expected, _): "the JSON text ends, expected \(expected.rawValue)"
+        case .unexpectedEnd(let expected, _): "the JSON text ends too early, expected \(expected.rawValue)"
         case .unexpectedByte(let byte, let expected, _):
             "unexpected \(Self.name(of: byte)), expected \(expected.rawValue)"
         case .trailingBytes: "unexpected text after the JSON value, expected the end"

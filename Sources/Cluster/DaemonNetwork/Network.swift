@@ -154,7 +154,9 @@ package final class Network {
     /// Tells the user of a program whose calls pass the filter, which knows only those of 64-bit programs.
     private func remarkIf32Bit(_ node: Endpoint) {
         guard let pid = node.pid, ProcessTree.members(under: pid).contains(where: ProcessTree.is32Bit) else { return }
-        let text = "\(node.name) runs a 32-bit program; its traffic is not seen, and faults do not reach it"
+        let text =
+            "\(node.name) runs a 32-bit program, so the supervisor does not see its traffic, "
+            + "and network faults do not affect it"
         book.remark(text, on: [node.settings.number])
     }
 

@@ -38,14 +38,14 @@ struct ChangeNotes {
         if !adopted.isEmpty {
             doubts.append(
                 "cannot tell whether the variables of \(text(of: adopted)) have changed, "
-                    + "because an earlier daemon did not record them"
+                    + "because an earlier daemon started the nodes and did not record their variables"
             )
         }
         if !comparison.unresolved.isEmpty {
             let words = ReadableText.few(comparison.unresolved.map(ReadableText.harmless))
             return
-                "restarted no node, but may have missed an edit. The supervisor cannot tell which files a command "
-                + "uses, because of \(words)\nList the files that the command uses under "
+                "restarted no node, but may have missed an edit. The supervisor cannot tell which files a node's "
+                + "command uses, because of \(words)\nList the files that the command uses under "
                 + "\(comparison.placeOfSources). If it uses none of your files, write `sources: []`"
         }
         return "found no change" + (doubts.isEmpty ? "" : ", but " + doubts.joined(separator: ", and "))
@@ -101,7 +101,7 @@ struct ChangeNotes {
     /// What these nodes have got with their start.
     func renewals(of names: [String]) -> [String] {
         groups(of: names, by: \.changesOfServer).map {
-            "started \(text(of: $0)) with the changes to \(ReadableText.few($1))"
+            "started \(text(of: $0)) with your changes to \(ReadableText.few($1))"
         }
     }
 
@@ -109,7 +109,7 @@ struct ChangeNotes {
     func suffix(for names: [String]) -> String {
         let all = groups(of: names, by: \.changed)
         if all.count == 1, all[0].nodes.count == names.count {
-            return " with the changes to \(ReadableText.few(all[0].items))"
+            return " with your changes to \(ReadableText.few(all[0].items))"
         }
         return renewals(of: names).map { "; " + $0 }.joined()
     }
@@ -159,13 +159,16 @@ struct ChangeNotes {
         guard !behind.isEmpty else {
             let keys = ReadableText.few(comparison.settings)
             let advice = Advice.update(outOfDate: [], resuming: !paused.isEmpty)
-            return keys.isEmpty ? [] : [advice.offered("\(comparison.file) has changed: \(keys). To apply that")]
+            return keys.isEmpty
+                ? []
+                : [advice.offered("\(comparison.file) has changes to \(keys) that are not applied yet. To apply them")]
         }
         let lines = behind.map { nodes, items in
             let (are, them) = nodes.count == 1 ? ("is", "it") : ("are", "them")
             let isPaused = nodes.contains { paused.contains($0.name) }
             let advice = Advice.update(outOfDate: comparison.nodes.filter { !$0.outOfDate.isEmpty }, resuming: isPaused)
-            return "\(text(of: nodes)) \(are) out of date: \(items.prefix(5).joined(separator: ", "))"
+            return
+                "\(text(of: nodes)) \(are) out of date because of changes to \(items.prefix(5).joined(separator: ", "))"
                 + (items.count > 5 ? " and \(items.count - 5) more" : "")
                 + advice.offered(". To restart \(them)")
         }

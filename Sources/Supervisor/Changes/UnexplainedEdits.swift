@@ -28,7 +28,9 @@ struct UnexplainedEdits {
         let (project, record) = (ProjectSources(around: layout.directory), KnownSourceFiles(layout))
         var doubt =
             record.exists
-            ? nil : "cannot tell whether a file was deleted, because there is no earlier list of the project's files"
+            ? nil
+            : "cannot tell whether a file was deleted, because the supervisor had not yet recorded which "
+                + "files your project has"
         if project.tree.isCut {
             doubt =
                 "\(project.root) is too large to be searched; list the files that the nodes use under \(comparison.placeOfSources)"
@@ -43,7 +45,7 @@ struct UnexplainedEdits {
             if !outputs.isEmpty {
                 doubt =
                     "ignored \(outputs), which the nodes seem to write themselves. "
-                    + "If that is wrong, list your source files under \(comparison.placeOfSources)"
+                    + "If the nodes do not write such a file, list your source files under \(comparison.placeOfSources)"
             }
             return (notesOnPatterns + notes(about: changes), doubt)
         } catch {
@@ -85,13 +87,18 @@ struct UnexplainedEdits {
         let labels = console.labels
         let advice = groups.filter { !$0.isEmpty }.map {
             Advice.restart($0, of: comparison.nodes.count, labels: labels)
-                .offered($0[0].isJob ? "\nOr run \(labels.label(of: $0[0].name)) now" : "\nOr restart now")
+                .offered(
+                    $0[0].isJob
+                        ? "\nOr run \(labels.label(of: $0[0].name)) now" : "\nOr apply the change now with a restart"
+                )
         }
         let names = others.keys.map { ReadableText.harmless(layout.name(of: $0)) }.sorted()
         let (have, them) = names.count == 1 ? ("has", "it") : ("have", "them")
         let choice =
             nodes.contains { $0.jobKind == .whenChanged }
-            ? "\nA job with `job: once` or `job: always` does not need `sources`" : ""
+            ? "\nOr give the job `job: once` or `job: always`. "
+                + "Such a job does not need `sources`, because edits do not decide when it runs"
+            : ""
         return [
             "\(ReadableText.few(names)) \(have) changed; the supervisor cannot tell whether \(labels.text(of: nodes.map(\.name))) "
                 + "\(nodes.count == 1 ? "uses" : "use") \(them)\n"

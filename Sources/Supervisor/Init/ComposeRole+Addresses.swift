@@ -33,9 +33,9 @@ extension ComposeRole {
         section.set("health", "{check: none}", comment: "delete this line if the program listens on `port`")
         guard port == nil else { return }
         section.addGap(
-            "\(source.name):\(service.position.line) has no port for \(service.name): if it is a server, replace "
-                + "`health` with `port`. If it is a task that ends, add `job: once` or `job: always`. "
-                + "If it is a background worker, change nothing"
+            "\(source.name):\(service.position.line) has no port for \(service.name). If it is a server, replace "
+                + "the key `health` with a `port` in the draft. If it is a task that ends, add `job: once` or `job: "
+                + "always`. If it is a background worker, change nothing"
         )
     }
 

@@ -104,8 +104,9 @@ struct ComposeRole {
     private mutating func translateJob() {
         section.set("job", "once")
         section.addGap(
-            "\(source.name):\(service.position.line) has the job \(service.name): if it loads initial data into a new "
-                + "database, keep `job: once`. If it should run at every `up`, as a migration does, write `job: always`"
+            "\(source.name):\(service.position.line) defines \(service.name), which is a job (a task that ends). If it "
+                + "loads initial data into a new database, keep `job: once`. "
+                + "If it should run at every `up`, as a migration does, write `job: always`"
         )
     }
 

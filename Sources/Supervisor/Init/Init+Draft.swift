@@ -27,7 +27,10 @@ extension Init {
         if contents?.starts(with: "# The cluster \"".utf8) == true { return }
         let parts = name == "Procfile" ? "processes" : "services"
         console.note(
-            offer("\(name) is not used; turn its \(parts) into roles with", "supervisor init --from \(name)")
+            offer(
+                "The supervisor does not use your \(name). Translate its \(parts) into roles in cluster.yaml with",
+                "supervisor init --from \(name)"
+            )
         )
     }
 
@@ -80,7 +83,8 @@ extension Init {
         console.note("wrote \(layout.configFile) with \(ReadableText.list(counts))")
         for gap in draft.gaps { console.note("  " + (gap.role.map { "\($0): " } ?? "") + gap.text) }
         console.note(gitAdvice)
-        let start = draft.gaps.isEmpty ? "Start" : "Do what each `todo` in the file says, and delete it. Then start"
+        let start =
+            draft.gaps.isEmpty ? "Start" : "Do what each `todo` in the file says, and delete that `todo`. Then start"
         let option = layout.file.map { " --file \(ReadableText.forShell($0))" } ?? ""
         console.note("\(start) the cluster with: supervisor up\(option)")
     }

@@ -81,8 +81,9 @@ enum Init {
         let other = example.otherInstallation
         let needs =
             example.packages.isEmpty
-            ? "Debian has no package for it; install it with: \(other ?? "")"
-            : "It needs the Debian packages \(example.packages)" + (other.map { ", or: \($0)" } ?? "")
+            ? "Debian has no package for the program that this example runs. Install the program with: \(other ?? "")"
+            : "The example needs these Debian packages: \(example.packages)"
+                + (other.map { ". Alternative: \($0)" } ?? "")
         let build = example.build.map { ["Build the program with: \($0)"] } ?? []
         return [needs] + build + [start, "Then try: \(example.trial)"]
     }
@@ -94,7 +95,7 @@ enum Init {
         let suggestion = NearestName.find(name, in: names).map { "; did you mean \($0)?" } ?? ""
         throw Failure(
             .usage,
-            "no example '\(name)'\(suggestion)",
+            "there is no example '\(name)'\(suggestion)",
             advice: "The examples are \(ReadableText.list(names)).\nRead about them with: supervisor init --list"
         )
     }
@@ -142,6 +143,6 @@ enum Init {
         }
         let console = invocation.console
         try console.print(table.lines(console.style, width: console.width).joined(separator: "\n"))
-        console.note("\nWrite one with: supervisor init --example \(Example.all[0].name)")
+        console.note("\nCreate the files of an example with: supervisor init --example \(Example.all[0].name)")
     }
 }

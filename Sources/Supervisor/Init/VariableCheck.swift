@@ -59,9 +59,9 @@ struct VariableCheck {
             if !extra.isEmpty { services.append(role.service.name) }
         }
         if names.isEmpty { return nil }
-        return "Compose uses .env only to fill in the compose file. Here its variables "
-            + "(\(ReadableText.few(names.sorted()))) are also passed to \(ReadableText.few(services)): "
-            + "check that this does no harm"
+        return "Compose uses .env only to fill in the compose file. "
+            + "The supervisor also passes variables from .env (\(ReadableText.few(names.sorted()))) to "
+            + "\(ReadableText.few(services)), so check that this does no harm"
     }
 
     private func node(of section: Draft.Section) -> NodeSettings? {

@@ -109,15 +109,17 @@ struct TakeBack {
 
     private func note(on node: NodeRecord) -> String {
         let label = console.labels.label(of: node.name)
-        let taken = "took \(node.name) back\(node.role.map { " as \($0.name)" } ?? "")"
+        let taken = "recovered \(node.name)\(node.role.map { " (role \($0.name))" } ?? "")"
         guard node.isDone else {
             let isProtected = plan.node(node.number, as: node.role).keepsData == true
-            return "\(taken) with its data" + (isProtected ? "; `keep_data` protects it" : Self.warning(in: layout))
+            return "\(taken) with its data"
+                + (isProtected ? "; `keep_data` protects its folder" : Self.warning(in: layout))
         }
         // The other kinds of job do not depend on the record of their last run.
         guard plan.role(named: node.role?.name)?.job == .whenChanged else { return taken }
         return
-            "\(taken), and assumes that the job is done. If the job had not finished, run it with: supervisor start \(label)"
+            "\(taken). The supervisor assumes that the job is done. "
+            + "If the job had not finished, run it with: supervisor start \(label)"
     }
 
     private func converting<Value>(_ body: @autoclosure () throws(APIError) -> Value) throws(Failure) -> Value {

@@ -174,7 +174,10 @@ struct Up {
             Init.suggestDraft(in: layout, console) { Advice.down().then($1).offered($0) }
         }
         if plan.original != nil {
-            console.note("running `\(plan.worker.command.joined(separator: " "))` in node-1 and its clones")
+            console.note(
+                "running `\(plan.worker.command.joined(separator: " "))` in node-1 and its clones "
+                    + "(copies of that folder)"
+            )
         }
     }
 

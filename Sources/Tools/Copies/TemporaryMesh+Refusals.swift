@@ -47,14 +47,15 @@ extension TemporaryMesh {
         let outside =
             warningsOfDirectories + [warningOfRunningServer(labels)].compactMap(\.self)
             + contents.outside.map {
-                "\($0) is outside the cluster's directory, so the program uses the real one; "
-                    + "if it writes there, add: --copy \(ReadableText.forShell($0))"
+                "\($0) is outside the cluster's directory, so it is not copied and the program uses the original. "
+                    + "If the program writes to that path, add: --copy \(ReadableText.forShell($0))"
             }
         guard enclosure.barrier == nil, !contents.originals.isEmpty else { return outside }
         let linked = contents.linked.isEmpty ? "" : ", or to \(ReadableText.few(contents.linked)), which is not copied,"
         return outside + [
-            "your files are not protected: this system offers neither mount namespaces nor the Landlock of Linux 5.19\n"
-                + "The program runs in a copy, but a write by an absolute path\(linked) changes the original"
+            "your files are not protected: the supervisor needs mount namespaces or Landlock (Linux 5.19 or newer) to "
+                + "make them read-only, and this system offers neither\nThe program runs in a copy of your files, "
+                + "but a write to an absolute path\(linked) changes the original"
         ]
     }
 
@@ -114,12 +115,13 @@ extension TemporaryMesh {
     private func text(of refusal: RefusedWrite) -> String {
         let deed = refusal.isCertain ? "tried" : "may have tried"
         return "\(refusal.writer) \(deed) to write \(refusal.path ?? "one of your files"), "
-            + "which a temporary copy may not do:\n    \(refusal.line)"
+            + "but your original files are read-only in a temporary cluster:\n    \(refusal.line)"
     }
 
     private func advice(on path: String?) -> String {
         let naming =
-            "To make the program use the copied file, give it a relative path, or pass the path in cluster.yaml"
+            "To make the program write to the copy instead of the original, use a relative path in the program, "
+            + "or pass the path to the program in cluster.yaml"
         guard let path else {
             guard let first = contents.linkedData.first ?? contents.linked.first else { return naming }
             return "The temporary cluster has links to \(ReadableText.few(contents.linked)) instead of copies. "

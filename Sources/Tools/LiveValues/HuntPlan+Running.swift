@@ -54,7 +54,8 @@ extension HuntPlan {
         if showsWrites { return }
         throw Failure(
             .failed,
-            "cannot tell \(question): with `keep: \(keep.name)`, there is no read that lists all values of a node",
+            "cannot tell \(question), because with `keep: \(keep.name)` the supervisor has no request that returns "
+                + "all values of a node",
             advice: traits.isAdjustable
                 ? "If the nodes store values, give hunt.yaml a `read`, and `keep: acknowledged`"
                 : "Ask each node with: supervisor send --node NODE REQUEST"

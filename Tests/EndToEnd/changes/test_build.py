@@ -30,7 +30,7 @@ def test_up_and_restart_build_first_and_a_replaced_program_counts(built, monkeyp
     assert "compiling\n" in result.stderr and len(json.loads(result.stdout)["nodes"]) == 3
     assert "found no change" in built.say("up", "--update"), "the build has written the same bytes again"
     built.write("server.py", program(2))
-    assert "out of date: dist/server.py" in built.say("up")
+    assert "out of date because of changes to dist/server.py" in built.say("up")
     built.write("server.py", program(3))
     built.say("restart", "all", "--rolling")
     assert (built.seen("version"), builds(built)) == ([3] * 3, 4)

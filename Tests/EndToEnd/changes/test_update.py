@@ -21,7 +21,7 @@ def test_up_names_the_edits_and_update_applies_them(running):
     pids = running.cluster.pids()
     running.worker(env={"LEVEL": "debug"})
     running.write("templates/node/server.conf", "two")
-    assert f"node-1 to node-3 are out of date: env.LEVEL, server.conf. To restart them: {ADVICE}\n" in running.say("up")
+    assert f"node-1 to node-3 are out of date because of changes to env.LEVEL, server.conf. To restart them: {ADVICE}\n" in running.say("up")
     assert running.cluster.pids() == pids
     assert running.out_of_date() == [["env.LEVEL", "server.conf"]] * 3
     assert running.cluster.do("status").count("out of date") == 3
@@ -36,7 +36,7 @@ def test_up_names_the_edits_and_update_applies_them(running):
 def test_each_verb_that_starts_nodes_names_an_edit_once(running, command):
     running.say("stop", 2)
     running.worker(env={"LEVEL": "debug"})
-    assert running.say(*command.split()).count(f"out of date: env.LEVEL. To restart them: {ADVICE}") == 1
+    assert running.say(*command.split()).count(f"out of date because of changes to env.LEVEL. To restart them: {ADVICE}") == 1
     assert running.cluster.status()["unapplied_configuration"] == "cluster.yaml"
 
 
@@ -85,7 +85,7 @@ def test_a_list_that_is_defined_anew_is_a_change(project):
 def test_policies_take_effect_without_a_restart(running):
     pids = running.cluster.pids()
     running.configure(name="other", restart={"policy": "never"}, logs={"max_size": 4096})
-    assert f"cluster.yaml has changed: logs.max_size, name and restart.policy. To apply that: {ADVICE}" in running.say("up")
+    assert f"cluster.yaml has changes to logs.max_size, name and restart.policy that are not applied yet. To apply them: {ADVICE}" in running.say("up")
     assert "applied the change to logs.max_size, name and restart.policy without a restart" in running.say("up", "--update")
     assert (running.cluster.pids(), running.cluster.status()["name"]) == (pids, "other")
     with running.path("node-2/node.log").open("a") as log:
@@ -289,7 +289,7 @@ def test_variables_are_those_of_the_present_command(project):
     project.say("up", WANTED="debug")
     project.say("add")
     assert project.seen("LEVEL") == ["debug"] * 4, "a second terminal does not lose a variable"
-    assert "out of date: env.LEVEL" in project.say("up")
+    assert "out of date because of changes to env.LEVEL" in project.say("up")
     project.say("up", "--update", WANTED="trace")
     assert project.seen("LEVEL") == ["trace"] * 4 and project.out_of_date() == [[]] * 4
     project.say("up", "--update")
@@ -321,7 +321,7 @@ def test_the_program_its_imports_and_its_interpreter_count(project, command):
     assert (project.seen("version"), project.seen("word")) == ([2], ["second"])
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", project.path(".venv")], check=True)
     path = f"{project.path('.venv/bin')}:{os.environ['PATH']}"
-    assert "out of date: python3" in project.say("up", PATH=path)
+    assert "out of date because of changes to python3" in project.say("up", PATH=path)
     project.say("up", "--update", PATH=path)
     assert project.seen("python") == [str(project.path(".venv"))]
 
@@ -345,13 +345,13 @@ def test_kept_nodes_say_what_they_have_got(running):
     running.say("down", "--keep")
     running.worker(env={"LEVEL": "debug"})
     running.write("templates/node/server.conf", "two")
-    assert "started node-1 to node-3 with the changes to env.LEVEL and server.conf" in running.say("up", "--update")
+    assert "started node-1 to node-3 with your changes to env.LEVEL and server.conf" in running.say("up", "--update")
 
 
 def test_a_paused_node_stays_paused_and_is_named(running):
     running.say("pause", 2)
     running.write("server.py", program(2))
-    assert f"node-2 is out of date: server.py. To restart it: supervisor resume all; {ADVICE}" in running.say("up", "--update")
+    assert f"node-2 is out of date because of changes to server.py. To restart it: supervisor resume all; {ADVICE}" in running.say("up", "--update")
     assert running.seen("version") == [2, 1, 2]
     running.kill_daemon()
     assert "supervisor resume all" in running.say("up", "--update")
@@ -364,7 +364,7 @@ def test_the_next_daemon_knows_what_the_nodes_were_started_with(running):
     running.kill_daemon()
     running.write("words.py", "WORD = 'second'\n")
     running.worker(env={"LEVEL": "debug"})
-    assert "out of date: env.LEVEL, words.py" in running.say("up")
+    assert "out of date because of changes to env.LEVEL, words.py" in running.say("up")
     assert running.cluster.pids() == pids
 
 

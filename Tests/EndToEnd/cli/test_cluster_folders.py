@@ -110,7 +110,7 @@ def test_clones_made_by_hand_run_follow_node_1_and_stay(own):
     own.do("down")
     assert sorted(own.leftovers()) == ["node-1", "node-2", "node-3", "node-4"]
     (own.folder(1) / "node").write_text(PROGRAM + "# mended\n")
-    assert "with the changes to node" in own.run("up").stderr
+    assert "with your changes to node" in own.run("up").stderr
     assert (own.folder(4) / "node").read_text().endswith("# mended\n")
 
 

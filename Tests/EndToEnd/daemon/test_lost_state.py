@@ -25,7 +25,7 @@ def test_the_advice_of_up_brings_all_nodes_back(cluster, loss):
     refused = cluster.run("up")
     assert refused.returncode == 1
     taken = type_advice(cluster, refused.stderr)
-    assert taken.returncode == 0 and "took node-5 back with its data" in taken.stderr
+    assert taken.returncode == 0 and "recovered node-5 with its data" in taken.stderr
     nodes = [(node["number"], node["public"], node["transactions"]) for node in cluster.status()["nodes"]]
     assert nodes == [(1, True, 1), (3, True, 1), (4, True, 1), (5, False, 1)]
     cluster.do("down")

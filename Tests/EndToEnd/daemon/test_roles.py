@@ -177,7 +177,7 @@ def test_the_hook_init_of_a_role_concerns_only_its_nodes(running):
     running.do("up")
     assert [node["id"] for node in running.status()["nodes"]] == ["node-1", "node-2", "node-3", "key"]
     configure(running, roles=swarm(**init) | {"signer": server(**init)})
-    assert "whether the role peer has a hook `init`" in refusal(running, "up", "--update")
+    assert "the hook `init` of the role peer was added or removed" in refusal(running, "up", "--update")
     running.do("down", "--keep")
     advice = refusal(running, "up").partition("allow the hook to run in the existing folders with: ")[2].splitlines()[0]
     subprocess.run(shell(advice), cwd=running.directory, check=True)
@@ -283,7 +283,7 @@ class TestHunt:
         assert "tracker has logged: old tracker localhost" in said
 
     def test_a_leave_that_no_life_could_have_is_refused(self, example):
-        assert "too few nodes in tracker" in refusal(example, "hunt", "--faults", "leave:tracker", "--seconds", 1)
+        assert "too few nodes with the role tracker" in refusal(example, "hunt", "--faults", "leave:tracker", "--seconds", 1)
 
     def test_a_finding_names_the_roles(self, example):
         peer = example.directory / "peer.py"

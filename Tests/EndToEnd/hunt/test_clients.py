@@ -68,11 +68,11 @@ def test_each_life_has_its_own_processes_up_to_the_stated_number(lists, tmp_path
 
 
 @pytest.mark.parametrize(("keep", "code", "problem"), [
-    ("acknowledged", AT_V7 + "print('retrying')", "is no JSON object"),
-    ("acknowledged", "answer['outcome'] = 'ok'", "has none of the outcomes acknowledged, refused and unknown"),
+    ("acknowledged", AT_V7 + "print('retrying')", "is not a JSON object"),
+    ("acknowledged", "answer['outcome'] = 'ok'", "lacks a valid `outcome`; the valid ones are acknowledged, refused and unknown"),
     ("acknowledged", "answer.pop('values', 0)", "lacks `values`"),
     ("acknowledged", "sys.stdout.write(2 * (json.dumps(answer) + chr(10)))", "is followed by a second line"),
-    ("serializable", "answer['steps'] = []", "has other steps than the request"),
+    ("serializable", "answer['steps'] = []", "has `steps` that differ from those of the request"),
 ])
 def test_a_wrong_answer_is_shown_with_its_request(lists, keep, code, problem):
     store = lists(keep, code=code)
@@ -85,7 +85,7 @@ def test_a_wrong_answer_is_shown_with_its_request(lists, keep, code, problem):
 
 def test_a_failed_read_is_not_taken_for_an_empty_key(lists):
     store = lists("acknowledged", code="if answer.get('values') == []: answer = {'outcome': 'unknown'}")
-    assert "a read of a key without values fails" in store.run("hunt", "--seconds", 1, code=WRONG_FILE).stderr
+    assert "reading a key that was never written fails" in store.run("hunt", "--seconds", 1, code=WRONG_FILE).stderr
 
 
 def test_a_client_that_cannot_start_is_named(lists):

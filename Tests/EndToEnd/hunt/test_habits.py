@@ -46,7 +46,7 @@ def test_the_advice_for_a_redirect_after_a_write_leads_on(store):
     redirect = r'''status, location = (303, "Location: /log/all\r\n") if method == "PUT" else (status, "")'''
     store.write("store.py", re.sub(r"location = .*", lambda _: redirect, source))
     store.story("0ms write v1 at node-1", nodes=1)
-    assert "set `yes: [303]` for write" in store.run(*AGAIN, code=WRONG_FILE).stderr
+    assert "add `yes: [303]` to `write`" in store.run(*AGAIN, code=WRONG_FILE).stderr
     store.promises(requests=request("write", "PUT /log/{value}", "yes: [303]") + request("read", "GET /log/all"))
     store.passes("0ms write v1 at node-1", nodes=1)
 
@@ -67,7 +67,7 @@ def test_equal_needs_nodes_that_answer_for_themselves(store):
     store.runs("redirects")
     store.promises("equal", settle="200ms")
     said = store.run("hunt", code=WRONG_FILE).stderr
-    assert "only node-1 answers reads (the others redirect)" in said and "say `keep: acknowledged`" in said
+    assert "only node-1 answers reads (the others redirect)" in said and "set `keep: acknowledged`" in said
 
 
 def test_an_error_for_a_missing_key_is_no_silence(store):
@@ -116,7 +116,7 @@ def test_an_overwritten_value_is_not_lost(store):
 @pytest.mark.parametrize(
     ("mode", "answer", "error"),
     [
-        ("fails", "HTTP 500 try later", "the last error in its log: ERROR: the disk is full"),
+        ("fails", "HTTP 500 try later", "the last error in the node's log: ERROR: the disk is full"),
         ("crashes", ".+", "node-1 has crashed: .*RuntimeError: the journal is torn"),
     ],
     ids=["error", "crash"],
@@ -145,7 +145,7 @@ def test_a_failure_without_any_fault_is_named_with_request_answer_and_error(stor
 def test_an_expression_that_would_mean_something_else_is_refused(store, expression, reason):
     store.promises(requests=ADD + request("read", "GET /log/all", f"each: '{expression}'"))
     said = store.run("hunt", code=WRONG_FILE).stderr
-    assert "hunt.yaml:2:" in said and f"read.each is not a regular expression: {reason}" in said, said
+    assert "hunt.yaml:2:" in said and f"`read.each` is not a valid regular expression: {reason}" in said, said
 
 
 @pytest.mark.parametrize("end", [r"\r\n", r"\r$", "$"])

@@ -124,7 +124,7 @@ def test_each_named_promise_can_be_checked(store, judge, keep, right, wrong):
 def test_a_search_beyond_its_bound_gives_no_verdict(store, judge):
     writes = [call("write", number, number, 1000) for number in range(200)]
     store.write("wide.json", json.dumps({"calls": [*writes, call("read", 0, 2000), call("read", 1, 3000)]}))
-    assert "the search for their order has given up" in judge("wide.json", code=UNKNOWN).stdout
+    assert "the search for a valid order of them gave up" in judge("wide.json", code=UNKNOWN).stdout
 
 
 @pytest.mark.parametrize(
@@ -134,7 +134,7 @@ def test_a_search_beyond_its_bound_gives_no_verdict(store, judge):
         ("[]", "bad.json: "),
         ('{"calls": [', "bad.json: "),
         ("{}", "calls"),
-        (json.dumps({"calls": [call("append", 1, 0)]}), "read, write or cas"),
+        (json.dumps({"calls": [call("append", 1, 0)]}), "`read`, `write`, `cas` or `txn`"),
         (json.dumps({"calls": [call("write", 1, 0, outcome="ok")]}), "acknowledged"),
         (json.dumps({"calls": [call("write", 1, 9, 3)]}), "not before `began`"),
         (json.dumps({"calls": [call("cas", 1, 0)]}), "from"),

@@ -155,10 +155,10 @@ def test_a_wrong_request_is_named_with_the_answer_of_the_node(folder):
 @pytest.mark.parametrize(
     ("arguments", "code", "said"),
     [
-        (["--faults", "kill,fire"], 2, 'not "fire"'),
+        (["--faults", "kill,fire"], 2, 'unknown fault "fire"'),
         (["--slow"], 2, "only for `hunt again`"),
         (["again", 2], 2, "there is no story hunt/2.story"),
-        (["again"], 4, "hunt/1.story:2: expected write, read or a fault"),
+        (["again"], 4, "hunt/1.story:2: expected `write`, `read`, `cas` or a fault"),
     ],
 )
 def test_a_mistake_is_named(folder, arguments, code, said):

@@ -33,7 +33,7 @@ def test_a_write_skew_without_faults_shrinks_to_its_transactions(lists):
 
 def test_a_search_without_faults_says_so(lists):
     said = lists("strict-serializable", more="faults: []\n").run("hunt", "--seconds", 1, "--clusters", 1).stdout
-    assert re.search(r"no promise broken .* with \d+ committed transactions", said) and "not checked: any fault" in said
+    assert re.search(r"no promise broken .* with \d+ committed transactions", said) and "not checked: behaviour under faults" in said
 
 
 def test_other_promises_need_a_fault(lists):
@@ -48,8 +48,8 @@ def test_a_crash_that_takes_committed_transactions_is_found(lists):
 
 
 @pytest.mark.parametrize(("steps", "fails", "reason"), [
-    (["random 7"], "len(set(kinds)) > 1", "both a read and an append was"),
-    (["random 7"], "kinds.count('r') > 1", "two reads was"),
+    (["random 7"], "len(set(kinds)) > 1", "both a read and an append, but no such transaction was"),
+    (["random 7"], "kinds.count('r') > 1", "two reads, but no such transaction was"),
     (["read k1 append k2", "append k1 read k2"], "kinds == ['append', 'r']", '"append k1, read k2" was never'),
 ])
 def test_transactions_that_never_commit_leave_no_verdict(lists, steps, fails, reason):
@@ -78,7 +78,7 @@ def test_lost_answers_do_not_void_a_story(lists):
 
 def test_transactions_need_a_level(store):
     store.story(*SKEW)
-    assert "has a step txn, but `keep` is not an isolation level" in store.run(*AGAIN, code=WRONG_FILE).stderr
+    assert "has a `txn` step, but `keep` is not an isolation level" in store.run(*AGAIN, code=WRONG_FILE).stderr
 
 
 def events(*rows):
@@ -101,10 +101,10 @@ def test_a_history_of_jepsen_is_judged(store, text):
 
 
 @pytest.mark.parametrize(("row", "problem"), [
-    ((0, "done", []), "[1].type: expected invoke, ok, fail or info"),
+    ((0, "done", []), "[1].type: expected `invoke`, `ok`, `fail` or `info`"),
     ((0, "ok", [["w", 1, 5]]), "[1].value: expected a list of steps"),
-    ((0, "ok", [["append", 1, 6]]), "[1].value: expected the steps that process 0 has invoked"),
-    ((1, "ok", []), "[1].type: expected invoke, because process 1 has no open transaction"),
+    ((0, "ok", [["append", 1, 6]]), "[1].value: expected the same steps as in the preceding `invoke` event of process 0"),
+    ((1, "ok", []), "[1].type: expected `invoke`, because process 1 has no open transaction"),
 ])
 def test_a_wrong_event_is_named(store, row, problem):
     store.write("h.json", json.dumps(STALE[:1] + events(row)))
@@ -129,7 +129,7 @@ def test_a_history_whose_longer_transactions_all_fail(store, count, code):
     failures = [{"type": "fail", "value": [["r", 2, None], ["append", 2, value]]} for value in range(count)]
     store.write("h.json", json.dumps([STALE[1], STALE[4], *failures]))
     said = store.run("hunt", "judge", "h.json", "--keep", "serializable", code=code).stdout
-    assert ("an append and any other step" in said) == (code == UNKNOWN)
+    assert ("an append and at least one more step" in said) == (code == UNKNOWN)
 
 
 def test_a_history_without_invocations_says_nothing_about_time(store):

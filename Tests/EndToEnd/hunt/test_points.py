@@ -44,7 +44,7 @@ def test_a_gap_in_a_command_is_found_and_its_folders_belong_to_the_story(steps):
     store = steps("compact", at_start="Path('../index').write_text('shared')")
     [story] = store.report(*HUNT, code=BROKEN)["stories"]
     told = "\n".join(story["steps"])
-    assert "an operator runs compact" in told and re.search("after it deletes data|before it renames compact-", told)
+    assert "an operator runs `compact`" in told and re.search("after it deletes data|before it renames compact-", told)
     assert (store.folder / story["file"]).read_text() in (store.folder / story["folders"] / "README.txt").read_text()
     beside = store.folder / story["folders"] / "beside-nodes"
     assert {file.name: file.read_text() for file in beside.iterdir()} == {"index": "shared"}
@@ -139,7 +139,7 @@ def test_the_next_hunt_goes_on_unless_something_has_changed(steps):
     saved = ledger.read_text()
     store.write("report.json", "{}")
     report = brief_hunt(store)
-    assert "going on with the points" in "".join(report["notes"])
+    assert "continuing with the crash points" in "".join(report["notes"])
     assert report["points"]["operations"][1]["tried"] > 0
 
     moved = (store.folder / "plugins").rename(store.folder / "disabled")
@@ -150,7 +150,7 @@ def test_the_next_hunt_goes_on_unless_something_has_changed(steps):
     for text, note in (
         (saved, "the program has changed"),
         (saved.replace('"survived":1', '"survived":2'), "is damaged"),
-        (saved.replace('"format":2', '"format":1'), "is of another release"),
+        (saved.replace('"format":2', '"format":1'), "was written by another release"),
     ):
         ledger.write_text(text)
         assert note in "".join(brief_hunt(store)["notes"])
@@ -160,7 +160,7 @@ def test_a_known_finding_is_named_and_hides_no_other(steps):
     store = steps("compact", "move", commands=("compact", "move"), more="known: [hunt/1.story]\n")
     store.story(*AT_COMPACT, nodes=1)
     report = store.report(*HUNT, "--junit", "result.xml", code=BROKEN)
-    assert "an operator runs move" in "".join(report["stories"][0]["steps"])
+    assert "an operator runs `move`" in "".join(report["stories"][0]["steps"])
     assert {name: result for name, (result, _) in store.junit().items()} == {"hunt/1.story": "skipped", "hunt/2.story": "failure"}
 
 
@@ -203,7 +203,7 @@ def test_copies_that_would_share_a_unix_socket_run_one_at_a_time(steps, name, is
 
 
 def test_alike_alone_is_refused(steps):
-    assert "never forbids nothing" in steps(more="never: {alike: panic}\n").run(*HUNT, code=WRONG_FILE).stderr
+    assert "`never` forbids nothing" in steps(more="never: {alike: panic}\n").run(*HUNT, code=WRONG_FILE).stderr
 
 
 def test_a_known_story_has_to_exist(steps):
@@ -234,7 +234,7 @@ def test_the_ledger_sets_nothing_aside_for_a_story_that_keeps_the_promise(steps,
     assert "broke the promise" in store.run(*HUNT, "--seconds", 25).stdout
     cure.touch()
     result = store.run(*HUNT, "--seconds", 3, code=None)
-    assert "going on with the points" in result.stderr and "broke the promise" not in result.stdout
+    assert "continuing with the crash points" in result.stderr and "broke the promise" not in result.stdout
 
 
 @pytest.mark.long
@@ -250,7 +250,7 @@ def test_a_crash_after_a_known_line_is_still_listed(steps):
 def test_keep_going_saves_each_bug_once(steps):
     store = steps("compact", "move", commands=("compact", "move"))
     stories = store.report(*HUNT, "--keep-going", "--seconds", 40, code=BROKEN)["stories"]
-    assert sorted(re.search(r"runs (\w+)", "\n".join(story["steps"]))[1] for story in stories) == ["compact", "move"]
+    assert sorted(re.search(r"runs `(\w+)`", "\n".join(story["steps"]))[1] for story in stories) == ["compact", "move"]
     assert all(story["alike"] > 0 for story in stories)
 
 

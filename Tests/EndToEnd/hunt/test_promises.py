@@ -71,7 +71,7 @@ def test_all_lost_writes_are_counted(store):
         ("acknowledged", "", "no node has v20000"),
         ("acknowledged", KEYS, "no node has v20000"),
         ("register", "", "although v20000 had replaced it"),
-        ("counter", "", "node-1 counts 1, although the acknowledged increments come to 2"),
+        ("counter", "", "node-1 reports a count of 1, although the acknowledged increments add up to 2"),
     ],
     ids=["set", "keys", "register", "counter"],
 )
@@ -122,8 +122,8 @@ def test_a_cas_that_compares_nothing_is_refused(store):
 @pytest.mark.parametrize(
     ("mode", "breach"),
     [
-        ("loses", "node-1 counts 2, although the acknowledged increments come to 3"),
-        ("doubles", "node-1 counts 4, although all increments come to at most 3"),
+        ("loses", "node-1 reports a count of 2, although the acknowledged increments add up to 3"),
+        ("doubles", "node-1 reports a count of 4, although all increments add up to at most 3"),
     ],
     ids=["too low", "too high"],
 )

@@ -182,11 +182,11 @@ class TestCommands:
     def test_a_search_runs_them(self, journal):
         store = journal(10_000, "drops-one", more=COMPACT + "faults: [pause]\n")
         [story] = store.report("hunt", "--clusters", 2, code=BROKEN)["stories"]
-        assert "an operator runs compact at node-1" in story["steps"]
+        assert "an operator runs `compact` at node-1" in story["steps"]
 
     def test_one_that_always_fails_ends_the_hunt(self, journal):
         store = journal(10, more="commands: {tidy: {line: TIDY, yes: ^OK, no: ^UNKNOWN}}\n")
-        assert "even without faults, the command tidy fails\nnode-1: UNKNOWN" in store.run("hunt", code=WRONG_FILE).stderr
+        assert "even without faults, the command `tidy` fails\nnode-1: UNKNOWN" in store.run("hunt", code=WRONG_FILE).stderr
 
     def test_a_story_needs_its_command(self, journal):
         store = journal(10, more=COMPACT)
@@ -243,7 +243,7 @@ class TestFindings:
         store.write("journal.py", source.replace("list(values)", "[value for value in values if values[value] < time.time()]"))
         store.story("0ms write v1 at node-1 and wait", "50ms command compact node-1", nodes=1)
         output = store.run("hunt", "again", "1", "--shrink", code=BROKEN).stdout
-        assert set(re.findall(r"([\d.]+) s (?:later|after all is healed)", output)) == {"6"}
+        assert set(re.findall(r"([\d.]+) s (?:later|after all faults have ended)", output)) == {"6"}
 
     def test_a_saved_story_is_shrunk_into_a_new_one(self, journal):
         store = journal(10_000, "drops-one", more=COMPACT)

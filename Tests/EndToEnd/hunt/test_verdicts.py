@@ -52,14 +52,14 @@ def test_the_summary_says_it_in_words(store):
     assert re.fullmatch(r"  held: every acknowledged write reaches every node, with up to \d+ writes in one run", lines[0])
     # On a busy machine the start is slow enough to be mentioned.
     lines = [line for line in lines if "takes to start" not in line]
-    assert lines[1:] == ["  not checked: a change of leader", "  to check more: supervisor hunt --clusters 2 --faults pause"]
+    assert lines[1:] == ["  not checked: a change of leader, because none happened", "  to check more: supervisor hunt --clusters 2 --faults pause"]
 
 
 def test_the_summary_says_that_the_faults_were_shorter_than_the_start(store):
     program = (store.folder / "store.py").read_text()
     store.write("store.py", f"import time\ntime.sleep(2)\n{program}")
     said = store.run(*SEARCH, "--faults", "pause", "--clusters", 2).stdout
-    gap = r"not checked: faults that last as long as the program takes to start \(.*s\); the longest took .*s\. "
+    gap = r"not checked: faults that last as long as the program takes to start \(.*s\); the longest fault lasted only .*s\. "
     assert re.search(gap + r"For longer faults, set `life: \d+s` in hunt.yaml", said), said
 
 
@@ -215,7 +215,7 @@ def test_a_settle_of_the_user_is_final(store, obstacle):
     store.promises(settle="200ms")
     store.story(RESTART, nodes=1)
     result = store.run(*AGAIN, code=BROKEN)
-    assert "0.2 s after all is healed, node-1 has lost v0" in result.stdout
+    assert "0.2 s after all faults have ended, node-1 has lost v0" in result.stdout
     assert "only slow" not in result.stdout + result.stderr
 
 

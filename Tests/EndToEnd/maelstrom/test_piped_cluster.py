@@ -209,7 +209,7 @@ if body["type"] == "read": [send(node, {"type": "hello"}) for node in ("n0", "n1
 
 def test_a_hunt_advises_no_fault_that_maelstrom_never_makes(piped):
     result = piped("kafka").run("hunt", "--faults", "cut", "--seconds", 2, "--clusters", 1, "--seed", 1, timeout=120)
-    assert result.returncode == 7 and "add `faults: [pause]` to hunt.yaml" in result.stderr, result
+    assert result.returncode == 7 and "set `faults: [pause]` in hunt.yaml" in result.stderr, result
 
 
 @pytest.mark.long
@@ -225,7 +225,7 @@ def test_a_hunt_shrinks_a_lost_broadcast(piped):
 @pytest.mark.parametrize(("workload", "bug", "steps", "sentence"), [
     ("pn-counter", "one-maximum", ["0ms write v1 at node-1 and wait", "300ms write v3 at node-1"], "add -2 → acknowledged"),
     ("kafka", "doubles", None, "even without faults"),
-    ("kafka", "skips", [f"{n}ms write v{n} at node-1 and wait" for n in (1, 2, 3)], "skips 1 at offset 10 of key 1"),
+    ("kafka", "skips", [f"{n}ms write v{n} at node-1 and wait" for n in (1, 2, 3)], "skips the message 1 at offset 10 of key 1"),
     ("lin-kv", "false-mismatch", ["0ms cas v1 at node-1 and wait", "1ms read at node-1"], "fails although the key has the expected value"),
 ])
 def test_a_story_is_judged_by_the_workloads_checker(piped, workload, bug, steps, sentence):

@@ -40,20 +40,20 @@ def test_a_right_node_is_valid(tmp_path, workload):
     ("broadcast", "sends-once", PARTITIONS, r"lacks? \d+, which n\d had acknowledged", True),
     ("broadcast", "invents", [], r"has 77777, which no client has written", True),
     ("g-set", "doubles", [], r"has \d+ twice", True),
-    ("g-counter", "stale-read", ["--node-count", 15, "--rate", 300], r"counts \d+, although the acknowledged", False),
-    ("pn-counter", "one-maximum", ["--seed", 1], r"counts -?\d+, although", False),
-    ("lin-kv", "sequential", BUSY, r"answers a read with|does not find|lets \d replace", None),
-    ("lin-kv", "false-mismatch", BUSY, r"answers a read with|does not find", None),
-    ("kafka", "overwrites", BUSY, r"has \d+ at offset \d+ of key \d+, where", False),
-    ("kafka", "doubles", [], r"and n\d had it at offset", False),
-    ("kafka", "skips", [], r"skips \d+ at offset", False),
+    ("g-counter", "stale-read", ["--node-count", 15, "--rate", 300], r"reports a count of \d+, although the acknowledged", False),
+    ("pn-counter", "one-maximum", ["--seed", 1], r"reports a count of -?\d+, although", False),
+    ("lin-kv", "sequential", BUSY, r"answers a read with|rejects a compare-and-set|lets \d replace", None),
+    ("lin-kv", "false-mismatch", BUSY, r"answers a read with|rejects a compare-and-set", None),
+    ("kafka", "overwrites", BUSY, r"has the message \d+ at offset \d+ of key \d+, but n\d+ had the message \d+ at the same offset", False),
+    ("kafka", "doubles", [], r"but n\d had the same message at offset", False),
+    ("kafka", "skips", [], r"skips the message \d+ at offset", False),
     ("kafka", "reverses", [], r"returns offset \d+ of key \d+ after offset", False),
-    ("kafka", "loses", ["--key-count", 1, "--time-limit", 3], r"no node returns \d+, which", False),
+    ("kafka", "loses", ["--key-count", 1, "--time-limit", 3], r"no node returns the message \d+, which", False),
     ("kafka", "commits-ahead", BUSY, r"lists offset \d+ of key \d+ as committed", True),
     ("txn-rw-register", "interleaves", [*BUSY, "--node-count", 1, "--concurrency", 12, "--key-count", 2, "--max-txn-length", 8,
-                                        "--consistency-models", "read-uncommitted"], r"\(G0\)", None),
-    ("txn-rw-register", "aborts", BUSY, r"\(G1a\)", False),
-    ("txn-rw-register", "dirty", BUSY, r"\(G0\)|\(G1[bc]\)", False),
+                                        "--consistency-models", "read-uncommitted"], r"\(anomaly G0\)", None),
+    ("txn-rw-register", "aborts", BUSY, r"\(anomaly G1a\)", False),
+    ("txn-rw-register", "dirty", BUSY, r"\(anomaly G0\)|\(anomaly G1[bc]\)", False),
     ("txn-list-append", "overwrites", BUSY, "contradictory reads|lost append", None),
     ("txn-list-append", "cached", [*BUSY, "--consistency-models", "serializable,strict-serializable"], "stale read", False),
 ])
@@ -89,7 +89,7 @@ def test_read_uncommitted_allows_what_read_committed_forbids(tmp_path):
 @pytest.mark.guards_data
 def test_kills_and_pauses_reach_the_processes(tmp_path):
     document = report(tmp_path, "kafka", "--nemesis", "kill,pause", "--nemesis-interval", 0.3, "--time-limit", 3, "--seed", 1)
-    assert document["valid"] and {"is killed", "stands still"} == {*re.findall("is killed|stands still", str(document["faults"]))}
+    assert document["valid"] and {"is killed", "is paused"} == {*re.findall("is killed|is paused", str(document["faults"]))}
     assert "".join(log.read_text() for log in (tmp_path / document["logs"]).iterdir()).count("I am") > 3
 
 
@@ -114,7 +114,7 @@ def test_a_commit_that_always_fails_is_not_valid(tmp_path):
 
 @pytest.mark.parametrize(("workload", "lines", "reason"), [
     ("txn-rw-register", 'reply(txn=body["txn"])', "after its own write"),
-    ("lin-kv", 'reply() if body["type"] == "write" else reply(type="error", code=20)', "answers a read with|does not find"),
+    ("lin-kv", 'reply() if body["type"] == "write" else reply(type="error", code=20)', "answers a read with|rejects a compare-and-set"),
     ("kafka", ONE_LOG + 'if body["type"] == "commit_offsets": reply()', "no node ever lists a committed offset"),
 ], ids=["transactions", "registers", "commits"])
 def test_a_node_that_keeps_nothing_is_not_valid(tmp_path, workload, lines, reason):
@@ -140,7 +140,7 @@ def test_messages_agree_with_maelstroms_tutorial(tmp_path, topology, published):
 def test_a_poll_that_ignores_its_offset_is_not_repeated(tmp_path):
     lines = ONE_LOG.replace("[start:]", "[:1]") + 'if body["type"] == "commit_offsets": reply()'
     document = json.loads(run(tmp_path, command("kafka", program(tmp_path, GREETED + lines), "--node-count", 1, "--json")).stdout)
-    assert "to a poll from offset 1" in document["reason"]
+    assert "the poll asked only for messages from offset 1" in document["reason"]
     assert {len(read["bodies"]) for read in json.loads((tmp_path / document["history"]).read_text())["after"]} == {2}
 
 

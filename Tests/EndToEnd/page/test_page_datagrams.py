@@ -88,7 +88,7 @@ def test_the_page_names_sockets_messages_and_what_faults_do_not_reach(pair, tmp_
         assert page.value("mesh.messages.some(parseFilter('type=ping'))")
         pair.do("partition", 1, 2)
         page.wait("document.getElementById('formed').textContent === 'Partitioned 1 | 2'")
-        page.wait("document.getElementById('findings').textContent.includes('Unix socket door')")
+        page.wait("document.getElementById('findings').textContent.includes('Unix socket `door`')")
 
 
 def test_the_page_shows_who_sends_how_much_and_nothing_of_transactions(pair, tmp_path):
@@ -142,5 +142,5 @@ def test_a_recording_keeps_hosts_datagrams_and_warnings(pair, tmp_path):
         shows_fact(page, "fate", "duplicated")
         page.value("select({ node: 'node-2' })")
         shows_fact(page, "host", pair.node(2)["host"])
-        assert "Unix socket door" in page.text("#findings")
+        assert "Unix socket `door`" in page.text("#findings")
         assert page.value("mesh.hasNoPools && mesh.trafficAt(0).flows.length") == 2

@@ -106,10 +106,10 @@ def test_a_restart_takes_over_what_was_edited_and_names_it(course: Cluster) -> N
     (course.folder(1) / "lib" / "own.txt").write_text("new")
     (course.folder(3) / "lib" / "own.txt").write_text("edited in the clone")
     result = course.run("restart", "all")
-    assert "restarted node-1, node-2 and node-3; started node-2 with the changes to lib/own.txt\n" in result.stderr
+    assert "restarted node-1, node-2 and node-3; started node-2 with your changes to lib/own.txt\n" in result.stderr
     assert (course.folder(2) / "lib" / "own.txt").read_text() == "new"
     assert (course.folder(3) / "lib" / "own.txt").read_text() == "edited in the clone"
-    assert "the changes to" not in course.run("restart", "all").stderr
+    assert "your changes to" not in course.run("restart", "all").stderr
 
 
 def test_a_program_with_a_fixed_port_is_told_so(course: Cluster) -> None:

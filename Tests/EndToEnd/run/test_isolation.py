@@ -96,7 +96,7 @@ def test_io_uring_is_refused_only_beside_the_users_cluster(redirecting, cluster)
     assert redirecting.run("python3 ring.py") == (plain, "")
     cluster.do("up")
     output, errors = redirecting.run("python3 ring.py")
-    assert int(output) == errno.ENOSYS and "gets no io_uring beside your running cluster" in errors
+    assert int(output) == errno.ENOSYS and "is not allowed to use io_uring while your own cluster" in errors
 
 
 def test_the_command_keeps_its_own_ports_and_the_machines(redirecting, cluster):
@@ -228,7 +228,7 @@ def test_a_program_that_cannot_be_read_does_not_reach_the_users_cluster(redirect
         {SUPERVISOR} run -- python3 client.py >/dev/null; ! {SUPERVISOR} run -- python3 hidden.py; ! test -e node-1/written"""
     without_rights = ["setpriv", "--bounding-set=-sys_ptrace,-sys_admin", "--inh-caps=-all"]
     errors = redirecting.finish(redirecting.start(*without_rights, "bash", "-ec", script))[1]
-    assert "cannot read where they lead" in errors
+    assert "cannot see which addresses it connects to" in errors
 
 
 def test_names_of_separate_hosts_lead_to_the_copy(project):

@@ -119,7 +119,7 @@ def test_a_role_without_any_file_is_renamed_too(project):
     project.configure(worker={}, roles={"db": SERVER | {"directory": "data"}})
     project.say("up")
     rename(project, "db", "store")
-    assert "the nodes of db now have the role store" in project.say("up", "--update")
+    assert "the role db was renamed to store" in project.say("up", "--update")
     rename(project, "store", "third")
     change(project, "third", command="sleep 600 -- 1")
     assert "should get the data of the old role store" in project.say("up", "--update", code=1)
@@ -134,7 +134,7 @@ def test_a_role_is_renamed_once_it_keeps_its_host_name(project):
     assert 'give store the old host name, with hostname: "db-{{index}}"' in project.say("up", "--update", code=1)
     change(project, "store", hostname="db-{{index}}")
     said = project.say("up", "--update")
-    assert "the nodes of db now have the role store" in said and "the roles above" not in said
+    assert "the role db was renamed to store" in said and "the roles above" not in said
 
 
 def test_only_the_roles_that_down_deletes_are_said_to_move(project):
@@ -237,7 +237,7 @@ def test_code_that_a_job_writes_into_a_folder_does_not_run_it_again(filled):
 def test_up_does_not_deny_what_it_has_applied(filled):
     filled.say("stop", "cache")
     change(filled, "cache", command="sleep 800")
-    assert "To apply that" not in filled.say("up")
+    assert "To apply them" not in filled.say("up")
 
 
 @pytest.mark.parametrize("has_daemon", [True, False])

@@ -246,7 +246,7 @@ def test_a_changed_link_is_replaced_and_the_linked_data_stays(project):
         (["n{{index}}:."], "Only the SOURCE of a link may contain placeholders"),
         (["{{nme}}:data:link"], "nme"),
         (["a:.env:link"], "expected SOURCE:TARGET"),
-        (["data:data:link", "words.py:data/"], "cannot put data"),
+        (["data:data:link", "words.py:data/"], "cannot write `data"),
     ],
 )
 def test_a_wrong_list_is_refused(project, template, message):

@@ -44,7 +44,7 @@ services:
     )
     result = json.loads(fresh.cluster.do("init", "--from", "deploy/compose.yaml", "--json"))
     assert [gap["role"] for gap in result["gaps"]] == [None, "the_leader", "seed", "worker"]
-    assert "(OUTER and WORD) are also passed to seed" in result["gaps"][0]["text"]
+    assert "also passes variables from .env (OUTER and WORD) to seed" in result["gaps"][0]["text"]
     assert "keep `job: once`" in result["gaps"][2]["text"] and "`job: always`" in result["gaps"][2]["text"]
     refusal = fresh.say("up", code=4)
     assert all(gap["text"] in refusal for gap in result["gaps"])
@@ -89,4 +89,4 @@ def test_bad_input_writes_nothing(fresh):
 def test_a_plain_init_names_the_option(cluster, name):
     (cluster.directory / "cluster.yaml").unlink()
     (cluster.directory / name).touch()
-    assert f"into roles with: rm cluster.yaml && supervisor init --from {name}" in cluster.run("init").stderr
+    assert f"into roles in cluster.yaml with: rm cluster.yaml && supervisor init --from {name}" in cluster.run("init").stderr

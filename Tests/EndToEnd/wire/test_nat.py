@@ -184,7 +184,7 @@ def test_without_raw_sockets_a_server_on_all_addresses_still_answers(cluster, se
         outside.sendto(*outside.recvfrom(99))
     assert node("own.recv(99).decode(), own.getpeername()") == ["connected", list(address)]
     assert node.texts() == ["addressed"]
-    assert "let that server bind 127.0.0.1" in json.dumps(hosts.synced_status())
+    assert "make that server bind 127.0.0.1" in json.dumps(hosts.synced_status())
 
 
 def test_clients_reach_the_inner_address_and_nodes_do_not(world, server):

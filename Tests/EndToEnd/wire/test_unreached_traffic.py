@@ -111,12 +111,12 @@ UNREACHED = {
     "Unix stream": (
         "s = socket.create_server('../door', family=socket.AF_UNIX)",
         "socket.socket(socket.AF_UNIX).connect('../node-2/../door')",
-        "node-1 talks to node-2 over the Unix socket door",
+        "node-1 talks to node-2 over the Unix socket `door`",
     ),
     "abstract Unix datagram": (
         r"s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM); s.bind('\0door')",
         r"socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM).sendto(b'x', '\0door')",
-        "node-1 talks to node-2 over the Unix socket @door",
+        "node-1 talks to node-2 over the Unix socket `@door`",
     ),
     "broadcast": (
         "s = udp(port=7400)",
@@ -127,7 +127,7 @@ UNREACHED = {
     "dup2": (
         "s = udp(port=7402)",
         "s = udp(); s.connect(('127.0.0.1', 7402)); os.write(os.dup2(s.fileno(), 77), b'x')",
-        "node-1 has a UDP socket under a descriptor that is not watched",
+        "node-1 has a UDP socket whose file descriptor number is outside the range",
     ),
     "shared port": (
         "s = udp(port=7403, options=[socket.SO_REUSEPORT])",

@@ -11,7 +11,7 @@ extension ClusterPlan {
     package func fixedSetting(differingFrom other: ClusterPlan) -> String? {
         let role = roles.first { other.role(named: $0.name)?.hooks.givesIDs == !$0.hooks.givesIDs }?.name
         return zip(fixedSettings, other.fixedSettings).first { $0.value != $1.value }?.0.name
-            ?? role.map { "whether the role \($0) has a hook `init`" }
+            ?? role.map { "the hook `init` of the role \($0) was added or removed" }
     }
 
     private var fixedSettings: [(name: String, value: JSONValue?)] {

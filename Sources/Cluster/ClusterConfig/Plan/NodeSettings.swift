@@ -295,7 +295,10 @@ extension ClusterPlan {
         guard hosts == .shared else { return nil }
         if node.port == pagePort { return "\(setting), the port of the web page; choose another, or set ui.port" }
         let other = nodes().first { $0.number != node.number && $0.listeningPorts.contains(node.port) }
-        return other.map { "\(setting), which \($0.name) needs too; choose another, or add: hosts: separate" }
+        return other.map {
+            "\(setting), which \($0.name) needs too; "
+                + "choose another port, or add `hosts: separate` to give each node its own IP address"
+        }
     }
 
     /// Whether any node, existing or not, is configured to run a program of the user's own.

@@ -228,7 +228,8 @@ extension ClusterPlan {
             {
                 let (path, position) = file.origin(of: key, in: "worker", for: role)
                 let message =
-                    "\(path) gives all nodes the same port, so each node needs its own IP address; add: hosts: separate"
+                    "\(path) gives all nodes the same port, so each node needs its own IP address; "
+                    + "add `hosts: separate`"
                 let other = ". Or give each node its own port with: port: \"\(Progression(first: worker.port ?? 0))\""
                 file.problems.report(message + (key == "port" && path.hasPrefix("roles.") ? other : ""), at: position)
             }

@@ -42,7 +42,7 @@ extension ClusterPlan {
 
     private func problem(withNameOf node: NodeSettings) -> String? {
         guard let name = node.configuredHostName else { return nil }
-        if hosts == .shared { return "works only if each node has its own IP address; add: hosts: separate" }
+        if hosts == .shared { return "works only if each node has its own IP address; add `hosts: separate`" }
         let isValid = name.split(separator: ".", omittingEmptySubsequences: false).allSatisfy { label in
             !label.isEmpty && label.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0)) }
         }

@@ -56,13 +56,13 @@ extension ClusterPlan {
         for (section, entry) in entries {
             if hosts == .shared, let nat = entry.value["nat"] {
                 let message =
-                    "\(section).\(entry.key).nat works only if each node has its own IP address; add: hosts: separate"
+                    "\(section).\(entry.key).nat works only if each node has its own IP address; add `hosts: separate`"
                 file.problems.report(message, at: nat.position)
             }
             if let unplaced, let region = entry.value["region"] {
                 let message =
                     "node-\(unplaced) has no region, so its distance from \(entry.key) is unknown; "
-                    + "add: network: {regions: [frankfurt]}"
+                    + "to give every node a region, add a line such as `network: {regions: [frankfurt]}`"
                 file.problems.warn(message, at: region.position)
             }
         }

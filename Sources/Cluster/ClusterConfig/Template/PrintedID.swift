@@ -19,7 +19,9 @@ package enum PrintedID: Equatable, Sendable {
             )
         } else if text.isEmpty {
             self = .invalid(
-                reason: "it printed no id to standard output; if the node has no id of its own, add: echo {{name}}"
+                reason:
+                    "it printed no id to standard output; "
+                    + "if the node has no id of its own, add `echo {{name}}` to the hook"
             )
         } else if text.unicodeScalars.contains(where: Self.isUnprintable) {
             self = .invalid(reason: "it printed binary data; print the id in hexadecimal or base64")
@@ -53,8 +55,8 @@ package enum PrintedID: Equatable, Sendable {
         }
         return
             "hooks.init has printed the id \(id.abridged), which contains \(sign). "
-            + "A shell script would treat that as code, so "
-            + #"give the script a variable, as in worker: {env: {ID: "{{id}}"}}, and write "$ID" in it"#
+            + "A shell script would treat that as code, so do not write {{id}} in the script. Instead, "
+            + #"pass the id in a variable, as in `worker: {env: {ID: "{{id}}"}}`, and write "$ID" in the script"#
     }
 
     private static func isUnprintable(_ scalar: Unicode.Scalar) -> Bool {

@@ -91,7 +91,7 @@ package struct OriginalNode {
             throw APIError(
                 .configuration,
                 "\(file): cannot tell how to run the program in \(Self.name). Add a line such as "
-                    + "`worker: {command: [java, Node]}`, or give the folder \(Self.recognised)"
+                    + "`worker: {command: [java, Node]}`, or put one of these into that folder: \(Self.recognised)"
             )
         }
         let own = plan.overrides[Self.number]?.port

@@ -80,8 +80,8 @@ package struct TemplateListing: Equatable, Sendable {
             guard let other = others.filter({ $0.isWithin(link) }).min() else { continue }
             throw APIError(
                 .configuration,
-                "`template` makes \(link) a link, so a later entry cannot put \(other) there; "
-                    + "change one of the two entries"
+                "one entry of `template` makes `\(link)` a symbolic link, so another entry cannot write `\(other)` at "
+                    + "or below that path; change one of the two entries"
             )
         }
     }

@@ -181,7 +181,12 @@ struct NodeUpdater {
 
     private func install(_ files: FileChanges, in node: Node) throws(APIError) {
         try store.install(files, in: node.stored)
-        warn(node, keeps: files.spared, "it was deleted from the template, but the node has changed it or is using it")
+        warn(
+            node,
+            keeps: files.spared,
+            "a file that you delete from the template stays in the node's folder if the node has "
+                + "changed it or is using it"
+        )
         warn(
             node,
             keeps: files.keptWithOldPeers,

@@ -130,7 +130,10 @@ final class ClockChange {
                 needsTracer = true
             }
         }
-        signalGuard?.release(process.pid, because: "changing its clock has needed another tracer")
+        signalGuard?.release(
+            process.pid,
+            because: "it had to stop tracing the process so that the supervisor could change the clock"
+        )
         guard let thread = try process.stoppedThread() else { return false }
         try thread.writeAsTracer(bytes, at: address)
         return true

@@ -159,7 +159,9 @@ final class OwnProgram {
     // MARK: Old connections
 
     var portProblem: String? {
-        blockedPort.map { "waits for port \($0), which old connections block for about a minute" }
+        blockedPort.map {
+            "waits for port \($0), which stays blocked for about a minute by connections of an earlier process"
+        }
     }
 
     /// Holds back the next start while closed connections block a port, as they do after a server without SO_REUSEADDR.

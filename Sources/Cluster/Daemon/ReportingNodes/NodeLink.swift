@@ -66,7 +66,7 @@ final class NodeLink: ConnectionOwner {
     }
 
     private func register(_ message: WorkerMessage?) {
-        guard case .register(let found) = message else { return refuse("the first message is a registration") }
+        guard case .register(let found) = message else { return refuse("the first message has to be a registration") }
         guard let driver = drivers.reporting[found.node], driver.owns(pid) else {
             return refuse("process \(pid) is not that node's")
         }
@@ -115,7 +115,10 @@ final class NodeLink: ConnectionOwner {
 
     private func refuse(_ reason: String, _ code: CloseCode = .policyViolation, detail: String? = nil) {
         let sender = driver ?? drivers.reporting.values.first { $0.owns(pid) }
-        sender?.violatedProtocol("the supervisor has closed its link: \(detail ?? reason)", on: self)
+        sender?.violatedProtocol(
+            "the supervisor has closed its link to this node, because the node broke the protocol: \(detail ?? reason)",
+            on: self
+        )
         DaemonLog.write("closed the link of process \(pid): \(detail ?? reason)")
         connection.close(code, reason: reason)
     }

@@ -53,8 +53,8 @@ struct PortCheck {
                     guard let (problem, remedy) = obstacle(toPublishingAt: address, besides: wire) else { continue }
                     throw APIError(
                         .portInUse,
-                        "port \(port) \(problem), and \(node.nameWithRole) publishes it; \(remedy), or set another "
-                            + "number under `publish` in \(layout.configFile)"
+                        "port \(port) \(problem), and \(node.nameWithRole) needs it as a published port; "
+                            + "\(remedy), or set another number under `publish` in \(layout.configFile)"
                     )
                 }
             }

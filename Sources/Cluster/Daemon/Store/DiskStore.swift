@@ -318,7 +318,11 @@ final class DiskStore: NodeStore {
         return names.filter { NodeName.number(ofName: $0) != nil }.sorted()
             .map { layout.nodePath($0) }
             .filter { path in !named.contains { $0.hasPrefix("\(path):") } }
-            .map { $0 == original ? "\($0): your own node" : "\($0): \(FolderOrigin(of: $0).text)" }
+            .map {
+                $0 == original
+                    ? "\($0): it is your original node folder, which the other nodes are copied from"
+                    : "\($0): \(FolderOrigin(of: $0).text)"
+            }
     }
 
     func save(_ record: ClusterRecord) throws(SystemCallError) { try StateFile.save(record, layout) }

@@ -162,7 +162,7 @@ struct NodeFolderMaker {
         throw APIError(
             .conflict,
             "\(path) was kept with PORT=\(port) in its .env, but \(node.name) has port \(node.port) now; "
-                + "change that line, or move the folder away"
+                + "set PORT=\(node.port) in that file, or move the folder away"
         )
     }
 

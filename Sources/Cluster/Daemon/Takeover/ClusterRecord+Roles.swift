@@ -55,7 +55,8 @@ extension ClusterRecord {
             )
             : (
                 "its command `\(program)` does not match exactly one role",
-                "Give that command to the node's role, start the cluster once, and then change the command back"
+                "Temporarily set that command as the `command` of the role that the node should have, "
+                    + "and of no other role. Start the cluster once, and then change the command back"
             )
         return APIError(
             .configuration,

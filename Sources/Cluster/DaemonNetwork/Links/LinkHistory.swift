@@ -119,7 +119,8 @@ struct LinkHistory {
         let dial = loss.dialledAt.map { "last dialled it \(ago($0))" } ?? "has not dialled it since"
         let story = "\(ends.from) lost its connection to \(ends.to) \(ago(loss.at)) \(cause.text(ends)), and \(dial)"
         guard isReverseOpen else { return story }
-        return loss.wasMutual && !loss.hasSpoken ? "one way only, \(ends.to) → \(ends.from): \(story)" : nil
+        return loss.wasMutual && !loss.hasSpoken
+            ? "only the direction \(ends.to) → \(ends.from) is connected: \(story)" : nil
     }
 
     private func hasExited(_ node: String, since instant: Instant) -> Bool {

@@ -156,7 +156,7 @@ final class RelayedLinks {
         let limit = ReadableText.byteCount(DatagramQueue.maxBytes)
         return overflow.sorted(on: \.value, by: >).prefix(Self.maxFindings).map { ends, count in
             "dropped \(ReadableText.count(count, "datagram")) from \(ends.from) to \(ends.to), "
-                + "because \(limit) were already waiting"
+                + "because the queue of that link was full (it holds \(limit))"
         }
     }
 

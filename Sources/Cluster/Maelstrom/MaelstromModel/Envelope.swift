@@ -70,7 +70,7 @@ package struct Envelope: Equatable {
         if let name = stranger.flatMap(tape.string) {
             throw .envelope(line, flaw: "with \(Mistake.quote(name.utf8)) outside its body")
         }
-        guard body.kind == .object else { throw .envelope(line, flaw: "whose body is no object") }
+        guard body.kind == .object else { throw .envelope(line, flaw: "whose `body` is not a JSON object") }
         guard let from = tape.withString(of: source, plan.party) ?? nil else { throw .unknownSource(line) }
         guard let to = tape.withString(of: destination, plan.party) ?? nil else { throw .unknownDestination(line) }
         (self.source, self.destination, self.body) = (from, to, body.range)

@@ -39,7 +39,8 @@ extension Mistake {
             return Mistake(
                 "has written more after a message, on the same line: \(quote(line))",
                 advice:
-                    "End each message with \\n. If several threads write, let each hold a lock until its line is complete"
+                    "End each message with \\n. If several threads write, "
+                    + "make each thread hold a lock until its line is complete"
             )
         case .unexpectedEnd:
             return Mistake(
@@ -49,7 +50,7 @@ extension Mistake {
         default:
             return Mistake(
                 "has written a line that is not JSON (\(error.description(in: Array(line)))): \(quote(line))",
-                advice: "Let a JSON library write each message, and write your log to standard error"
+                advice: "Use a JSON library to write each message, and write your log to standard error"
             )
         }
     }
@@ -97,22 +98,22 @@ extension Mistake {
 
     package static func unknownSource(_ line: UnsafeRawBufferPointer) -> Mistake {
         Mistake(
-            "has written a message whose src is nobody: \(quote(line))",
-            advice: "Send nothing before init, and use its node_id as src"
+            "has written a message whose `src` is not a known node: \(quote(line))",
+            advice: "Send nothing before the `init` message arrives, and use its `node_id` as `src`"
         )
     }
 
     package static func serviceAsSource(_ line: UnsafeRawBufferPointer) -> Mistake {
         Mistake(
-            "has written a message whose src is a service: \(quote(line))",
-            advice: "Use the node_id of init as src"
+            "has written a message whose `src` is a service: \(quote(line))",
+            advice: "Use the `node_id` from the `init` message as `src`"
         )
     }
 
     package static func unknownDestination(_ line: UnsafeRawBufferPointer) -> Mistake {
         let services = ReadableText.list(Service.allCases.map(\.rawValue))
         return Mistake(
-            "has written a message whose dest is nobody: \(quote(line))",
+            "has written a message whose `dest` is not a known node, client or service: \(quote(line))",
             advice:
                 "A reply goes to the src of its request. The init message lists the nodes in node_ids, and the services are \(services)"
         )

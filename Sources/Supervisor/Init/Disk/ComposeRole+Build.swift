@@ -153,7 +153,7 @@ extension ComposeRole {
     private mutating func copyWholeContext(_ context: String, because problem: String, _ entry: YAMLEntry) {
         let target = file.text(service["working_dir"]?.value).map { DraftInput.path(of: $0, in: "/") } ?? "/"
         disk.copies = [ContainerDisk.Copy(source: context, target: target, entersFolder: true, kind: .fromContext)]
-        addGap(entry, "\(problem), so build the program, and check `command` and `template`")
+        addGap(entry, "\(problem), so build the program yourself, and check `command` and `template` in the draft")
     }
 
     /// Returns where the files of a COPY are in the project; nil for the files of another stage that no node needs.

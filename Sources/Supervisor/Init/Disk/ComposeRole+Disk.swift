@@ -116,8 +116,8 @@ extension ComposeRole {
             addGap(
                 mount.entry,
                 "folders such as node-1 belong to the supervisor, so the draft uses a volume instead, which "
-                    + "`down --volumes` deletes. To keep the bind mount or its data, rename that folder, also in "
-                    + "\(source.name), and write a new draft"
+                    + "`down --volumes` deletes. To keep the bind mount or its data, rename the folder, "
+                    + "change its name in \(source.name) too, and create the draft again"
             )
         }
         if mount.isDataFile, disk.isLinked(mount) {

@@ -67,7 +67,8 @@ extension ComposeRole {
             }
             section.addGap(
                 "\(name) in \(source.rebased(path)) is a path in the container. Without containers, all nodes would "
-                    + "write to the same place: set it to \(Self.withPlaceholder(pathForProgram(place))) under `env`"
+                    + "write to the same place, so set \(name) to "
+                    + "\(Self.withPlaceholder(pathForProgram(place))) under `env`"
             )
         }
     }

@@ -90,7 +90,8 @@ extension Invocation {
                 "`\(word)` could mean two nodes: node number \(number), or node number \(host), whose host name is \(word)"
             guard isDestructive else {
                 return console.note(
-                    "\(problem)\nThis command uses node number \(number). For the other node, type \(host)"
+                    "\(problem)\nThis command uses node number \(number). "
+                        + "For the other node, type \(host) instead of \(word)"
                 )
             }
             guard verb.name == "remove" else {

@@ -42,7 +42,9 @@ package struct DaemonStart {
         // A daemon in another container names an id that means some other process here.
         guard let process = try daemon.client.daemon(), process.pid == old.pid else { return daemon }
         let client = try start(replacing: try reporting(Predecessor(process.pid)))
-        console.note("replaced the daemon of version \(old.version) by \(Version.current); the nodes keep running")
+        console.note(
+            "replaced the daemon of version \(old.version) with version \(Version.current); the nodes keep running"
+        )
         if let found = daemon.found, let file = found.unappliedConfiguration {
             console.note(
                 "\(file) was edited while the old daemon was running, so the nodes may still have the old settings\n"

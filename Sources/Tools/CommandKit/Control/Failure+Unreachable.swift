@@ -10,7 +10,7 @@ extension Failure {
         Failure(
             .noCluster,
             "the daemon of \(layout.directory) (process \(daemon)) is running, but has no control socket",
-            advice: "If the socket was deleted, replace the daemon. The nodes keep running if you type: "
+            advice: "If the socket was deleted, replace the daemon. To do that without stopping the nodes, type: "
                 + "kill -KILL \(daemon) && supervisor up"
         )
     }
@@ -27,7 +27,7 @@ extension Failure {
         return Failure(
             .failed,
             "the cluster in \(layout.directory) belongs to another user: it was started by root",
-            advice: "Stop it and get its files back with: "
+            advice: "Stop the cluster, and make yourself the owner of its files again, with: "
                 + "sudo \(program) -C \(ReadableText.forShell(layout.directory)) down --keep"
         )
     }

@@ -180,7 +180,9 @@ package struct Formation {
         }
         let waiting = status.nodes.filter { !$0.waitsFor.isEmpty }.map(\.name)
         if !waiting.isEmpty {
-            reports.append("\(NodeName.text(of: waiting)) will start when the earlier roles are ready")
+            reports.append(
+                "\(NodeName.text(of: waiting)) cannot start yet, because a role that has to start earlier is not ready"
+            )
         }
         let late = status.nodes.filter { $0.state == .starting && $0.waitsFor.isEmpty && failures[$0.name] == nil }
         if !late.isEmpty { reports.append("still starting: \(NodeName.text(of: late.map(\.name)))") }

@@ -165,7 +165,9 @@ package struct Shortfall {
         guard parts.count > 1 else { return [] }
         return parts.map { part in
             part.count == 1
-                ? "\(part[0]) has no links" : "\(part[0]) and \(part.count - 1) more are linked only with each other"
+                ? "\(part[0]) has no links"
+                : "\(part[0]) and \(ReadableText.count(part.count - 1, "other node")) are linked with each other, "
+                    + "but not with the rest"
         }
     }
 
@@ -209,7 +211,7 @@ package struct Shortfall {
             let texts = status.nodes.filter { group.contains($0.name) }.compactMap { node in
                 node.transactions.map { count in
                     "\(node.name) has \(ReadableText.count(count, "transaction"))"
-                        + (count < most ? ", \(most - count) fewer" : "")
+                        + (count < most ? ", \(most - count) fewer than the node with the most" : "")
                 }
             }
             return texts.isEmpty ? nil : texts.joined(separator: "; ")

@@ -231,10 +231,10 @@ package struct Profile: FaultProfile {
     /// Returns why the clients cannot make the requests of a written story; nil if they can.
     package func obstacle(toRequestsOf story: Story) -> String? {
         if !compares, story.requests.contains(where: { $0.expectation != nil }) {
-            return "has a step cas, but hunt.yaml has no request cas"
+            return "has a `cas` step, but hunt.yaml does not define a `cas` request"
         }
         return story.hasTransactions && !sendsTransactions
-            ? "has a step txn, but `keep` is not an isolation level" : nil
+            ? "has a `txn` step, but `keep` is not an isolation level" : nil
     }
 
     /// Returns why a fault of a written story cannot happen; nil if it may.
@@ -273,7 +273,7 @@ package struct Profile: FaultProfile {
             return Self.reasonAgainstWipe + few
         }
         if kind != .join, let roles = cast.roles(for: kind), titles(in: Set(roles)).isEmpty {
-            return cast.chosen[kind].map { "there are too few nodes in \($0.joined(separator: " and "))" }
+            return cast.chosen[kind].map { "there are too few nodes with the role \($0.joined(separator: " or "))" }
                 ?? "no role has enough nodes"
         }
         if kind.needs.contains(.nat), nodesBehindNAT.isEmpty { return "no node has a `nat` in cluster.yaml" }

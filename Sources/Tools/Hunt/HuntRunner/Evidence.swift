@@ -123,6 +123,7 @@ struct Evidence {
             ? life.settling.waits.quiet + .seconds(life.settling.waits.burstTime.components.seconds / 2)
             : .seconds(life.timeSinceHealing.components.seconds)
         return
-            "\(ReadableText.trimmed(wait.seconds)) s \(life.history.faults.isEmpty ? "later" : "after all is healed"), "
+            "\(ReadableText.trimmed(wait.seconds)) s "
+            + "\(life.history.faults.isEmpty ? "later" : "after all faults have ended"), "
     }
 }

@@ -148,7 +148,7 @@ struct HistoryFiles {
                 + "\(name): \(result.checker.promise) (\(ReadableText.count(result.calls, "call")))"
         case .unknown(let reason):
             return style(.caution, "? ")
-                + "\(name): \(result.checker.name) was not checked: \(ReadableText.onOneLine(reason))"
+                + "\(name): the promise `\(result.checker.name)` was not checked: \(ReadableText.onOneLine(reason))"
         case .broken(let breach):
             let lines = Self.lines(of: breach).map { "\n    " + ReadableText.onOneLine($0) }
             return style(.bad, "✗ ") + "\(name): \(ReadableText.onOneLine(breach.text))" + lines.joined()

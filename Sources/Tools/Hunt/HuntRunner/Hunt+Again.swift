@@ -19,8 +19,8 @@ extension Hunt {
         if files.isEmpty {
             throw Failure(
                 .usage,
-                "there is no story in \(StoryFile.folder(in: setup.layout))",
-                advice: "Look for one with: supervisor hunt"
+                "there is no story to replay in the folder `\(StoryFile.folder(in: setup.layout))`",
+                advice: "A hunt saves a story when it finds a bug. Start a hunt with: supervisor hunt"
             )
         }
         if shrinks, files.count > 1 {
@@ -66,7 +66,7 @@ extension Hunt {
                 guard let reason = hunter.profile.obstacle(to: fault) else { continue }
                 throw Failure(
                     .configuration,
-                    "\(file.path): the fault \(fault.kind.name) is not possible: \(reason)"
+                    "\(file.path): the fault `\(fault.kind.name)` is not possible: \(reason)"
                 )
             }
             let earlier = report.stories

@@ -39,7 +39,8 @@ extension Hunt {
                 var lines = [problem] + (report.untried + hunter.profile.untriedKinds).map { "not tried: \($0)" }
                 if setup.kinds.isEmpty {
                     lines.append(
-                        "`faults` in hunt.yaml is empty. A hunt without faults needs an isolation level in `keep`."
+                        "`faults` in hunt.yaml is empty. "
+                            + "That is allowed only if `keep` is an isolation level, such as `serializable`."
                     )
                     lines.append("Name a fault, as in `faults: [kill]`, or delete that line to use the default faults.")
                 }

@@ -164,7 +164,10 @@ final class Hunt {
         // Exit code 0 would tell a script that its hunt had found nothing.
         guard invocation.arguments.operands.isEmpty, invocation.arguments.hasOnly([schema] + CommandOption.global)
         else {
-            throw .usage("--schema runs no hunt, so it takes no other arguments", of: invocation.verb)
+            throw .usage(
+                "--schema only prints the schema of hunt.yaml, so it takes no other arguments",
+                of: invocation.verb
+            )
         }
         try invocation.console.print(HuntPlan.schema.text(.pretty))
     }

@@ -134,7 +134,8 @@ struct HuntReport {
                 return nil
             }
             return
-                "the client's standard error is in \(entry.file.pagePath), and includes: \(ReadableText.onOneLine(line))"
+                "the client wrote to standard error (see \(entry.file.pagePath) for more): "
+                + "\(ReadableText.onOneLine(line))"
         }
         let unchecked =
             coverage.notesOnUnchecked(isBroken: isBroken)
@@ -164,7 +165,7 @@ struct HuntReport {
         let activity =
             time < limit
             ? "searching: \(Int(time.seconds)) of \(Int(limit.seconds)) s,"
-            : "finishing the last runs, for at most \(Int((end - time).seconds) + 1) s more:"
+            : "finishing the last runs, for at most \(Int((end - time).seconds) + 1) more seconds;"
         return
             "\(activity) \(ReadableText.lives(coverage.lives)), \(ReadableText.count(coverage.faultCount, "fault")) so far"
     }

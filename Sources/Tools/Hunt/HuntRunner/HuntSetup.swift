@@ -45,13 +45,19 @@ struct HuntSetup {
         let count = try arguments.number(Hunt.nodes, in: Story.nodeCounts, of: verb)
         try cluster.setNodes(count, from: "--nodes", invocation.console)
         guard Story.nodeCounts.contains(cluster.nodes) else {
-            let message = "a hunt takes at most \(Story.nodeCounts.upperBound) nodes, not \(cluster.nodes)"
-            let way = cluster.growingRole(among: []) == nil ? "lower `nodes` of the roles" : "supervisor hunt --nodes 5"
-            throw Failure(.configuration, message, advice: "Few nodes show most bugs: \(way)")
+            let message = "a hunt can run at most \(Story.nodeCounts.upperBound) nodes, not \(cluster.nodes)"
+            let way =
+                cluster.growingRole(among: []) == nil
+                ? "Lower `nodes` of the roles in cluster.yaml" : "Try: supervisor hunt --nodes 5"
+            throw Failure(.configuration, message, advice: "A few nodes are enough to find most bugs. \(way)")
         }
         if cluster.foundingMembers.isEmpty {
             let advice = "Add a role that keeps running to cluster.yaml"
-            throw Failure(.configuration, "all nodes are jobs, which get no faults", advice: advice)
+            throw Failure(
+                .configuration,
+                "all nodes are jobs, and a hunt does not inject faults into jobs",
+                advice: advice
+            )
         }
         for note in ClusterSearch(from: layout).misnamed("hunt.yaml") { invocation.console.note(note) }
         do {
@@ -84,7 +90,9 @@ struct HuntSetup {
             return
         }
         oldVersion = try findOldVersion(typed: arguments[Hunt.from])
-        if let named, oldVersion == nil { throw Failure(.configuration, "the fault \(named) \(Self.lackOfOldVersion)") }
+        if let named, oldVersion == nil {
+            throw Failure(.configuration, "the fault `\(named)` \(Self.lackOfOldVersion)")
+        }
         if oldVersion != nil, !kinds.contains(.upgrade) { kinds.append(.upgrade) }
     }
 
@@ -147,16 +155,20 @@ struct HuntSetup {
         for word in words ?? [] where !Fault.Kind.isWord(word) {
             guard let role = Fault.Kind.withRole(word)?.role else {
                 throw .usage(
-                    "--faults takes some of \(Fault.Kind.words.joined(separator: ",")), not \"\(word)\"",
+                    "unknown fault \"\(word)\" in --faults; "
+                        + "choose one or more of \(Fault.Kind.words.joined(separator: ","))",
                     of: verb
                 )
             }
             if roles.contains(role) { continue }
             if cluster.roleNames.contains(role) {
-                throw .usage("--faults names \(role), which is a job and gets no faults", of: verb)
+                throw .usage(
+                    "--faults names the role `\(role)`, which is a job, and a hunt does not inject faults into jobs",
+                    of: verb
+                )
             }
             throw .usage(
-                "--faults names \(role), which is not a role in cluster.yaml" + NearestName.advice(role, in: roles),
+                "--faults names `\(role)`, which is not a role in cluster.yaml" + NearestName.advice(role, in: roles),
                 of: verb
             )
         }

@@ -27,7 +27,8 @@ struct HuntSummary {
         guard hasDetails else {
             let start = ReadableText.span(profile.startTime)
             return
-                "\(noVerdict): the program starts and accepts a write in \(start), but no run with faults had finished"
+                "\(noVerdict): the hunt ended before any run with faults had finished. "
+                + "Without faults, the program starts and accepts a write in \(start)"
         }
         let points = PointSummary(profile, after: report.duration)
         let isClean = report.conclusion == .notBroken
@@ -59,7 +60,7 @@ struct HuntSummary {
 
     /// Returns a key if hunt.yaml limits the search, and otherwise this hunt's command with more faults or more time.
     private func nextStep(_ profile: Profile, _ points: PointSummary) -> String {
-        if profile.isFaultless { return "write `faults: [usual]` in hunt.yaml" }
+        if profile.isFaultless { return "set `faults: [usual]` in hunt.yaml" }
         let further = profile.furtherKinds.map(\.name)
         let typed = setup.invocation.arguments[Hunt.faults]
         if !further.isEmpty, typed == nil, setup.plan.faults != nil {

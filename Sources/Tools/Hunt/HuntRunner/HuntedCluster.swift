@@ -315,7 +315,7 @@ final class HuntedCluster {
                 ?? lines.last.map { "; its log ends with: \($0)" }
             return "\(crashed) has crashed: \(relative(reason))" + relative(quote ?? "")
         }
-        return ErrorLine.last(in: lastLines(of: node)).map { "the last error in its log: \(relative($0))" }
+        return ErrorLine.last(in: lastLines(of: node)).map { "the last error in the node's log: \(relative($0))" }
     }
 
     func logPath(of node: Int) -> String { mesh.layout.logPath(of: NodeName.name(of: node)) }
@@ -355,7 +355,8 @@ final class HuntedCluster {
             if let obstacle = try obstacle(to: need) { return obstacle }
         }
         if kind == .leave, nodes.count(where: { !mesh.node($0).place.canBeDialled }) > 1 {
-            return "only private nodes might remain, which cannot reach each other"
+            return
+                "after a node leaves, only private nodes might remain, and private nodes cannot connect to each other"
         }
         return kind.obstacle(among: nodes.count)
     }

@@ -291,7 +291,8 @@ final class Life {
                 + "the client keeps exiting, so it is unknown whether \(call.node) works\n"
                 + "request: \(cluster.client.text(of: call))\n\(call.answer.text)",
             advice:
-                #"Fix the client. If the server causes this error, let the client catch it and answer {"outcome": "unknown"}"#
+                "Fix the client. If the server causes this error, make the client catch the error "
+                + #"and answer {"outcome": "unknown"}"#
         )
     }
 

@@ -57,7 +57,7 @@ struct Survey {
             let nodes = findings.profile.cast.nodes(in: roles, among: cluster.nodes)
             let place = plan.places["commands"] ?? "commands"
             if nodes.isEmpty {
-                throw Failure(.configuration, "\(place): no node has the ports that the command \(name) names")
+                throw Failure(.configuration, "\(place): no node has the ports that the command `\(name)` uses")
             }
             var turn = 0
             let answers = try attempts(for: Waits.surveyTime) { () throws(Failure) in
@@ -69,7 +69,7 @@ struct Survey {
             guard let last = answers.last, !last.isAcknowledged else { continue }
             throw Failure(
                 .configuration,
-                "\(place): even without faults, the command \(name) fails\n"
+                "\(place): even without faults, the command `\(name)` fails\n"
                     + "\(nodeName(nodes[turn % nodes.count])): \(last.text)",
                 advice: "Start the cluster with `supervisor up`, and try the command by hand"
             )

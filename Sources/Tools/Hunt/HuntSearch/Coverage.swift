@@ -179,7 +179,9 @@ package struct Coverage: Sendable {
         guard let (lives, reason) = setAside else { return nil }
         return Doubt(
             "what went wrong in \(ReadableText.lives(lives)) may not be the program's fault: \(reason)",
-            advice: "Remove that cause, or make the program retry an interrupted call, and hunt again"
+            advice:
+                "Fix the cause named above, or make the program retry system calls that fail with EINTR. "
+                + "Then hunt again"
         )
     }
 
@@ -190,7 +192,7 @@ package struct Coverage: Sendable {
                 + "(\(sparedFiles.joined(separator: "; ")))",
             advice:
                 "A data file has to be in its node's folder, be smaller than 64 MiB, and have a single writer. "
-                + "It must not be node.log. For a verdict on the other faults, hunt without the fault power"
+                + "It must not be node.log. For a verdict on the other faults, hunt without the `power` fault"
         )
     }
 
@@ -205,7 +207,8 @@ package struct Coverage: Sendable {
         return Doubt(
             "no fault has touched any traffic between the nodes",
             advice: "See what the nodes send each other with: supervisor up && supervisor messages\n"
-                + "If they are meant to send nothing, add `faults: [\(kinds.joined(separator: ", "))]` to hunt.yaml"
+                + "If the nodes are not meant to talk to each other, leave out the network faults: set `faults: "
+                + "[\(kinds.joined(separator: ", "))]` in hunt.yaml"
         )
     }
 
@@ -217,7 +220,7 @@ package struct Coverage: Sendable {
             }
             return Doubt(
                 "power cuts are not possible: \(obstacle)",
-                advice: "Remove that cause, or hunt without the fault power"
+                advice: "Remove that cause, or hunt without the `power` fault"
             )
         }
         guard let kind = profile.kinds.first(where: { $0.isLasting && faults[$0] == nil }) else { return nil }
@@ -231,7 +234,9 @@ package struct Coverage: Sendable {
         guard endangeredWrites == 0 else { return nil }
         return Doubt(
             "no write was acknowledged under faults",
-            advice: "If the program needs time to get over a fault, raise `life` or the write's `timeout` in hunt.yaml"
+            advice:
+                "If the program needs time to recover from a fault, "
+                + "raise `life` (how long faults go on in each run) or the `timeout` of `write` in hunt.yaml"
         )
     }
 
@@ -243,7 +248,7 @@ package struct Coverage: Sendable {
                 + "\(ReadableText.count(writesBesideRemovals, "write")) could not be checked",
             advice:
                 "A write may be lost if no other node has it when a node is removed or wiped. Hunt for longer, or "
-                + "without the faults leave and wipe. "
+                + "without the faults `leave` and `wipe`. "
                 + "If your program has a command that hands a node's data over, set it as the hook `removed`"
         )
     }
@@ -292,7 +297,7 @@ package struct Coverage: Sendable {
     ///
     /// - Parameter kindsInFindings: the faults of new findings, whose lives are not counted here.
     package func gaps(_ profile: Profile, kindsInFindings: [Fault.Kind] = []) -> [String] {
-        if profile.isFaultless { return ["any fault, because `faults` in hunt.yaml is empty"] }
+        if profile.isFaultless { return ["behaviour under faults, because `faults` in hunt.yaml is empty"] }
         // A failed command may still have had an effect, so commands are named one by one.
         let kinds = profile.kinds.distinct.filter {
             $0 != .command && faults[$0] == nil && !kindsInFindings.contains($0)
@@ -306,8 +311,10 @@ package struct Coverage: Sendable {
                 : "the \(kinds.count == 1 ? "fault" : "faults") \(ReadableText.list(kinds.map(\.name))), "
                     + "which \(kinds.count == 1 ? "has" : "have") had no effect yet",
             failed.isEmpty
-                ? nil : "\(ReadableText.list(failed)), which \(failed.count == 1 ? "has" : "have") not succeeded yet",
-            isLeaderIdle ? "a change of leader" : nil,
+                ? nil
+                : "the \(failed.count == 1 ? "command" : "commands") \(ReadableText.list(failed.map { "`\($0)`" })), "
+                    + "which \(failed.count == 1 ? "has" : "have") not succeeded yet",
+            isLeaderIdle ? "a change of leader, because none happened" : nil,
             longerFaults(profile),
         ].compactMap(\.self)
     }
@@ -319,7 +326,7 @@ package struct Coverage: Sendable {
         guard !faults.isEmpty, start >= Self.minTellingStart, longestFault < start else { return nil }
         let gap =
             "faults that last as long as the program takes to start (\(ReadableText.span(start))); "
-            + "the longest took \(ReadableText.span(longestFault))"
+            + "the longest fault lasted only \(ReadableText.span(longestFault))"
         let seconds = Int(start.seconds * 2) + 1
         if let life = profile.life, life >= .seconds(seconds) { return gap }
         return "\(gap). For longer faults, set `life: \(seconds)s` in hunt.yaml"

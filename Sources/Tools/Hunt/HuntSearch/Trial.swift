@@ -46,7 +46,8 @@ package struct Trial: Sendable {
         }
         if !wereMovesComplete {
             return
-                "a race could not be replayed to its end. Check that the program still sends the messages that it lists"
+                "a race could not be replayed to its end. "
+                + "Check that the program still sends the messages that the story lists for the `race` fault"
         }
         return hadEffect ? nil : Coverage.noEffect
     }

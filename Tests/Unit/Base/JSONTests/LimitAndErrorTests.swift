@@ -36,8 +36,8 @@ struct LimitAndErrorTests {
             ("['a']", "unexpected ''', expected a value or ']' at line 1, column 2; JSON needs double quotes"),
             ("[1;2]", "unexpected ';', expected ',' or ']' at line 1, column 3"),
             ("{\"é\":\n\"é\u{1}\"}", "control character byte 0x01 in a string, expected an escape at line 2, column 3"),
-            ("{\"a\":1", "the JSON text ends, expected ',' or '}' at line 1, column 7"),
-            ("", "the JSON text ends, expected a value at line 1, column 1"),
+            ("{\"a\":1", "the JSON text ends too early, expected ',' or '}' at line 1, column 7"),
+            ("", "the JSON text ends too early, expected a value at line 1, column 1"),
             ("\u{FEFF}1", "the JSON text begins with a byte order mark, expected none at line 1, column 1"),
         ]
     )

@@ -44,7 +44,7 @@ import Testing
         ("network: {uplink: 1000}", "expected a rate"),
         ("{wire: off, network: {jitter: 1ms}}", "do not work with `wire: off`"),
         ("overrides: {node-2: {nat: cone}}", "expected one of full-cone, restricted"),
-        ("overrides: {node-2: {nat: symmetric}}", "add: hosts: separate"),
+        ("overrides: {node-2: {nat: symmetric}}", "add `hosts: separate`"),
         ("{hosts: separate, mesh: {known_peers: [2]}, overrides: {node-2: {nat: symmetric}}}", "behind a NAT"),
         ("{maelstrom: echo, worker: {command: [a]}, network: {regions: world}}", "set maelstrom.latency"),
     ])

@@ -62,7 +62,7 @@ import WireModel
         close(.webSocket, by: .fault, mutual: false)
         #expect(finding(isReverseOpen: true) == nil)
         close(.webSocket, by: .fault)
-        #expect(finding(isReverseOpen: true)?.hasPrefix("one way only, node-2 → node-1") == true)
+        #expect(finding(isReverseOpen: true)?.hasPrefix("only the direction node-2 → node-1") == true)
         history.spoke(ends)
         #expect(finding(isReverseOpen: true) == nil)
     }

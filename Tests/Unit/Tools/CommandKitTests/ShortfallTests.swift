@@ -117,7 +117,11 @@ import Testing
         let mesh = MeshStatus(isFormed: false, isConverged: false, links: 1, linksExpected: 2, degree: 8)
         let status = ClusterStatus(name: "mesh", directory: "", supervisor: nil, mesh: mesh, nodes: nodes)
         let lines = Shortfall(status).lines(includingPools: false)
-        #expect(lines == ["node-1 and 1 more are linked only with each other", "node-2 has no links"])
+        #expect(
+            lines == [
+                "node-1 and 1 other node are linked with each other, but not with the rest", "node-2 has no links",
+            ]
+        )
     }
 
     @Test func twoPrivateNodesNeedNoLink() {
@@ -165,7 +169,8 @@ import Testing
         #expect(
             Shortfall(status).lines(includingPools: true) == [
                 "partitioned 1 | 2,3", "node-1 has 5 transactions",
-                "node-2 has 3 transactions, 2 fewer; node-3 has 5 transactions", "node-4 has 1 transaction, 4 fewer",
+                "node-2 has 3 transactions, 2 fewer than the node with the most; node-3 has 5 transactions",
+                "node-4 has 1 transaction, 4 fewer than the node with the most",
             ]
         )
         #expect(Shortfall(status).timeout().advice?.contains("supervisor heal") == true)

@@ -10,7 +10,8 @@ struct UpNotes {
     let layout: Layout
 
     var onRenames: [String] {
-        configuration.renames.names.map { "the nodes of \($0) now have the role \($1), and keep their data" }.sorted()
+        configuration.renames.names.map { "the role \($0) was renamed to \($1), and its nodes keep their data" }
+            .sorted()
     }
 
     var onTwins: [String] {

@@ -36,7 +36,10 @@ final class ClientLink {
             try daemon.send(request.bytes, with: [socket.rawValue])
             return try ClientLinkRequest.Answer(parsing: try daemon.receive()?.packet ?? [])
         } catch {
-            book.remark("faults have not reached some traffic of the client, because the daemon did not answer", on: [])
+            book.remark(
+                "network faults were not applied to some of the client's traffic, because the daemon did not answer",
+                on: []
+            )
             return nil
         }
     }

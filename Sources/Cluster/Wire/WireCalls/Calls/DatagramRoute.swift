@@ -51,8 +51,12 @@ package struct DatagramRoute: Equatable, Sendable {
         do {
             return try datagram.send(as: source, with: header)
         } catch let error where error.isAddressInUse || error.isPermissionDenied {
-            let reason = error.isAddressInUse ? "another program has it on all addresses" : "only root may use it"
-            let text = "datagrams from UDP port \(source.port ?? 0) arrive from another port, because \(reason)"
+            let reason =
+                error.isAddressInUse
+                ? "another program has bound that port on all addresses" : "only root may use that port"
+            let text =
+                "datagrams that are sent from UDP port \(source.port ?? 0) arrive with a different source port, "
+                + "because \(reason)"
             book.remark(text, on: [from], limitsFaults: false)
         }
         try datagram.send(as: actualSource == source ? source.with(port: 0) : actualSource, with: header)

@@ -84,7 +84,7 @@ package struct NameService {
             if source != server { try remarkIfIgnored(answer, by: socket) }
             return
         }
-        remark("because the supervisor cannot answer in place of \(server.host)")
+        remark("because the supervisor cannot send DNS answers from the address of the name server \(server.host)")
     }
 
     private static func send(
@@ -125,8 +125,8 @@ package struct NameService {
         let isConnected = (try? socket.peerAddress()) != nil
         if !isRepeated, isConnected, socket.receivesErrors || socket.mayBroadcast { return }
         remark(
-            "if its resolver checks who answers, as musl, c-ares and an older glibc do: "
-                + "the supervisor may not answer as the name server here"
+            "if its resolver checks where a DNS answer comes from, as musl, c-ares and older versions of glibc do. "
+                + "On this machine, the supervisor is not allowed to send answers from the name server's address"
         )
     }
 
@@ -134,14 +134,17 @@ package struct NameService {
     func remarkIfShadowed() {
         guard book.loopback.hosts != nil, let asker else { return }
         for name in book.aliases.names(of: asker) where Self.shadowedNames.contains(name) {
-            let text = "/etc/hosts has the name \(name), so it does not lead to the node; use {{host}} instead"
+            let text =
+                "/etc/hosts has the name \(name), so that name resolves to the address in /etc/hosts and not to the "
+                + "node. Use the placeholder {{host}} instead of the name"
             book.remark(text, on: [asker], limitsFaults: false)
         }
     }
 
     private func remark(_ reason: String) {
         let text =
-            "\(asker.map(NodeName.name) ?? "a command") cannot look up nodes by name \(reason); use {{host}} instead"
+            "\(asker.map(NodeName.name) ?? "a command") cannot look up nodes by name \(reason). "
+            + "Use the placeholder {{host}} instead of a node's name"
         book.remark(text, on: asker.map { [$0] } ?? [], limitsFaults: false)
     }
 

@@ -55,7 +55,7 @@ package final class SignalGuard {
             }
             if GuardThread(of: call.thread) == nil, let caller = call.caller { start(for: caller.process) }
         } catch let error where error.isPermissionDenied {
-            unguarded(call.executable, "it cannot be traced (\(error))")
+            unguarded(call.executable, "the supervisor cannot trace the process (\(error))")
         } catch {
             // The caller has exited, or has passed a bad address, for which its call is going to fail.
         }
@@ -80,7 +80,7 @@ package final class SignalGuard {
     package func adopt(processesUnder pid: Int32) {
         let signals = [SIGCHLD, SIGIO, SIGALRM, SIGVTALRM, SIGPROF].map(Signal.init)
         guard kinds.contains(.signals), !Self.processes(under: pid, catching: signals).isEmpty else { return }
-        unguarded(nil, policy == .off ? Self.reasonWhenOff : "an earlier daemon has started it")
+        unguarded(nil, policy == .off ? Self.reasonWhenOff : "the process was started by an earlier daemon")
     }
 
     /// Returns the first process under this one that a guard traces.
@@ -89,7 +89,9 @@ package final class SignalGuard {
     }
 
     /// Ends the guard of a thread to which a debugger is about to attach.
-    package func makeWay(forDebuggerOf thread: Int32) { release(thread, because: "a debugger has attached to it") }
+    package func makeWay(forDebuggerOf thread: Int32) {
+        release(thread, because: "a debugger has attached to the process")
+    }
 
     /// Ends the guard of a thread, so that another tracer can attach.
     package func release(_ thread: Int32, because reason: String) {
@@ -136,7 +138,7 @@ package final class SignalGuard {
             try GuardThread.start(for: process, kinds)
             hasStartedGuard = true
         } catch {
-            unguarded(ProcessThread.executable(of: process), "it cannot be traced (\(error))")
+            unguarded(ProcessThread.executable(of: process), "the supervisor cannot trace the process (\(error))")
         }
     }
 

@@ -208,7 +208,8 @@ extension SocketCalls {
         else { return }
         book.remark(
             "several nodes listen on \(binding.transport.rawValue.uppercased()) port \(binding.asked.port ?? 0), so "
-                + "faults cannot tell them apart; give each an address of its own with `hosts: separate` in cluster.yaml",
+                + "the supervisor cannot tell them apart when it applies network faults. "
+                + "To give each node its own IP address, set `hosts: separate` in cluster.yaml",
             on: [binding.node, other.node]
         )
     }

@@ -242,15 +242,17 @@ extension SocketCalls {
         if isShared, book.hasFixedName(unixSocket: absolute) {
             let text =
                 "the nodes use their Unix socket \(ReadableText.harmless(absolute)), "
-                + "which other copies and your own cluster may share; give it a relative path"
+                + "which is outside the temporary cluster, so other temporary clusters and your own cluster may use "
+                + "the same socket. Give the socket a relative path"
             book.remark(text, on: [], limitsFaults: false, isAboutSharedSocket: true)
         }
         if let other = book.node(atUnixSocket: absolute), other != node {
             let place = ReadableText.harmless(File.split(absolute).name)
             let text =
-                "\(name) talks to \(NodeName.name(of: other)) over the Unix socket \(place), which faults do not reach"
+                "\(name) talks to \(NodeName.name(of: other)) over the Unix socket `\(place)`. "
+                + "Network faults do not affect Unix sockets"
             book.remark(
-                text + (isShared ? ", and whose name the copy shares with your own cluster" : ""),
+                text + (isShared ? ". The temporary cluster also uses the same socket name as your own cluster" : ""),
                 on: [node, other]
             )
         }

@@ -47,12 +47,15 @@ extension SocketCalls {
         if loopback.isPlain {
             guard let node, receivers.contains(where: { $0.node != node }) else { return false }
             book.remark(
-                "the nodes send \(group.isMulticast ? "multicasts" : "broadcasts") to \(group.unmapped), which are not seen "
-                    + "and which faults do not reach; `hosts: separate` in cluster.yaml carries them",
+                "the nodes send \(group.isMulticast ? "multicasts" : "broadcasts") to \(group.unmapped). The "
+                    + "supervisor does not see them, and network faults do not affect them. "
+                    + "To change that, set `hosts: separate` in cluster.yaml",
                 on: [node]
             )
             if receivers.contains(where: { $0.node != node && book.isGuarded($0.node) }) {
-                let text = "datagrams to \(group.unmapped) also reach private nodes, because the hosts are shared"
+                let text =
+                    "datagrams to \(group.unmapped) also reach private nodes, because all nodes share one IP address. "
+                    + "To prevent that, set `hosts: separate` in cluster.yaml"
                 book.remark(text, on: [node], limitsFaults: false)
             }
             return false

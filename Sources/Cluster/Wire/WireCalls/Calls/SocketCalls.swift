@@ -167,8 +167,9 @@ package final class SocketCalls {
     private func remarkOnUnwatchedSocket() {
         guard let node else { return }
         book.remark(
-            "\(name) has a UDP socket under a descriptor that is not watched; what it sends there with write, send or "
-                + "sendmsg is not seen, and faults do not reach it",
+            "\(name) has a UDP socket whose file descriptor number is outside the range that the supervisor watches. "
+                + "If the node sends on that socket with `write`, `send` or `sendmsg`, "
+                + "the supervisor does not see the datagrams, and network faults do not affect them",
             on: [node]
         )
     }

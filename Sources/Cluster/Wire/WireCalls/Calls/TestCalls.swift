@@ -204,7 +204,8 @@ package final class TestCalls {
         } catch {
             if error.isPermissionDenied, copy.clientOf != nil {
                 let text =
-                    "faults do not reach \(call.executable ?? "a program"), whose calls the supervisor may not read"
+                    "network faults do not affect \(call.executable ?? "a program"), "
+                    + "because the supervisor is not allowed to inspect its system calls"
                 sockets.book.remark(text, on: [])
             }
             // The call's address is unknown, so it fails only where it could lead to the user's cluster.
@@ -213,8 +214,9 @@ package final class TestCalls {
             }
             if error.isPermissionDenied {
                 let text =
-                    "\(call.executable ?? "a program") may not open connections beside your running cluster, "
-                    + "because the supervisor cannot read where they lead; to allow them, add --direct"
+                    "\(call.executable ?? "a program") is not allowed to open connections while your own cluster is "
+                    + "running, because the supervisor cannot see which addresses it connects to; "
+                    + "to allow the connections, add --direct"
                 sockets.book.remark(text, on: [], limitsFaults: false)
             }
             sockets.calls.end(call.id, .failure(code: error.code))
@@ -225,15 +227,20 @@ package final class TestCalls {
     private func answerRingSetup(_ call: InterceptedCall, beside copy: TestedCopy, _ sockets: SocketCalls) {
         if copy.clientOf != nil {
             if call.mayNeedRing {
-                sockets.book.remark("\(call.executable ?? "a program") gets no io_uring with --client-faults", on: [])
+                sockets.book.remark(
+                    "\(call.executable ?? "a program") is not allowed to use io_uring, "
+                        + "because --client-faults does not work with io_uring",
+                    on: []
+                )
             }
             return sockets.calls.end(call.id, .unsupported)
         }
         guard copy.sharesPortsWithRunningCluster else { return sockets.calls.proceed(call.id) }
         if call.mayNeedRing {
             let text =
-                "\(call.executable ?? "a program") gets no io_uring beside your running cluster, "
-                + "because the supervisor cannot see where a ring connects; to allow it, add --direct"
+                "\(call.executable ?? "a program") is not allowed to use io_uring while your own cluster is running, "
+                + "because the supervisor cannot see connections that are made through io_uring; "
+                + "to allow io_uring, add --direct"
             sockets.book.remark(text, on: [], limitsFaults: false)
         }
         sockets.calls.end(call.id, .unsupported)

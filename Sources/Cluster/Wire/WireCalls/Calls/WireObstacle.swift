@@ -8,23 +8,25 @@ package struct WireObstacle: Error, Equatable, CustomStringConvertible {
     package init(_ error: any Error) {
         var failed = error as? SystemCallError
         if case .system(let inner) = error as? SpawnError { failed = inner }
-        description = "\(failed.map(Self.advice) ?? "the wire process cannot be started") (\(error))"
+        description =
+            "\(failed.map(Self.advice) ?? "the helper process that relays the nodes' traffic cannot be started") "
+            + "(\(error))"
     }
 
     private static func advice(_ error: SystemCallError) -> String {
         switch (error.call, error.code) {
         case ("seccomp", EBUSY):
-            "another program intercepts system calls already; in WSL 2 that is networkingMode=mirrored, so set "
+            "another program already intercepts system calls. In WSL 2, the cause is networkingMode=mirrored, so set "
                 + "networkingMode=nat in .wslconfig and run `wsl --shutdown`"
         case ("seccomp", ENOSYS), ("seccomp", EINVAL):
-            "the kernel cannot intercept connections, which takes Linux 5.9 or later, and not gVisor"
+            "the kernel cannot intercept connections. That needs Linux 5.9 or later, and does not work under gVisor"
         case ("seccomp", _), ("prctl", _), ("close_range", _):
             "a sandbox forbids \(error.call); in Docker, use --security-opt seccomp=unconfined"
         case ("pidfd_getfd", _):
             "a sandbox forbids pidfd_getfd; in Docker, use --cap-add SYS_PTRACE"
         case ("process_vm_readv", _):
-            "the system forbids reading the memory of a child; set kernel.yama.ptrace_scope to 0 or 1"
-        default: "the wire process cannot be started"
+            "the system forbids reading the memory of a child process; set kernel.yama.ptrace_scope to 0 or 1"
+        default: "the helper process that relays the nodes' traffic cannot be started"
         }
     }
 }

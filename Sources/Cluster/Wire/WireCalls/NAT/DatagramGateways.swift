@@ -102,7 +102,8 @@ package final class DatagramGateways {
             if (try? datagram.sendRaw(as: source)) != nil { return }
             let cure = error.isAddressInUse ? "bind \(source.host) instead of all addresses" : "use a port above 1023"
             book.remark(
-                "datagrams from \(source) reach nodes behind a NAT from another port; let that server \(cure)",
+                "datagrams from \(source) arrive at nodes behind a NAT with a different source port. "
+                    + "To prevent that, make that server \(cure)",
                 on: [node],
                 limitsFaults: false
             )

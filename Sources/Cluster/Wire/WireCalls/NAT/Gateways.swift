@@ -77,14 +77,18 @@ package final class Gateways {
         for port in freed { gateways[node]?.ports[port] = nil }
         guard wasFull else { return }
         let flows = "\(NATTable.maxFlows) \(transport.rawValue.uppercased()) flows"
-        remark(on: node, "has reached its limit of \(flows), and has forgotten the oldest before their time")
+        remark(on: node, "has reached its limit of \(flows), and has dropped the oldest flows before they expired")
     }
 
     private func openPort(of node: Int, at address: SocketAddress) throws(DropReason) -> UInt16 {
         // Each UDP port takes a descriptor, and the connections of all nodes need theirs, too.
         let limit = CurrentProcess.maxDescriptors / 2
         if transport == .udp, gateways.values.reduce(0, { $0 + $1.ports.count }) >= limit {
-            remark(on: node, "cannot open another port, because all NATs together have \(limit); raise `ulimit -n`")
+            remark(
+                on: node,
+                "cannot open another port, because all NATs together have \(limit) ports open, "
+                    + "which is half of the limit on open files; raise `ulimit -n`"
+            )
             throw .noFreePort
         }
         do {
@@ -94,7 +98,7 @@ package final class Gateways {
                 gateways[node]?.ports[port.number] = port
                 return port.number
             }
-            remark(on: node, "finds no free port")
+            remark(on: node, "cannot find a free port")
         } catch {
             remark(
                 on: node,

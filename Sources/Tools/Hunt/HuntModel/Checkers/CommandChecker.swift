@@ -10,7 +10,11 @@ package struct CommandChecker: Checker {
 
     package func verdict(on observation: Observation) -> Verdict {
         guard let result = observation.commandResult, result.outcome == .refused else { return .kept }
-        var breach = Breach(of: name, .convergence, "the command fails: \(result.text)")
+        var breach = Breach(
+            of: name,
+            .convergence,
+            "the check in `keep` does not pass, because the command fails: \(result.text)"
+        )
         breach.isUsersVerdict = true
         return .broken(breach)
     }

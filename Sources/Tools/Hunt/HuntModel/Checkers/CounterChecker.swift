@@ -30,9 +30,9 @@ struct CounterChecker: Checker {
             let excused = all - owed.count(where: \.1)
             tallies[read.key] = (min(excused, max(0, all - max(0, Int(clamping: count)))), all)
             guard let reason = Sums(of: owed).reason(against: count) else { continue }
-            let text = "\(read.node) counts \(count), although \(reason)"
-            let start = earlier.isEmpty ? "" : ", with what was there before"
-            let spared = history.excused.isEmpty ? "" : ", and without those that only a removed node may have had"
+            let text = "\(read.node) reports a count of \(count), although \(reason)"
+            let start = earlier.isEmpty ? "" : ", including those made before the story"
+            let spared = history.excused.isEmpty ? "" : ", not counting those that only a removed node may have had"
             return .broken(Breach(of: name, .convergence, text + start + spared, witnesses: writes + [read]))
         }
         let (lost, all) = tallies.values.reduce((0, 0)) { ($0.0 + $1.lost, $0.1 + $1.all) }
@@ -59,14 +59,14 @@ private struct Sums {
     /// Returns why a counter cannot hold a number; nil if it can.
     func reason(against count: Int128) -> String? {
         let (least, most) = doubtful.reduce((certain, certain)) { ($0.0 + min($1, 0), $0.1 + max($1, 0)) }
-        let acknowledged = "the acknowledged increments come to \(certain)"
-        if count < least { return least == certain ? acknowledged : "all increments come to at least \(least)" }
-        if count > most { return "all increments come to at most \(most)" }
+        let acknowledged = "the acknowledged increments add up to \(certain)"
+        if count < least { return least == certain ? acknowledged : "all increments add up to at least \(least)" }
+        if count > most { return "all increments add up to at most \(most)" }
         var sums: Set<Int128> = [certain]
         for amount in doubtful where sums.count <= Self.maxSums && !sums.contains(count) {
             sums.formUnion(sums.map { $0 + amount })
         }
         return sums.count > Self.maxSums || sums.contains(count)
-            ? nil : "\(acknowledged), and no choice of the unanswered ones makes up the difference"
+            ? nil : "\(acknowledged), and no combination of the unanswered increments makes up the difference"
     }
 }

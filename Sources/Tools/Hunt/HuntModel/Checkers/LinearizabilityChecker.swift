@@ -24,7 +24,10 @@ struct LinearizabilityChecker: Checker {
             switch LinearizationSearch.run(on: register, maxStates: maxStates) {
             case .linearizable: break
             case .violated(let call, let setters): return .broken(breach(at: call, after: setters, register, history))
-            case .gaveUp: doubt = "so many requests for \(key) overlap that the search for their order has given up"
+            case .gaveUp:
+                doubt =
+                    "too many requests for the key \(key) overlap in time, "
+                    + "so the search for a valid order of them gave up"
             }
         }
         if let breach = FinalReads(history).silence ?? lostKey(history) { return .broken(breach) }
@@ -83,7 +86,7 @@ struct LinearizabilityChecker: Checker {
             || proofs.contains { $0.found == claimed }
         let reason: String
         if call.outcome == .mismatch {
-            reason = "although it was there"
+            reason = "although the key had exactly that value"
         } else if let rival = setters.first(where: { $0.isRival(of: call) })?.value {
             reason = "although \(rival) replaces it at the same time"
         } else if wasThere, !setters.isEmpty {
@@ -109,7 +112,8 @@ struct LinearizabilityChecker: Checker {
 
     private func deed(of call: Call, with claimed: String) -> String {
         guard let value = call.value else { return "answers a read with \(claimed)" }
-        return call.outcome == .mismatch ? "does not find \(claimed) for a change" : "lets \(value) replace \(claimed)"
+        return call.outcome == .mismatch
+            ? "rejects a compare-and-set that expects \(claimed)" : "lets \(value) replace \(claimed)"
     }
 }
 

@@ -26,7 +26,7 @@ struct ListAppendChecker: Checker {
         case .readCommitted: "transactions read only what others have committed"
         case .snapshotIsolation: "each transaction reads one snapshot, and no two change a key at the same time"
         case .serializable: "transactions seem to run one after the other"
-        case .strictSerializable: "transactions seem to run one after the other, in the order of time"
+        case .strictSerializable: "transactions seem to run one after the other, in real-time order"
         }
     }
 
@@ -68,7 +68,7 @@ struct ListAppendChecker: Checker {
         do {
             if let anomaly = try weakestCycle(in: orders) { return .broken(anomaly.breach(of: level)) }
         } catch {
-            return .unknown("too many appends were never read, so their order is open; read every list in the end")
+            return .unknown("too many appends were never read, so their order is unknown; read every list at the end")
         }
         return orders.gap.map(Verdict.unknown) ?? .kept
     }

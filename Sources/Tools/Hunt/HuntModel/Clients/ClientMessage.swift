@@ -48,12 +48,14 @@ package struct ClientMessage {
         do {
             json = try JSONValue(parsing: line, limits: Self.limits)
         } catch {
-            throw Violation(problem: "is no JSON object (\(error))")
+            throw Violation(problem: "is not a JSON object (\(error))")
         }
-        guard json.object != nil else { throw Violation(problem: "is no JSON object") }
+        guard json.object != nil else { throw Violation(problem: "is not a JSON object") }
         let outcomes = Outcome.allCases.filter { $0 != .mismatch || operation.expected != nil }
         guard let outcome = outcomes.first(where: { $0.rawValue == json["outcome"]?.string }) else {
-            throw Violation(problem: "has none of the outcomes \(ReadableText.list(outcomes.map(\.rawValue)))")
+            throw Violation(
+                problem: "lacks a valid `outcome`; the valid ones are \(ReadableText.list(outcomes.map(\.rawValue)))"
+            )
         }
         let remark = json["answer"]?.string ?? json["error"]?.string
         guard outcome == .acknowledged else { return NodeAnswer(outcome, remark ?? json.text()) }
@@ -70,7 +72,7 @@ package struct ClientMessage {
         guard let done = StepList(json["steps"]) else {
             throw Violation(problem: "lacks `steps`, \(StepList.expectation)")
         }
-        guard done.steps == steps else { throw Violation(problem: "has other steps than the request") }
+        guard done.steps == steps else { throw Violation(problem: "has `steps` that differ from those of the request") }
         try refuseEmptyValue(among: done.lists.joined())
         return done.lists
     }

@@ -135,7 +135,7 @@ extension Call {
                 } else {
                     throw fields.bad("steps", StepList.expectation)
                 }
-            default: throw fields.bad("kind", "read, write or cas, or txn")
+            default: throw fields.bad("kind", "`read`, `write`, `cas` or `txn`")
             }
         let outcomes = Outcome.allCases.filter { $0 != .mismatch || operation.expected != nil }
         guard let outcome = Outcome(rawValue: try fields.string("outcome")), outcomes.contains(outcome) else {

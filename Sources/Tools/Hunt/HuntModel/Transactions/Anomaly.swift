@@ -57,7 +57,7 @@ package struct Anomaly: Error, Equatable, Sendable {
         let all = "\(cycle.count) transactions"
         switch (level, list) {
         case (.strictSerializable, _) where kinds.contains { $0 >= .conflict }:
-            return ("stale read", "a transaction missed a change that, by the clock, had to come before it")
+            return ("stale read", "a transaction did not see a change that, in real-time order, came before it")
         case (.strictSerializable, _):
             return ("reversed order", "a transaction took effect before one that had ended earlier")
         case (.serializable, _):

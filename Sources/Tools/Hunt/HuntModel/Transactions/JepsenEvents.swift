@@ -70,7 +70,7 @@ package struct JepsenEvents {
             case "ok": .acknowledged
             case "fail": .refused
             case "info": .unknown
-            default: throw bad("type", "invoke, ok, fail or info")
+            default: throw bad("type", "`invoke`, `ok`, `fail` or `info`")
             }
         let reason = tape.member("error", of: event).map { tape.string(of: $0) ?? JSONValue($0, of: tape).text() } ?? ""
         let invoked = open.removeValue(forKey: process)
@@ -85,11 +85,16 @@ package struct JepsenEvents {
             return open[process] = (place, list.steps)
         }
         if invoked == nil {
-            if hasInvocations { throw bad("type", "invoke, because process \(process) has no open transaction") }
+            if hasInvocations {
+                throw bad(
+                    "type",
+                    "`invoke`, because process \(process) has no open transaction that this event could complete"
+                )
+            }
             history.flawOfTimes = "lacks the `invoke` events that say when transactions began"
         }
         if let invoked, invoked.steps != list.steps {
-            throw bad("value", "the steps that process \(process) has invoked")
+            throw bad("value", "the same steps as in the preceding `invoke` event of process \(process)")
         }
         var answer = NodeAnswer(outcome, reason)
         answer.lists = list.lists

@@ -6,7 +6,7 @@ import HuntStories
 extension ListOrders {
     /// The kinds of transaction that dirty writes, lost updates and read skew need.
     private static let neededKinds: [(steps: String, includes: @Sendable (Call) -> Bool)] = [
-        ("an append and any other step", { $0.steps.count > 1 && !$0.isRead }),
+        ("an append and at least one more step", { $0.steps.count > 1 && !$0.isRead }),
         ("both a read and an append", { !$0.isRead && $0.steps.contains(where: \.isRead) }),
         ("two reads", { $0.steps.count(where: \.isRead) > 1 }),
     ]
@@ -37,7 +37,9 @@ extension ListOrders {
             let failed = failures(where: kind.includes)
             guard let first = failed.first, first.isOfBurst || failed.count >= Self.minFailures else { continue }
             let reason = first.answer.text.isEmpty ? "" : " (\(first.answer.text))"
-            return "none of the transactions that contain \(kind.steps) was acknowledged\(reason)"
+            return
+                "the check needs an acknowledged transaction with \(kind.steps), "
+                + "but no such transaction was acknowledged\(reason)"
         }
         return nil
     }

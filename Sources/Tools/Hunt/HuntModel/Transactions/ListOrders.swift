@@ -110,8 +110,16 @@ struct ListOrders {
             guard let value = step.value, step.key == read.step.key, read.values.contains(value) != (other < place)
             else { continue }
             throw other < place
-                ? anomaly(.internalRead, read, "without \(value), which it had just appended itself")
-                : anomaly(.internalRead, read, "with \(value), which it appended only afterwards")
+                ? anomaly(
+                    .internalRead,
+                    read,
+                    "without the value \(value), which the same transaction had just appended"
+                )
+                : anomaly(
+                    .internalRead,
+                    read,
+                    "with the value \(value), which the same transaction appended only afterwards"
+                )
         }
     }
 
@@ -122,7 +130,9 @@ struct ListOrders {
             if known == value { continue }
             let index = try source(of: value, at: place, in: read)
             if let known {
-                let problem = "with \(value) in place \(place + 1), where another read had \(known)"
+                let problem =
+                    "with the value \(value) at position \(place + 1), "
+                    + "but another read had the value \(known) at that position"
                 throw anomaly(.contradiction, read, problem, after: lists[list].longestReader)
             }
             lists[list].order.append(index)
@@ -137,17 +147,29 @@ struct ListOrders {
     private func source(of value: String, at place: Int, in read: Read) throws(Anomaly) -> Int {
         let list = lists[read.list]
         guard let index = list.byValue[value] else {
-            throw anomaly(.inventedValue, read, "with \(value), which no client has appended there")
+            throw anomaly(.inventedValue, read, "with the value \(value), which no client has appended to that list")
         }
         let writer = list.appends[index].transaction
         if calls[writer].outcome == .refused {
-            throw anomaly(.abortedRead, read, "with \(value), whose transaction was refused", after: writer)
+            throw anomaly(
+                .abortedRead,
+                read,
+                "with the value \(value), although the transaction that appended that value was refused",
+                after: writer
+            )
         }
         if list.appends[index].place ?? .max < place {
-            throw anomaly(.doubledValue, read, "with \(value) twice, although it was appended once", after: writer)
+            throw anomaly(
+                .doubledValue,
+                read,
+                "with the value \(value) twice, although that value was appended only once",
+                after: writer
+            )
         }
         if let earlier = list.sibling(of: index, by: -1), earlier.place ?? .max >= place {
-            let problem = "with \(value) not preceded by \(earlier.value), which the same writer had appended first"
+            let problem =
+                "in which the value \(value) does not come after \(earlier.value), "
+                + "although one transaction appended first \(earlier.value) and then \(value)"
             throw anomaly(.brokenTransaction, read, problem, after: writer)
         }
         return index
@@ -158,7 +180,7 @@ struct ListOrders {
         guard let last = read.values.last, let next = list.sibling(of: list.order[read.values.count - 1], by: 1) else {
             return
         }
-        let problem = "with \(last) but without \(next.value), although one transaction appended both"
+        let problem = "with the value \(last) but without \(next.value), although one transaction appended both"
         throw anomaly(.intermediateRead, read, problem, after: next.transaction)
     }
 
@@ -166,7 +188,7 @@ struct ListOrders {
         let earlier = other.flatMap { $0 == read.transaction ? nil : [calls[$0]] } ?? []
         return Anomaly(
             name,
-            "a transaction read \(read.step.listName) \(problem)",
+            "a transaction's read of \(read.step.listName) returned a list \(problem)",
             among: earlier + [calls[read.transaction]]
         )
     }

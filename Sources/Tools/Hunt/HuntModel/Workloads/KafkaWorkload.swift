@@ -242,16 +242,16 @@ struct LogChecker: Checker {
     private func stray(in log: KafkaLog, _ history: History) -> Breach? {
         for entry in log.polls.flatMap(\.entries)
         where !history.earlier.contains(Notation.story.text(of: entry.message)) {
-            var found: String { "\(entry.call.node) returns \(entry.message.text()) at \(entry.place)" }
+            var found: String { "\(entry.call.node) returns the message \(entry.message.text()) at \(entry.place)" }
             guard let send = log.attempts[entry.name]?.call else {
                 return breach(
-                    "\(found), which no client has sent there",
+                    "\(found), but no client has sent that message to that key",
                     [entry.call],
                     leniency: "Maelstrom may overlook a message that no client has sent"
                 )
             }
             if send.outcome == .refused {
-                return breach("\(found), although \(send.node) has refused it", [send, entry.call])
+                return breach("\(found), although \(send.node) had refused that message", [send, entry.call])
             }
         }
         return nil
@@ -261,16 +261,16 @@ struct LogChecker: Checker {
     private func conflict(among entries: [Entry], _ byOffset: [String: [Int: Entry]]) -> Breach? {
         var byMessage: [[String]: Entry] = [:]
         for entry in entries {
-            var claim: String { "\(entry.call.node) has \(entry.message.text()) at \(entry.place)" }
+            var claim: String { "\(entry.call.node) has the message \(entry.message.text()) at \(entry.place)" }
             if let first = byOffset[entry.key]?[entry.offset], first.name != entry.name {
                 return breach(
-                    "\(claim), where \(first.call.node) had \(first.message.text())",
+                    "\(claim), but \(first.call.node) had the message \(first.message.text()) at the same offset",
                     [first.call, entry.call]
                 )
             }
             if let first = byMessage.updateValue(entry, forKey: entry.name), first.offset != entry.offset {
                 return breach(
-                    "\(claim), and \(first.call.node) had it at offset \(first.offset)",
+                    "\(claim), but \(first.call.node) had the same message at offset \(first.offset)",
                     [first.call, entry.call]
                 )
             }
@@ -283,12 +283,17 @@ struct LogChecker: Checker {
         for poll in log.polls {
             if let first = poll.entries.first, first.offset < poll.start {
                 return breach(
-                    "\(first.call.node) returns \(first.place) to a poll from offset \(poll.start)",
+                    "\(first.call.node) returns \(first.place), "
+                        + "although the poll asked only for messages from offset \(poll.start) on",
                     [first.call]
                 )
             }
             if let (one, next) = zip(poll.entries, poll.entries.dropFirst()).first(where: { $0.offset >= $1.offset }) {
-                return breach("\(next.call.node) returns \(next.place) after offset \(one.offset)", [next.call])
+                return breach(
+                    "\(next.call.node) returns \(next.place) after offset \(one.offset), "
+                        + "although the offsets in a poll must increase",
+                    [next.call]
+                )
             }
         }
         return nil
@@ -302,7 +307,8 @@ struct LogChecker: Checker {
                 continue
             }
             let text =
-                "\(next.call.node) skips \(skipped.message.text()) at \(skipped.place): a poll from offset \(poll.start) goes on with offset \(next.offset)"
+                "\(next.call.node) skips the message \(skipped.message.text()) at \(skipped.place): "
+                + "its answer to a poll from offset \(poll.start) jumps ahead to offset \(next.offset)"
             let isAtBeginning = poll.start == 0 && next.offset == poll.entries[0].offset
             return breach(
                 text,
@@ -322,7 +328,8 @@ struct LogChecker: Checker {
                 before.offset > send.offset
             else { continue }
             let text =
-                "\(send.call.node) puts \(send.message.text()) at \(send.place), before the same client's earlier message at offset \(before.offset)"
+                "\(send.call.node) puts the message \(send.message.text()) at \(send.place), "
+                + "before the same client's earlier message at offset \(before.offset)"
             return breach(text, [before.call, send.call])
         }
         return nil
@@ -337,7 +344,8 @@ struct LogChecker: Checker {
             }
             let limit = committed.map { "an offset above \($0)" } ?? "any offset"
             let text =
-                "\(call.node) lists offset \(offset) of key \(key) as committed, although no client has committed \(limit) there"
+                "\(call.node) lists offset \(offset) of key \(key) as committed, "
+                + "although no client has committed \(limit) for that key"
             return breach(text, [missed.call, call], leniency: "Maelstrom never checks committed offsets")
         }
         return nil
@@ -360,10 +368,12 @@ struct LogChecker: Checker {
         let reads = history.after.filter { $0.isRead && $0.key == first.call.key }
         if !reads.contains(where: \.isAcknowledged) {
             return FinalReads(history).silence.map(Verdict.broken)
-                ?? .unknown("no poll follows the send of \(first.message.text()) to key \(first.key)")
+                ?? .unknown("no poll follows the send of the message \(first.message.text()) to key \(first.key)")
         }
         let rest = lost.count > 1 ? "; \(lost.count) of \(log.sends.count) acknowledged messages are missing" : ""
-        let text = "no node returns \(first.message.text()), which \(first.call.node) had put at \(first.place)\(rest)"
+        let text =
+            "no node returns the message \(first.message.text()), "
+            + "which \(first.call.node) had acknowledged at \(first.place)\(rest)"
         return .broken(Breach(of: name, .convergence, text, witnesses: [first.call] + reads))
     }
 }

@@ -52,7 +52,9 @@ extension MaelstromWorkload {
     /// need not survive that.
     package var usualFaults: [Fault.Kind] { [.pause, .cut, .oneway, .hold, .delay, .messageLoss, .reorder, .race] }
 
-    package var legend: String? { checker.needs.writes.storesValues ? "the value v5 is 5" : nil }
+    package var legend: String? {
+        checker.needs.writes.storesValues ? "a value such as v5 is sent as the number 5" : nil
+    }
 
     package var countsFinalReads: Bool { true }
 

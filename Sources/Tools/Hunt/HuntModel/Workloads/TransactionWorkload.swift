@@ -56,7 +56,7 @@ struct TransactionWorkload: MaelstromWorkload {
 
     var legend: String? {
         let first = 5 * Self.valuesPerStoryWrite
-        return "the transaction v5 writes values from \(first) to \(first + maxLength - 1)"
+        return "a story's `write v5` is a transaction that writes values from \(first) to \(first + maxLength - 1)"
     }
 
     private func request(_ steps: [Step], as operation: ClientOperation) -> Request {
@@ -168,9 +168,9 @@ struct IsolationChecker: Checker {
             }
         }
         let breach =
-            cycle(in: overwrites, of: all, "each overwrite what the one before has written (G0)")
+            cycle(in: overwrites, of: all, "each overwrites a value that the previous one wrote (anomaly G0)")
             ?? (isolation == .readCommitted
-                ? cycle(in: sightings, of: all, "each read what the one before has written (G1c)") : nil)
+                ? cycle(in: sightings, of: all, "each reads a value that the previous one wrote (anomaly G1c)") : nil)
             ?? mixedState(all, writers, finals) ?? lostKey(all, finals)
         if let breach { return .broken(breach) }
         guard all.contains(where: \.call.isAcknowledged) else { return .unknown("no transaction was acknowledged") }
@@ -189,7 +189,8 @@ struct IsolationChecker: Checker {
             ($0.isWrite, $0.key) == ($1.isWrite, $1.key) && (!$0.isWrite || $0.value == $1.value)
         }
         let text =
-            "\(transaction.call.node) answers the transaction \(Step.text(of: transaction.asked)) with other steps"
+            "\(transaction.call.node) answers the transaction \(Step.text(of: transaction.asked)) with steps that "
+            + "differ from the requested ones"
         return isSame
             ? nil
             : breach(
@@ -206,7 +207,8 @@ struct IsolationChecker: Checker {
             if step.isWrite { written[step.key] = step.value }
             guard step.value == nil, let value = written[step.key] else { continue }
             return breach(
-                "\(transaction.call.node) lets a transaction read null at key \(step.key), after its own write of \(value)",
+                "a transaction at \(transaction.call.node) reads null from key \(step.key), "
+                    + "after its own write of the value \(value) to that key",
                 [transaction.call],
                 leniency: "Maelstrom may overlook a transaction that does not see its own write"
             )
@@ -226,7 +228,8 @@ struct IsolationChecker: Checker {
             for write in writer.done where write.isWrite {
                 guard let reads = lost[write.key] else { continue }
                 let text =
-                    "no node has a value at key \(write.key), where \(writer.call.node) had acknowledged \(write.value ?? "")"
+                    "no node has a value for key \(write.key), "
+                    + "although \(writer.call.node) had acknowledged a write of the value \(write.value ?? "")"
                 var breach = Breach(of: name, .convergence, text, witnesses: [writer.call] + reads)
                 breach.leniency = "Maelstrom does not check the final values"
                 return breach
@@ -238,7 +241,9 @@ struct IsolationChecker: Checker {
     private func wrongRead(_ read: Step, by reader: Transaction, from writer: Transaction?, _ history: History)
         -> Breach?
     {
-        var found: String { "\(reader.call.node) lets a transaction read \(read.value ?? "") at key \(read.key)" }
+        var found: String {
+            "a transaction at \(reader.call.node) reads the value \(read.value ?? "") from key \(read.key)"
+        }
         guard let writer else {
             let isOfWarmUp = read.value.flatMap { Int($0) }.map {
                 history.earlier.contains("v\($0 / TransactionWorkload.valuesPerStoryWrite)")
@@ -246,7 +251,8 @@ struct IsolationChecker: Checker {
             return isOfWarmUp == true
                 ? nil
                 : breach(
-                    "\(found), which no client has written there (a key without a value reads as null)",
+                    "\(found), but no client has written that value to that key (a read of a key without a "
+                        + "value must return null)",
                     [reader.call],
                     leniency: "Maelstrom may overlook a value that no client has written"
                 )
@@ -256,19 +262,24 @@ struct IsolationChecker: Checker {
         }
         if writer.call.outcome == .refused {
             return breach(
-                "\(found), although \(writer.call.node) has refused the transaction that wrote it (G1a)",
+                "\(found), although \(writer.call.node) refused the transaction that wrote that value (anomaly G1a)",
                 [writer.call, reader.call]
             )
         }
         guard let last = writer.lastWrite(of: read.key), last != read.value else { return nil }
-        return breach("\(found), which its writer went on to replace with \(last) (G1b)", [writer.call, reader.call])
+        return breach(
+            "\(found), but that value was only intermediate: the transaction that wrote it later overwrote it with "
+                + "\(last) (anomaly G1b)",
+            [writer.call, reader.call]
+        )
     }
 
     private func cycle(in graph: DependencyGraph, of all: [Transaction], _ deed: String) -> Breach? {
         graph.cycle().map { edges in
             let keys = Set(edges.map(\.key)).sorted()
             let text =
-                "\(edges.count) transactions in a circle \(deed), at \(keys.count == 1 ? "key" : "keys") \(ReadableText.few(keys))"
+                "\(edges.count) transactions form a cycle on \(keys.count == 1 ? "key" : "keys") "
+                + "\(ReadableText.few(keys)): \(deed)"
             return breach(text, edges.map { all[$0.to].call })
         }
     }
@@ -288,7 +299,8 @@ struct IsolationChecker: Checker {
             guard let edges = graph.cycle() else { continue }
             let keys = edges.map(\.key)
             let text =
-                "\(node) is left with values at keys \(ReadableText.few(keys)) that no order of the \(edges.count) transactions which wrote them explains (G0)"
+                "the final values of keys \(ReadableText.few(keys)) at \(node) cannot result from any order of the "
+                + "\(edges.count) transactions that wrote them (anomaly G0)"
             let shown = reads.filter { $0.asked.contains { keys.contains($0.key) } }.map(\.call)
             var breach = Breach(of: name, .convergence, text, witnesses: edges.map { all[$0.to].call } + shown)
             breach.leniency =

@@ -248,7 +248,7 @@ struct TestSetup {
             )
         }
         guard file.kind == .regular else {
-            throw Failure(.failed, "--bin names \(path), which is no file", advice: "Give the path of your program")
+            throw Failure(.failed, "--bin names \(path), which is not a file", advice: "Give the path of your program")
         }
         if file.mode & 0o111 == 0 {
             throw Failure(

@@ -26,11 +26,13 @@ struct LedgerFile {
 
     /// Adds the file to a profile if it is about the same program. Returns a note for the user; nil if there is no file.
     func load(into profile: inout Profile) -> String? {
-        let anew = "so the hunt begins its points anew"
+        let anew = "so the hunt tries all crash points again"
         do {
             guard try FileInfo.ifExists(at: path) != nil else { return nil }
             let fields = try FieldReader(parsing: try File.read(path, limitInBytes: Self.maxBytes))
-            guard try fields.integer("format") == Self.format else { return "\(path) is of another release, \(anew)" }
+            guard try fields.integer("format") == Self.format else {
+                return "\(path) was written by another release of the supervisor, \(anew)"
+            }
             guard try fields.string("checksum") == fields.json("memory").map(Self.checksum) else {
                 return "\(path) is damaged, \(anew)"
             }
@@ -38,7 +40,9 @@ struct LedgerFile {
                 return "\(part) has changed since the last hunt, \(anew)"
             }
             profile = try profile.remembering(try fields.object("memory"))
-            return "going on with the points in \(path), which earlier hunts have left; delete that file to start over"
+            return
+                "continuing with the crash points that earlier hunts have recorded in \(path); "
+                + "delete that file to start over"
         } catch let error as SystemCallError {
             return "\(error), \(anew)"
         } catch {
@@ -64,7 +68,7 @@ struct LedgerFile {
             try File.replace(path, with: document.bytes(), isDurable: false)
             failure = nil
         } catch {
-            failure = "the next hunt cannot go on with the points of this one: \(error)"
+            failure = "cannot save which crash points were tried, so the next hunt will repeat them: \(error)"
         }
     }
 

@@ -111,7 +111,9 @@ package struct FirstWrite: Sendable {
             reads.allSatisfy({ $0.isAcknowledged || $0.answer.isFromNode }),
             Set(reads.filter(\.isAcknowledged).map(\.node)).count == 1
         else { return nil }
-        return "Give read a request that each node answers from its own data, or say `keep: acknowledged` in hunt.yaml"
+        return
+            "In hunt.yaml, change `read` to a request that each node answers from its own data, or set `keep: "
+            + "acknowledged`"
     }
 
     /// Returns what is wrong with a life of this one write, and the call that shows it.

@@ -26,7 +26,7 @@ package struct SurveyFindings: Sendable {
     package mutating func sawMissingKey(_ read: Call, besides successes: [Call] = []) throws(Flaw) {
         if traits.usesClientProgram {
             let advice = #"For a missing key, the client must answer {"outcome":"acknowledged","values":[]}"#
-            throw Flaw(problem: "a read of a key without values fails", call: read, advice: advice)
+            throw Flaw(problem: "reading a key that was never written fails", call: read, advice: advice)
         }
         profile.missingKeyAnswer = read.answer
         note(
@@ -69,7 +69,8 @@ package struct SurveyFindings: Sendable {
     package mutating func sawComparisons(wrong: Call, right: Call) throws(Flaw) {
         if wrong.isAcknowledged {
             let advice =
-                "In hunt.yaml, add `mismatch:` to `cas`, with a pattern for the answer that reports a different value"
+                "In hunt.yaml, add `mismatch:` to `cas`, with a pattern for the answer that a node gives when the key "
+                + "does not have the expected value"
             throw Flaw(
                 problem: "a compare-and-set (`cas`) succeeds although the key does not have the expected value",
                 call: wrong,

@@ -60,7 +60,7 @@ package struct PointSummary {
         let unwatched = rows.filter { $0.watched == 0 }.map(\.name)
         let all = "the \(ReadableText.count(points.count, "crash point"))"
         let known = untried > 0 ? "\(untried) of \(all)" : remainingLives > 0 ? "other kinds of failure at \(all)" : nil
-        let unknown = unwatched.isEmpty ? nil : "the crash points of \(ReadableText.list(unwatched))"
+        let unknown = unwatched.isEmpty ? nil : "crashes during \(ReadableText.list(unwatched.map { "`\($0)`" }))"
         let parts = [known, unknown].compactMap(\.self)
         return parts.isEmpty ? nil : parts.joined(separator: ", and ")
     }

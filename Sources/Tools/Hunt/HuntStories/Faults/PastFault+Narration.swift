@@ -100,8 +100,9 @@ extension PastFault {
         let files = losses.filter(\.isTornInsideSector).map(\.file)
         if files.isEmpty { return [] }
         return [
-            "the tear in \(ReadableText.few(files)) lies inside a sector, but a disk writes each sector whole; "
-                + "to see whether the finding needs that, write `torn \(active.amount)% at sectors` in the story"
+            "the tear in \(ReadableText.few(files)) lies inside a sector, but a real disk writes only whole sectors; "
+                + "to see whether the bug also occurs with whole sectors, "
+                + "write `torn \(active.amount)% at sectors` in the story"
         ]
     }
 

@@ -86,7 +86,7 @@ extension Story {
             if fault.race != nil { maxTriggers = Self.maxTriggers - Race.reservedTraps }
             guard triggers <= maxTriggers else {
                 throw line.mistake(
-                    "at most \(maxTriggers) faults of a story can wait for a message with \"on\"" + inAllRounds
+                    "a story can have at most \(maxTriggers) faults that use `on` to wait for a message" + inAllRounds
                 )
             }
             faults.append(fault)
@@ -144,7 +144,7 @@ extension Story {
         let value = isCAS || line.skip("write") ? "v\(try line.number(in: 1...Self.maxValue, prefix: "v"))" : nil
         guard value != nil || line.skip("read") else {
             let faults = Fault.Kind.allCases.map(\.name)
-            let error = line.expected("write, read or a fault (\(faults.joined(separator: ", "))), or cas")
+            let error = line.expected("`write`, `read`, `cas` or a fault (\(faults.joined(separator: ", ")))")
             let nearest = line.words.first.flatMap { NearestName.find(String($0), in: ["write", "read"] + faults) }
             throw nearest.map { line.mistake("\(error.message); did you mean \($0)?") } ?? error
         }
@@ -329,7 +329,9 @@ extension Fault.Trigger {
         }
         self.init(FileCall(operation, of: String(file), to: newFile), nth: nth, isAfter: isAfter)
         isAcrossSectors = try line.skipSectors(after: "across")
-        if isAcrossSectors, !kind.losesWrites { throw line.mistake("only power can wait for a call across sectors") }
+        if isAcrossSectors, !kind.losesWrites {
+            throw line.mistake("only the fault `power` can wait for a call across sectors")
+        }
         if line.skip("taking") { delay = try line.milliseconds(in: 1...Story.times.upperBound) }
         if try line.skipWait() { timeout = try line.milliseconds(in: 1...Story.times.upperBound) }
     }

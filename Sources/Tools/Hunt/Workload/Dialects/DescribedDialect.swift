@@ -69,7 +69,7 @@ struct DescribedDialect: Dialect {
             WebSocketCall(message, port: port, path: path, over: client.transport, for: exchange) { payload in
                 let reply = AnswerText(payload)
                 if let answer = rules.answer(toMessage: reply) { return answer }
-                exchange.remark = "neither yes nor no matches: \(reply.plain)"
+                exchange.remark = "the answer matches neither `yes` nor `no`: \(reply.plain)"
                 exchange.unmatchedKey = "yes"
                 exchange.unmatchedText = reply.plain
                 return nil
@@ -96,16 +96,20 @@ struct DescribedDialect: Dialect {
     func advice(on call: Call, afterWaiting wait: Duration?) -> String {
         if let key = call.answer.unmatchedKey {
             let hint =
-                "`\(key)` of \(call.operation.name) in hunt.yaml matches nothing in this answer. "
+                "`\(key)` of `\(call.operation.name)` in hunt.yaml matches nothing in this answer. "
                 + "If the answer is right, correct that expression"
             return call.answer.blamesRequest ? hint : adviceToTryByHand(hint: hint, afterWaiting: wait)
         }
         if !call.isRead, let status = call.answer.raw?.status, AnswerRules.redirectsAfterWrite.contains(status) {
             return
-                "If this redirect means that the write is stored, set `yes: [\(status)]` for \(call.operation.name) in hunt.yaml"
+                "If this redirect means that the write is stored, add `yes: "
+                + "[\(status)]` to `\(call.operation.name)` in hunt.yaml"
         }
         let line = call.isRead && call.answer.raw?.status == 404 ? call.answer.matchingLine("no") : nil
-        let hint = line.map { "A 404 counts as no value. If this one is a refusal, add `\($0)` to read in hunt.yaml" }
+        let hint = line.map {
+            "The hunt takes a 404 to mean that there is no value. "
+                + "If this 404 means that the node refused the read, add `\($0)` to `read` in hunt.yaml"
+        }
         return adviceToTryByHand(hint: hint, afterWaiting: wait)
     }
 

@@ -44,7 +44,9 @@ final class GossipDialect: Dialect {
     }
 
     func advice(on call: Call, afterWaiting wait: Duration?) -> String {
-        guard canBeChecked else { return "Say in hunt.yaml how to write and read; see: supervisor hunt --help" }
+        guard canBeChecked else {
+            return "Add the requests `write` and `read` to hunt.yaml; see: supervisor hunt --help"
+        }
         return "If the program speaks HANDSHAKE and TRANSACTION, begin with: supervisor check\n"
             + "Otherwise add `write` and `read` to hunt.yaml; see: supervisor hunt --help"
     }

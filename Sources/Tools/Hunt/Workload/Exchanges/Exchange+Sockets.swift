@@ -30,7 +30,8 @@ extension Exchange {
                 rules.purpose == .read && (manner.awaitsLastLine || received.count > Self.bytesInOnePiece)
                 && received.dropLast().contains(lineFeed)
             guard !piece.isEmpty else { return mayGoOn ? conclude(call) : () }
-            let problem = received.last == lineFeed ? "neither yes nor no matches" : "no line feed follows"
+            let problem =
+                received.last == lineFeed ? "the answer matches neither `yes` nor `no`" : "no line feed follows"
             let end = received.dropFirst(NodeAnswer.maxTextLength).suffix(NodeAnswer.searchedBytes)
             let text = AnswerText(received.prefix(NodeAnswer.maxTextLength) + end).plain
             remark = "\(problem): \(text)"

@@ -55,7 +55,8 @@ extension HuntPlan {
         if !file.has("client") {
             file.report(
                 "keep",
-                "is \(keep.name), which needs a program for transactions: client: \(Self.clientExample)"
+                "is \(keep.name), which needs a program for transactions; "
+                    + "add one, as in `client: \(Self.clientExample)`"
             )
         }
         if let volume, volume < 2 { file.report("volume", "is \(volume), but transactions come in bursts; raise it") }

@@ -118,7 +118,11 @@ extension HuntPlan {
             if describesRequests { dialect = described }
         } else {
             for key in ["cas", "keep", "keys"] where section.has(key) {
-                section.report(key, "needs write and read; without them, `maelstrom` in cluster.yaml decides")
+                section.report(
+                    key,
+                    "can only be set together with `write` and `read`. "
+                        + "Without them, `maelstrom` in cluster.yaml decides what the hunt sends and checks"
+                )
             }
         }
         readFaults(section)
@@ -153,9 +157,9 @@ extension HuntPlan {
         if described.traits.writesKeys {
             keys = file.value("keys", as: .integer(WorkloadLimits.keys), default: Self.defaultKeys)
         } else if write != nil, described.traits.readsKeys {
-            file.report("write", "lacks {key}, which read contains")
+            file.report("write", "lacks {key}, although `read` contains it; put {key} in both requests")
         } else if file.value("keys", as: .integer(WorkloadLimits.keys), default: 1) > 1 {
-            file.report("keys", "needs {key} in write and read")
+            file.report("keys", "needs {key} in the requests `write` and `read`")
         }
         return described
     }
@@ -165,21 +169,24 @@ extension HuntPlan {
         let (write, read, writes) = (described.write, described.read, keep.needs.writes)
         for (key, other) in [("write", "read"), ("read", "write")] where file.has(key) && !file.has(other) {
             if other == "read", writes == .identify { continue }
-            file.report(key, "needs '\(other)' too; omit both for nodes that take TRANSACTION messages")
+            file.report(key, "needs `\(other)` too. If your nodes accept TRANSACTION messages, you can omit both")
         }
         if writes.storesValues, write?.uses("value") == false {
             file.report("write", "lacks {value}; put it where the value belongs")
         }
         if read?.uses("value") == true {
-            file.report("read", "cannot contain {value}; read all values, or those of a {key}")
+            file.report(
+                "read",
+                "cannot contain {value}; the request has to return all values, or all values of one {key}"
+            )
         }
         // The requests of the gossip protocol only add values.
         if writes != .add, !file.has("write") {
-            file.report("keep", "is \(keep.name), which needs write" + (writes == .identify ? "" : " and read"))
+            file.report("keep", "is \(keep.name), which needs `write`" + (writes == .identify ? "" : " and `read`"))
         }
         // A read of all keys would mix their values.
         if writes == .replace || writes == .count, keys > 1, read?.uses("key") == false {
-            file.report("read", "lacks {key}, which write contains")
+            file.report("read", "lacks {key}, although `write` contains it; put {key} in both requests")
         }
         for (key, request) in [("write", write), ("read", read)] {
             guard let roles = request?.roles, file.node(key)?["role"] == nil,
@@ -188,7 +195,7 @@ extension HuntPlan {
             file.report(key, "names ports that no node has; correct them, or name its `role`")
         }
         guard let cas = described.cas else { return }
-        if cas.roles != write?.roles { file.report("cas", "has to go to the same role as write") }
+        if cas.roles != write?.roles { file.report("cas", "has to go to the same role as `write`") }
         if writes != .replace { file.report("cas", "is only checked with `keep: register`") }
         for name in ["from", "value"] + (described.traits.writesKeys ? ["key"] : []) where !cas.uses(name) {
             file.report("cas", "lacks {\(name)}; it changes a key from the value {from} to {value}")
@@ -213,7 +220,10 @@ extension HuntPlan {
             if let type = texts[0], let member = texts[1] {
                 furtherCheckers.append(OneSenderChecker(of: type, per: member))
             } else {
-                file.problems.report("one_sender needs both keys, as in [{type: APPEND, per: term}]", at: item.position)
+                file.problems.report(
+                    "`one_sender` needs both `type` and `per`, as in [{type: APPEND, per: term}]",
+                    at: item.position
+                )
             }
         }
         never = NeverRules(in: file)
@@ -231,7 +241,7 @@ extension HuntPlan {
                 entry.key.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "_-".contains($0)) })
             else {
                 file.problems.report(
-                    "commands has the name '\(entry.key.abridged)'; expected one word, as in \(example)",
+                    "'\(entry.key.abridged)' in `commands` is not a valid name; expected one word, as in \(example)",
                     at: entry.keyPosition
                 )
                 continue
@@ -269,6 +279,6 @@ extension ConfigSection {
 
     /// Reports an error whose sentence begins with the key.
     func report(_ key: String, _ predicate: String) {
-        problems.report("\(path(of: key)) \(predicate)", at: position(of: key))
+        problems.report("`\(path(of: key))` \(predicate)", at: position(of: key))
     }
 }

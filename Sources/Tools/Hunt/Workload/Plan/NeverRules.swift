@@ -22,8 +22,13 @@ package struct NeverRules {
                 continue
             }
             guard entries.allSatisfy({ NearestName.find($0.key, in: ["crash", "crashes", "alike"]) != nil }) else {
-                let expected = "expected {crash: true}, {alike: …} or an expression; put one with ':' in single quotes"
-                file.problems.report("never has a mapping; \(expected)", at: item.position)
+                let expected =
+                    "expected a regular expression, {crash: true} or {alike: …}. "
+                    + "If an expression contains ':', put it in single quotes"
+                file.problems.report(
+                    "an item of `never` is a mapping with an unknown key; \(expected)",
+                    at: item.position
+                )
                 continue
             }
             let section = ConfigSection(item, path: "never", keys: Self.keys, problems: file.problems)
@@ -44,7 +49,9 @@ package struct NeverRules {
             return nil
         }
         if !forbidsCrashes, let word = expressions.map(\.text).first(where: ["crash", "crashes"].contains) {
-            let warning = "never looks for the word '\(word)' in the logs; to forbid crashes, write {crash: true}"
+            let warning =
+                "this `never` rule only forbids the word '\(word)' in the logs; "
+                + "to forbid crashes, write {crash: true} instead"
             file.problems.warn(warning, at: file.position(of: "never"))
         }
     }
@@ -52,7 +59,7 @@ package struct NeverRules {
     private mutating func addExpression(_ item: YAMLNode, _ problems: ConfigProblems) {
         if item.items != nil {
             return problems.report(
-                "never has a list in its list; put the expression in single quotes",
+                "an item of `never` is itself a list; if it is meant as a regular expression, put it in single quotes",
                 at: item.position
             )
         }
@@ -61,18 +68,20 @@ package struct NeverRules {
     }
 
     private static func compile(_ text: String, in item: YAMLNode, _ problems: ConfigProblems) -> RegularExpression? {
-        let report = { problems.report("'\(text.abridged)' in never \($0 as String)", at: item.position) }
+        let report = { problems.report("'\(text.abridged)' in `never` \($0 as String)", at: item.position) }
         do {
             let expression = try RegularExpression(perlStyle: text)
             if expression.matches("") {
-                report("matches even an empty line; name some text of the line")
+                report("matches even an empty line; include some text that the forbidden line must contain")
             } else if text.utf8.contains(0x0A) {
-                report("has a line break, but each line is matched alone; write a list")
+                report(
+                    "has a line break, but each line is matched alone; write a list with one expression for each line"
+                )
             } else {
                 return expression
             }
         } catch {
-            report("is not a regular expression: \(error.reason)")
+            report("is not a valid regular expression: \(error.reason)")
         }
         return nil
     }

@@ -97,10 +97,13 @@ struct RequestSection {
     /// Returns nil after it has reported an error.
     func request() -> RequestPlan? {
         for (key, needed) in [("body", "http"), ("headers", "http"), ("path", "websocket"), ("decode", "each")] {
-            if section.has(key), !section.has(needed) { section.report(key, "works only with '\(needed)'") }
+            if section.has(key), !section.has(needed) { section.report(key, "works only with `\(needed)`") }
         }
         for key in ["line", "websocket"] where section.has(key) && !section.has("yes") {
-            section.report(key, "needs 'yes' to tell success from an error; add an expression, such as yes: ^OK")
+            section.report(
+                key,
+                "needs `yes` to tell success from an error; add a regular expression, such as `yes: ^OK`"
+            )
         }
         let rules = AnswerRules(
             purpose: purpose,
@@ -156,7 +159,7 @@ struct RequestSection {
             let words = section.command(example: #"[./client, "{port}"]"#)
             return words.map { .command($0.map { template($0, of: "command") }) }
         default:
-            let message = "\(section.path) needs exactly one of \(Self.forms.joined(separator: ", "))"
+            let message = "`\(section.path)` needs exactly one of these keys: \(Self.forms.joined(separator: ", "))"
             section.problems.report(message, at: section.position)
             return nil
         }
@@ -180,11 +183,11 @@ struct RequestSection {
             let name = entry.key
             let path = "\(section.path(of: "headers")).\(name.abridged)"
             let value = ConfigValueKind.verbatim.read(entry.value, path: path, section.problems)
-            func report(_ problem: String) { section.problems.report("\(path) \(problem)", at: entry.keyPosition) }
+            func report(_ problem: String) { section.problems.report("`\(path)` \(problem)", at: entry.keyPosition) }
             if name.isEmpty || !name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) }) {
                 report("is not a valid header name; expected letters, digits and hyphens")
             } else if ["content-length", "transfer-encoding"].contains(name.lowercased()) {
-                report("follows from the body; delete it")
+                report("is set automatically from the body; delete this header")
             } else if value.map(HTTPCall.fitsInHeader) == false {
                 report("has a line break or another control character; write it in one line")
             }
@@ -204,7 +207,7 @@ struct RequestSection {
     private func quotedText(_ key: String) -> String? {
         guard let node = section.node(key) else { return nil }
         if case .scalar = node.content { return section.text(key) }
-        section.report(key, "is \(node.kind); expected a text, so put it in single quotes")
+        section.report(key, "is \(node.kind); expected a string, so put the value in single quotes")
         return nil
     }
 
@@ -243,7 +246,7 @@ struct RequestSection {
         do {
             return try RegularExpression(perlStyle: text)
         } catch {
-            section.report(key, "is not a regular expression: \(error.reason)")
+            section.report(key, "is not a valid regular expression: \(error.reason)")
             return nil
         }
     }

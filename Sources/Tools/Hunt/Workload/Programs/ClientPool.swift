@@ -128,7 +128,7 @@ package final class ClientPool {
         let rest = member.process.unfinishedLine
         guard let job = remove(member) else { return }
         guard result.status != nil else {
-            let advice = "Check `client` in hunt.yaml; it runs in the cluster's directory"
+            let advice = "Check `client` in hunt.yaml. That command is run in the cluster's directory"
             return reportMistake("the client \(result.problem ?? "cannot start")", advice)
         }
         if isUnseen { return startProcess(for: job) }
@@ -185,7 +185,8 @@ package final class ClientPool {
             received:  \(Self.quote(line))
             expected:  \(member.lastMessage.example.text())
             """,
-            "Let the client print one line of JSON for each request, and everything else to standard error"
+            "Make the client print exactly one line of JSON for each request, in the expected form, "
+                + "and send any other output to standard error"
         )
     }
 

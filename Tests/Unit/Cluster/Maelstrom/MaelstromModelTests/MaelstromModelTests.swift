@@ -29,7 +29,7 @@ import Testing
         let mistake = #expect(throws: Mistake.self) {
             try envelope(#"{"src": "n1", "dest": "\#(name)", "body": {}}"#, firstID: 1)
         }
-        #expect(mistake?.problem.contains("dest is nobody") == true)
+        #expect(mistake?.problem.contains("`dest` is not a known node") == true)
     }
 
     @Test func whatIsWrittenIsReadBack() throws {

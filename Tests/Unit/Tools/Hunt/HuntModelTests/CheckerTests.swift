@@ -42,9 +42,12 @@ import Testing
         ("register", [""], "node-1 answers a read with an empty value, although v0 was there at the beginning"),
         (
             "counter", ["2", "1"],
-            "node-2 counts 1, although the acknowledged increments come to 2, with what was there before"
+            "node-2 reports a count of 1, although the acknowledged increments add up to 2, including those made before the story"
         ),
-        ("counter", ["3"], "node-1 counts 3, although all increments come to at most 2, with what was there before"),
+        (
+            "counter", ["3"],
+            "node-1 reports a count of 3, although all increments add up to at most 2, including those made before the story"
+        ),
     ])
     func aBreachIsNamed(promise: String, holdings: [String], text: String) {
         let calls = [call(0...1, write: "v1"), call(2...3, write: "v2", .refused)]
@@ -135,7 +138,7 @@ import Testing
         let neither = observation([call(0...5, write: "v1", from: "v0", .mismatch)], initial: "v0")
         #expect(
             breach("register", neither)?.text
-                == "node-1 does not find the initial value for a change, although it was there"
+                == "node-1 rejects a compare-and-set that expects the initial value, although the key had exactly that value"
         )
     }
 
@@ -155,7 +158,9 @@ import Testing
         #expect(LinearizabilityChecker().verdict(on: observation(calls)) == .kept)
         #expect(
             LinearizabilityChecker(maxStates: 100).verdict(on: observation(calls))
-                == .unknown("so many requests for k1 overlap that the search for their order has given up")
+                == .unknown(
+                    "too many requests for the key k1 overlap in time, so the search for a valid order of them gave up"
+                )
         )
     }
 

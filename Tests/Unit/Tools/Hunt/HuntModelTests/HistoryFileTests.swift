@@ -37,7 +37,7 @@ import Testing
     }
 
     @Test(arguments: [
-        (#""kind": "add""#, "calls[0].kind: expected read, write or cas, or txn"),
+        (#""kind": "add""#, "calls[0].kind: expected `read`, `write`, `cas` or `txn`"),
         (#""kind": "cas", "value": 1"#, "calls[0].from: expected a string or a number"),
         (#""kind": "read", "outcome": "mismatch""#, "calls[0].outcome: expected one of acknowledged, refused, unknown"),
         (

@@ -197,7 +197,7 @@ extension Profile {
     @Test mutating func theSummarySaysWhatIsLeft() throws {
         try play(8)
         #expect(summary.lines.first == "compact: 2 of 4 crash points tried, 0 of them with every kind of failure")
-        #expect(summary.gap == "4 of the 6 crash points, and the crash points of restart")
+        #expect(summary.gap == "4 of the 6 crash points, and crashes during `restart`")
         #expect(summary.remainingTime == .seconds(37))
     }
 

@@ -56,7 +56,7 @@ private func probe(of count: Int) -> Story {
         ("kill for 5ms after 1 sync", "expected a file"), ("kill for 5ms after sync a", "a count first"),
         ("kill all for 5ms", "leave out \"all\""), ("disk_error node-1 for 5ms", "did you mean disk-error?"),
         ("power torn 30% at pages for 5ms", "expected \"sectors\""),
-        ("kill for 5ms before 1 sync a across sectors", "only power can"),
+        ("kill for 5ms before 1 sync a across sectors", "only the fault `power` can"),
         ("command compact at node-1 and wait", "a story cannot wait for a command"),
     ])
     func aMistakeIsExplained(step: String, words: String) {

@@ -103,7 +103,10 @@ import Testing
         #expect(
             [1_000, 2_000, 2_001].map { settling.looked(seen, at: .milliseconds($0)) } == [.look, .look, .decided]
         )
-        #expect(settling.verdicts(on: seen).breach?.text == "the command fails: exit code 1")
+        #expect(
+            settling.verdicts(on: seen).breach?.text
+                == "the check in `keep` does not pass, because the command fails: exit code 1"
+        )
     }
 
     @Test func theVerdictNamesACrashAndPrefersASecondSender() {

@@ -137,9 +137,10 @@ private struct Script {
 @Suite struct LogCheckerTests {
     @Test(
         arguments: [
-            ([[5, 1], [9, 2]], nil), ([[5, 1]], "no node returns 2"), ([[9, 2]], "skips 1"),
-            ([[5, 2]], "has 2 at offset 5"),
-            ([[5, 1], [9, 2], [10, 3]], "no client has sent"), ([[5, 1], [9, 2], [10, 1]], "had it at offset 5"),
+            ([[5, 1], [9, 2]], nil), ([[5, 1]], "no node returns the message 2"), ([[9, 2]], "skips the message 1"),
+            ([[5, 2]], "has the message 2 at offset 5"),
+            ([[5, 1], [9, 2], [10, 3]], "no client has sent"),
+            ([[5, 1], [9, 2], [10, 1]], "had the same message at offset 5"),
             ([[9, 2], [5, 1]], "after offset 9"), ([], "2 of 2 acknowledged messages are missing"),
         ] as [(JSONValue, String?)]
     )
@@ -170,7 +171,7 @@ private struct Script {
         try script.send(1, offset: 0)
         #expect(
             script.workload.checker.verdict(on: Observation(script.history))
-                == .unknown("no poll follows the send of 1 to key 1")
+                == .unknown("no poll follows the send of the message 1 to key 1")
         )
     }
 }
@@ -190,7 +191,7 @@ private struct Script {
         try script.transaction([["w", 1, 7], ["r", 1, 7]])
         try script.transaction([["r", 1, nil]], isFinal: true)
         try script.transaction([["r", 1, atOtherNode]], node: "n1", isFinal: true)
-        let loss = "no node has a value at key 1, where n0 had acknowledged 7"
+        let loss = "no node has a value for key 1, although n0 had acknowledged a write of the value 7"
         #expect(script.breach?.text == (atOtherNode == .null ? loss : nil))
     }
 
@@ -207,7 +208,7 @@ private struct Script {
         var script = Script(.transactions, isolation)
         for steps in transactions { try script.transaction(steps) }
         if let final { try script.transaction(final, isFinal: true) }
-        return script.breach.map { String($0.text.split(separator: "(").last?.prefix { $0 != ")" } ?? "") }
+        return script.breach.map { String($0.text.split(separator: " ").last?.prefix { $0 != ")" } ?? "") }
     }
 
     @Test func eachLevelForbidsItsAnomalies() throws {

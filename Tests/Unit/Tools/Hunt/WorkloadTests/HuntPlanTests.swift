@@ -41,16 +41,16 @@ struct HuntPlanTests {
 
     @Test(arguments: [
         ("keep: serializable", "needs a program for transactions"),
-        ("{client: [a], write: {http: GET /}}", "write cannot be combined with `client`"),
-        ("client: [a, '{value}']", "client cannot contain {value}"),
-        ("client: {command: [a, '{prot}']}", "client.command has the unknown placeholder {prot}"),
-        ("client: {processes: 2}", "client lacks a command"),
+        ("{client: [a], write: {http: GET /}}", "`write` cannot be combined with `client`"),
+        ("client: [a, '{value}']", "`client` cannot contain {value}"),
+        ("client: {command: [a, '{prot}']}", "`client.command` has the unknown placeholder {prot}"),
+        ("client: {processes: 2}", "`client` lacks a command"),
         ("client: {command: [a], cas: true}", "only checked with `keep: register`"),
         ("{client: {command: [a], processes: 1}, keep: serializable}", "no transactions would overlap"),
         ("{client: [a], keep: serializable, volume: 0}", "transactions come in bursts"),
-        ("write: {line: a, headers: {A: b}}", "works only with 'http'"),
+        ("write: {line: a, headers: {A: b}}", "works only with `http`"),
         ("write: {http: GET /, headers: {'A b': c}}", "is not a valid header name"),
-        ("write: {http: GET /, headers: {Content-Length: 1}}", "follows from the body"),
+        ("write: {http: GET /, headers: {Content-Length: 1}}", "is set automatically from the body"),
         (#"write: {http: GET /, headers: {A: "b\nC: d"}}"#, "has a line break"),
     ])
     func aWrongClientOrHeaderIsExplained(_ text: String, _ problem: String) {
@@ -59,13 +59,17 @@ struct HuntPlanTests {
     }
 
     @Test(arguments: [
-        (MaelstromPlan.Workload.broadcast, ", and the value v5 is 5"), (.gCounter, ""), (.echo, ""), (.uniqueIDs, ""),
-        (.transactions, ", and the transaction v5 writes values from 50 to 53"),
+        (MaelstromPlan.Workload.broadcast, ", and a value such as v5 is sent as the number 5"), (.gCounter, ""),
+        (.echo, ""), (.uniqueIDs, ""),
+        (.transactions, ", and a story's `write v5` is a transaction that writes values from 50 to 53"),
     ])
     func legendFitsTheWorkload(workload: MaelstromPlan.Workload, ending: String) {
         var cluster = ClusterPlan()
         cluster.maelstrom = MaelstromPlan(workload)
-        #expect(HuntPlan.usual(for: cluster).legend(NodeLabels()) == "in messages, node-1 is n0" + ending)
+        #expect(
+            HuntPlan.usual(for: cluster).legend(NodeLabels()) == "in the messages that the nodes exchange, node-1 is n0"
+                + ending
+        )
     }
 
     @Test func ownRequestsReplaceAWorkloadButKeepItsFaults() throws {
@@ -75,7 +79,7 @@ struct HuntPlanTests {
         let plan = try HuntPlan.parse(Array(text.utf8), file: "hunt.yaml", for: cluster)
         #expect(plan.keep.name == "acknowledged" && plan.keys == 1 && !plan.traits.canCompare)
         #expect(plan.faults?.contains(.kill) == false && plan.fairFaults?.kinds == plan.faults)
-        #expect(plan.legend(NodeLabels()) == "in messages, node-1 is n0")
+        #expect(plan.legend(NodeLabels()) == "in the messages that the nodes exchange, node-1 is n0")
     }
 
     @Test func readsTheOldCommandLikeTheWorkers() throws {
@@ -100,27 +104,27 @@ struct HuntPlanTests {
     @Test(arguments: [
         ("write: {line: '{value}', yes: a, true: b}", "write has both 'yes' and 'true'"),
         ("keep: all", "hunt.yaml:1:7: keep is 'all'"),
-        ("keep: register", "needs write and read"),
-        ("never: \n- panic: nil", "put one with ':' in single quotes"),
+        ("keep: register", "needs `write` and `read`"),
+        ("never: \n- panic: nil", "contains ':', put it in single quotes"),
         ("never: 'panic|'", "matches even an empty line"),
-        ("never: [a, (]", "1:12: '(' in never is not a regular expression"),
+        ("never: [a, (]", "1:12: '(' in `never` is not a valid regular expression"),
         ("keys: 2", "needs {key}"),
-        ("keep: unique", "is unique, which needs write"),
+        ("keep: unique", "is unique, which needs `write`"),
         ("cas: {http: 'PUT /{from}/{value}'}", "is only checked with `keep: register`"),
-        ("cas: {http: 'PUT /{value}'}", "cas lacks {from}"),
+        ("cas: {http: 'PUT /{value}'}", "`cas` lacks {from}"),
         ("write: {http: 'PUT /{value}', no: [200]}", "300"),
         ("write: {http: 'PUT /{value}', missing: x}", "missing"),
         ("faults: [flood]", "one of kill, pause, cut"),
-        ("write: {http: PUT /{value}}", "needs 'read' too"),
+        ("write: {http: PUT /{value}}", "needs `read` too"),
         ("write: {http: PUT /}", "lacks {value}"),
         ("write: {http: PUT /{vaule}}", "did you mean value?"),
         ("read: {http: GET http://localhost/}", "without a host"),
         ("read: {http: GET /, port: 80}", "a name from worker.ports"),
         ("read: {http: GET /, line: x}", "exactly one of"),
-        ("read: {line: list}", "needs 'yes'"),
+        ("read: {line: list}", "needs `yes`"),
         (#"read: {line: {"a": 1}}"#, "single quotes"),
         ("read: {http: GET /, each: 'a.*?b'}", "*? is not supported"),
-        ("read: {http: GET /, yes: (}", "not a regular expression"),
+        ("read: {http: GET /, yes: (}", "not a valid regular expression"),
     ])
     func explainsMistakes(text: String, message: String) {
         let errors = #expect(throws: ConfigErrors.self) { _ = try huntPlan(text) }
@@ -218,8 +222,8 @@ struct HuntPlanTests {
     }
 
     @Test(arguments: [
-        ("each: 'w[0-9]'", "v0", "`each` of read", false), ("each: 'v[0-9]'", "[]", "by hand", true),
-        ("yes: ^OK", "+OK", "`yes` of read", false), ("yes: ^OK", "no leader", "`yes` of read", true),
+        ("each: 'w[0-9]'", "v0", "`each` of `read`", false), ("each: 'v[0-9]'", "[]", "by hand", true),
+        ("yes: ^OK", "+OK", "`yes` of `read`", false), ("yes: ^OK", "no leader", "`yes` of `read`", true),
     ])
     func adviceNamesTheExpressionThatMatchesNothing(rule: String, body: String, hint: String, waits: Bool) throws {
         let plan = try huntPlan("write: {http: 'PUT /{value}'}\nread: {http: GET /, \(rule)}")

@@ -10,7 +10,7 @@ extension Fault.Kind {
         amount: nil,
         weight: { _ in 2 },
         effect: .command,
-        beginning: { "an operator runs \($0.fault.command ?? "") at \($0.who)" },
+        beginning: { "an operator runs `\($0.fault.command ?? "")` at \($0.who)" },
         ending: nil
     )
 }

@@ -17,7 +17,7 @@ extension Fault.Kind {
                 end: { fault, others in others.twin == nil ? [APICall(.resume, on: fault.node)] : [] }
             )
         ),
-        beginning: { "\($0.who) stands still for \($0.length)" },
-        ending: { "\($0.names) goes on" }
+        beginning: { "\($0.who) is paused for \($0.length)" },
+        ending: { "\($0.names) resumes" }
     )
 }

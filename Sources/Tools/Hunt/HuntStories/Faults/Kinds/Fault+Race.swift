@@ -13,6 +13,6 @@ extension Fault.Kind {
             "all \(active.fault.race?.type.map { "\($0) " } ?? "")messages are held"
                 + (active.nodes.isEmpty ? "" : ", and so is everything from \(active.who)")
         },
-        ending: { _ in "the messages that are still held go on" }
+        ending: { _ in "the remaining held messages are released" }
     )
 }

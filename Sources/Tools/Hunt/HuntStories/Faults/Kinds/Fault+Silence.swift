@@ -8,7 +8,7 @@ extension Fault.Kind {
         amount: nil,
         weight: { _ in 1 },
         effect: .partition(silently: true),
-        beginning: { cut.beginning($0) + ($0.traffic == .messages ? "" : ", and dials hang") },
+        beginning: { cut.beginning($0) + ($0.traffic == .messages ? "" : ", and connection attempts hang") },
         ending: cut.ending
     )
 }

@@ -267,12 +267,13 @@ struct Mesh {
         }
     }
 
-    /// Returns the progress. No links are expected of programs that have made none so far.
+    /// Returns the progress. With `links: auto`, no links are expected of programs that have made none so far.
     ///
     /// - Parameter hook: the name of the running hook.
     mutating func progress(during hook: String?) -> MeshProgress {
+        let makesNoLinks = policy.links == .auto && isQuiet && !hasHadLinks
         let isLinkless =
-            expected == .none || isQuiet && !hasHadLinks
+            expected == .none || makesNoLinks
             || idle != nil && formation.readyCount > 1 && formation.linksExpected == 0
         // Programs without links have nothing left to wait for, unless their pools are known to differ.
         let isAtRest =

@@ -143,4 +143,15 @@ import Testing
         mesh.awaitFirstLink(from: Instant(nanoseconds: 0))
         #expect([isFormed(atSecond: 1), isFormed(atSecond: 2)] == [false, true])
     }
+
+    @Test(arguments: ["full", "connected"])
+    mutating func linksThatTheUserDemandsAreAwaitedEvenIfNoneHasAppeared(links: String) throws {
+        self = try MeshTests("{worker: {command: [program]}, mesh: {links: \(links)}}")
+        mesh.awaitFirstLink(from: Instant(nanoseconds: 0))
+        let wasFormed = isFormed(atSecond: 60)
+        link(1, 2)
+        link(1, 3)
+        link(2, 3)
+        #expect([wasFormed, isFormed(atSecond: 61)] == [false, true])
+    }
 }

@@ -84,8 +84,8 @@ struct ComposeRole {
         if let entry = service["profiles"], file.isOptional(service) {
             addComment(
                 entry,
-                "`up` does not start this role. Start it with `supervisor add \(service.role)`, or set `nodes: "
-                    + "\(max(nodeCount, 1))`"
+                "`up` does not start this role. Start it with `supervisor add \(service.role)`, or set "
+                    + "`nodes: \(max(nodeCount, 1))`"
             )
             nodeCount = 0
         }

@@ -41,8 +41,8 @@ enum ProjectFiles {
         let command = source.flatMap(command) ?? "PROGRAM, ARGUMENT"
         return
             "the nodes run the built-in program, not your project (\(found.joined(separator: " and "))). To run your "
-            + "program, delete any existing nodes with `supervisor down`, and write `worker: {command: "
-            + "[\(command)]}` into cluster.yaml"
+            + "program, delete any existing nodes with `supervisor down`, and write "
+            + "`worker: {command: [\(command)]}` into cluster.yaml"
     }
 
     private static func isMain(_ name: String) -> Bool {

@@ -104,8 +104,8 @@ struct RoleRenames {
         let (name, old) = (new.role?.name ?? "", members[0].role ?? "")
         let places = ReadableText.few(members.map { $0.lastStart.settings.workingPath(in: layout) }.distinct)
         var way =
-            "If you have renamed the role, do it in two steps. First put its old command back and type `supervisor up "
-            + "--update`, so that the supervisor recognises the role. Then change the command. "
+            "If you have renamed the role, do it in two steps. First put its old command back and type "
+            + "`supervisor up --update`, so that the supervisor recognises the role. Then change the command. "
             + "Rename only one role at a time. This does not work if the role uses {{role}}"
         let earlier = members[0].lastStart.settings
         if let pattern = earlier.worker.hostName, new.worker.command == earlier.worker.command,

@@ -207,8 +207,8 @@ package struct Coverage: Sendable {
         return Doubt(
             "no fault has touched any traffic between the nodes",
             advice: "See what the nodes send each other with: supervisor up && supervisor messages\n"
-                + "If the nodes are not meant to talk to each other, leave out the network faults: set `faults: "
-                + "[\(kinds.joined(separator: ", "))]` in hunt.yaml"
+                + "If the nodes are not meant to talk to each other, leave out the network faults: set "
+                + "`faults: [\(kinds.joined(separator: ", "))]` in hunt.yaml"
         )
     }
 

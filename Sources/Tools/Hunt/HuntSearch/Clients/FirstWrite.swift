@@ -112,8 +112,8 @@ package struct FirstWrite: Sendable {
             Set(reads.filter(\.isAcknowledged).map(\.node)).count == 1
         else { return nil }
         return
-            "In hunt.yaml, change `read` to a request that each node answers from its own data, or set `keep: "
-            + "acknowledged`"
+            "In hunt.yaml, change `read` to a request that each node answers from its own data, or set "
+            + "`keep: acknowledged`"
     }
 
     /// Returns what is wrong with a life of this one write, and the call that shows it.

@@ -127,8 +127,8 @@ package struct SurveyFindings: Sendable {
                 traits.hasExactReads
                 ? "Make the client return only" : "In hunt.yaml, add `each` to `read`, with a pattern that matches only"
             let advice =
-                "\(remedy) the current value. If each write adds a value instead of replacing it, set `keep: "
-                + "acknowledged`"
+                "\(remedy) the current value. If each write adds a value instead of replacing it, set "
+                + "`keep: acknowledged`"
             throw Flaw(problem: "a read of one key shows several values", call: read, advice: advice)
         }
         if !traits.hasExactReads,

@@ -102,8 +102,8 @@ struct DescribedDialect: Dialect {
         }
         if !call.isRead, let status = call.answer.raw?.status, AnswerRules.redirectsAfterWrite.contains(status) {
             return
-                "If this redirect means that the write is stored, add `yes: "
-                + "[\(status)]` to `\(call.operation.name)` in hunt.yaml"
+                "If this redirect means that the write is stored, add "
+                + "`yes: [\(status)]` to `\(call.operation.name)` in hunt.yaml"
         }
         let line = call.isRead && call.answer.raw?.status == 404 ? call.answer.matchingLine("no") : nil
         let hint = line.map {

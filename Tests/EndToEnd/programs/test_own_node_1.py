@@ -121,7 +121,7 @@ def test_a_program_with_a_fixed_port_is_told_so(course: Cluster) -> None:
     result = course.run("up", 1, "--timeout", "6s")
     assert result.returncode == 5
     assert result.stderr.splitlines()[1].startswith(f"node-1: {remark}. Make the program listen on "), "it is said while the command waits"
-    assert f"node-1 is starting: {remark}\n" in result.stderr and "the variable PORT" in result.stderr
+    assert f"node-1 is starting: {remark}\n" in result.stderr and "environment variable PORT" in result.stderr
     assert (course.node(1)["reason"], remark in course.do("status")) == (remark, True)
     assert f"node-1: {remark}" in course.run("restart", 1, "--timeout", "6s").stderr
     program.write_text(right)

@@ -67,16 +67,15 @@ class TestAddresses:
 
 
 class TestStop:
+    # It blocks the signals and then waits for them, because a handler's exception is lost while Python finalises a file.
     SERVER = """
-import os, signal, sys, time
-signal.signal(signal.SIGTERM, signal.default_int_handler)
-try:
-    open("started", "w").write(input())
-    signal.pause()
-except KeyboardInterrupt:
-    while os.getppid() != 1:
-        time.sleep(0.01)
-    open("saved", "w").close()
+import os, signal, time
+signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT, signal.SIGTERM})
+open("started", "w").write(input())
+signal.sigwait({signal.SIGINT, signal.SIGTERM})
+while os.getppid() != 1:
+    time.sleep(0.01)
+open("saved", "w").close()
 """
 
     @pytest.mark.skipif(os.geteuid() != 0, reason="needs root, for a namespace of processes")

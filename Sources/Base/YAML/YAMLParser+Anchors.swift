@@ -27,7 +27,11 @@ extension YAMLParser {
         let name = anchorName()
         guard let value = anchors[name] else {
             let advice = "quote a value that begins with *"
-            throw YAMLError("the alias *\(name.abridged) has no anchor (&) above it; \(advice)", at: start)
+            throw YAMLError(
+                "YAML reads *\(name.abridged) as a reference to an anchor (&), "
+                    + "but the file has no anchor of that name above it; \(advice)",
+                at: start
+            )
         }
         try countCopy(of: value, at: start)
         return YAMLNode(value.content, at: start)

@@ -107,7 +107,7 @@ extension YAMLParser {
     }
 
     private func unclosed(_ bracket: Unicode.Scalar, openedAt start: YAMLPosition) -> YAMLError {
-        YAMLError("'\(bracket)' is missing: what is opened here is never closed", at: start)
+        YAMLError("'\(bracket)' is missing: the bracket that is opened here is never closed", at: start)
     }
 
     private mutating func skipFlowBlanks() throws(YAMLError) {

@@ -86,7 +86,9 @@ extension YAMLParser {
         guard let byte = cursor.byte else { return "a value is expected before the end of the document" }
         switch byte {
         case UInt8(ascii: "&"):
-            return "an anchor (&) cannot stand here; put it after a key or a dash, or quote a value that begins with &"
+            return
+                "& begins a YAML anchor, which is not allowed here; "
+                + "put the anchor after a key or a dash, or quote a value that begins with &"
         case UInt8(ascii: "*"): return "an alias (*) cannot be a key; quote a value that begins with *"
         case UInt8(ascii: "!"): return "tags (!) are not supported; quote a value that begins with !"
         case UInt8(ascii: "%"): return "% is for directives, which are not supported; quote a value that begins with it"

@@ -45,7 +45,7 @@ struct ChangeNotes {
             let words = ReadableText.few(comparison.unresolved.map(ReadableText.harmless))
             return
                 "restarted no node, but may have missed an edit. The supervisor cannot tell which files a node's "
-                + "command uses, because of \(words)\nList the files that the command uses under "
+                + "command uses, because it cannot analyse \(words)\nList the files that the command uses under "
                 + "\(comparison.placeOfSources). If it uses none of your files, write `sources: []`"
         }
         return "found no change" + (doubts.isEmpty ? "" : ", but " + doubts.joined(separator: ", and "))
@@ -83,7 +83,7 @@ struct ChangeNotes {
             let restart = Advice.restart(nodes, of: comparison.nodes.count, updating: true, labels: labels)
             return
                 "your current shell \(Self.differences(in: items)), "
-                + "but \(text(of: nodes)) \(keep) \(their) old variables\n"
+                + "but \(text(of: nodes)) \(keep) \(their) old environment variables, from the last start\n"
                 + restart.offered("To use the variables of this shell")
         }
     }
@@ -199,7 +199,7 @@ struct ChangeNotes {
             "`up --update` restarts several nodes of the same role at once, so data that is only in memory may be lost"
         guard canRestartOneByOne(servers, paused: paused) else { return warning }
         let rolling = Advice.restart(servers, of: comparison.nodes.count, updating: true, labels: labels)
-        return "\(warning)\n" + rolling.offered("Or restart one at a time")
+        return "\(warning)\n" + rolling.offered("To lower that risk, restart one at a time")
     }
 
     /// Names the nodes beyond a count, and those whose role is gone. `up` removes none of them.

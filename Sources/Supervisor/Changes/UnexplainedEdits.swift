@@ -45,7 +45,7 @@ struct UnexplainedEdits {
             if !outputs.isEmpty {
                 doubt =
                     "ignored \(outputs), which the nodes seem to write themselves. "
-                    + "If the nodes do not write such a file, list your source files under \(comparison.placeOfSources)"
+                    + "If that guess is wrong, list your source files under \(comparison.placeOfSources)"
             }
             return (notesOnPatterns + notes(about: changes), doubt)
         } catch {
@@ -96,8 +96,8 @@ struct UnexplainedEdits {
         let (have, them) = names.count == 1 ? ("has", "it") : ("have", "them")
         let choice =
             nodes.contains { $0.jobKind == .whenChanged }
-            ? "\nOr give the job `job: once` or `job: always`. "
-                + "Such a job does not need `sources`, because edits do not decide when it runs"
+            ? "\nOr, if edits should not decide when the job runs, set `job: once` or `job: always` in its role. "
+                + "Such a job does not need `sources`"
             : ""
         return [
             "\(ReadableText.few(names)) \(have) changed; the supervisor cannot tell whether \(labels.text(of: nodes.map(\.name))) "

@@ -53,7 +53,7 @@ enum Down {
         if result.killed.contains(where: hasData) {
             invocation.console.note(
                 "warning: \(labels.few(result.killed)) did not exit in time and had to be killed, "
-                    + "so data may not be saved. If the program needs longer, raise stop.timeout"
+                    + "so data may not be saved. If the program needs longer, raise stop.timeout in cluster.yaml"
             )
         }
         if let first = result.crashed.first(where: hasData) {

@@ -72,7 +72,8 @@ struct ComposeFile {
         reportOtherFiles(in: &draft.top)
         if !hasDefaultServices {
             draft.top.addGap(
-                "every service has `profiles`, so the draft starts all of them: delete the roles that you do not need"
+                "every service has `profiles`, so the new cluster.yaml starts all of them. "
+                    + "Delete the roles that you do not need"
             )
         }
         var roles: [ComposeRole] = []
@@ -170,13 +171,13 @@ struct ComposeFile {
         let stem = source.name.split(separator: ".").dropLast().joined(separator: ".")
         let stems = Self.defaultStems.contains(stem) ? Self.defaultStems : [stem]
         for name in stems.flatMap({ ["\($0).override.yaml", "\($0).override.yml"] }) where source.hasNeighbour(name) {
-            top.addGap("\(name) was not read: copy its settings into this draft yourself")
+            top.addGap("\(name) was not read: copy its settings into the new cluster.yaml yourself")
         }
         let names = variables.values.keys.filter { $0.hasPrefix("COMPOSE_") && $0 != Self.profilesVariable }.sorted()
         for name in names where Self.fileVariables.contains(name) {
             top.addGap(
                 ".env sets \(name), which was ignored: if it selects other compose files, "
-                    + "copy their settings into this draft"
+                    + "copy their settings into the new cluster.yaml"
             )
         }
         top.addLeftOut(names.filter { !Self.fileVariables.contains($0) }, of: ".env")

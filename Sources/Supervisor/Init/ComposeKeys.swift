@@ -105,7 +105,7 @@ struct ComposeKeys {
                     (
                         entry,
                         Self.adviceByPath[path]
-                            ?? "this setting was left out of the draft, so check whether you need it"
+                            ?? "this setting was left out of the new cluster.yaml, so check whether you need it"
                     )
                 )
             }

@@ -34,8 +34,8 @@ extension ComposeRole {
         guard port == nil else { return }
         section.addGap(
             "\(source.name):\(service.position.line) has no port for \(service.name). If it is a server, replace "
-                + "the key `health` with a `port` in the draft. If it is a task that ends, add `job: once` or "
-                + "`job: always`. If it is a background worker, change nothing"
+                + "the key `health` with a `port` in the new cluster.yaml. If it is a task that ends, add `job: "
+                + "once` or `job: always`. If it is a background worker, change nothing"
         )
     }
 

@@ -68,7 +68,7 @@ extension ComposeRole {
     private mutating func reportFixed(_ reference: VariableReference, of entry: YAMLEntry) {
         if reference.name == "PWD" { return }
         if file.variables.lacksValue(for: reference) {
-            addGap(entry, "\(reference.name) is not set in .env, so add this setting to the draft yourself")
+            addGap(entry, "\(reference.name) is not set in .env, so add this setting to the new cluster.yaml yourself")
         } else {
             addComment(
                 entry,

@@ -66,7 +66,7 @@ extension Init {
         }
         for name in ComposeFile.fileVariables + [ComposeFile.profilesVariable]
         where !source.isProcfile && CurrentProcess.environment()[name] != nil {
-            console.note("\(name) is set in your shell, but was not used for the draft")
+            console.note("\(name) is set in your shell, but `init --from` has ignored that variable")
         }
         if invocation.wantsJSON {
             let gaps = draft.gaps.map { gap -> JSONValue in

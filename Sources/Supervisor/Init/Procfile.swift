@@ -74,7 +74,7 @@ struct Procfile {
         for name in Self.optionFiles where source.hasNeighbour(name) { top.addGap("\(name) was not read: \(advice)") }
         for name in source.variables(in: source.dotEnvPath).keys.sorted()
         where Self.optionPrefixes.contains(where: { name.hasPrefix($0) }) {
-            top.addGap(".env sets \(name), which this draft ignores: \(advice)")
+            top.addGap(".env sets \(name), which the new cluster.yaml ignores: \(advice)")
         }
         top.addLeftOut(Self.platformFiles.filter(source.hasNeighbour))
     }

@@ -16,8 +16,8 @@ extension TemporaryMesh {
         else { return warningsOfFiles(labels) }
         return warningsOfFiles(labels) + [
             "the temporary cluster cannot have its own localhost: \(obstacle)\n"
-                + "It runs on other ports, but an address that is hard-coded in the program still "
-                + "reaches your real cluster"
+                + "The temporary cluster therefore uses different ports from your real cluster. If a port is "
+                + "hard-coded in the program, a connection to that port still reaches your real cluster"
         ]
     }
 
@@ -124,8 +124,10 @@ extension TemporaryMesh {
             + "or pass the path to the program in cluster.yaml"
         guard let path else {
             guard let first = contents.linkedData.first ?? contents.linked.first else { return naming }
-            return "The temporary cluster has links to \(ReadableText.few(contents.linked)) instead of copies. "
-                + "If the program has to write there, add: --copy \(ReadableText.forShell(first))\n\(naming)"
+            return
+                "The temporary cluster did not copy \(ReadableText.few(contents.linked)), and uses read-only links to "
+                + "the originals instead. If the program has to write there, add: "
+                + "--copy \(ReadableText.forShell(first))\n\(naming)"
         }
         let name = File.split(path).name
         if let variable = name.hasSuffix(".gcda") ? "GCOV_PREFIX" : name.hasPrefix(".coverage") ? "COVERAGE_FILE" : nil
@@ -138,7 +140,7 @@ extension TemporaryMesh {
         }
         guard let linked = contents.linked.first(where: path.isWithin) else { return naming }
         return
-            "It was not copied, because it is large or is inside a folder of libraries. "
-            + "To copy it, add: --copy \(ReadableText.forShell(linked))"
+            "That path was not copied into the temporary cluster, because it is large or is inside a folder of "
+            + "libraries. To copy it, add: --copy \(ReadableText.forShell(linked))"
     }
 }

@@ -8,7 +8,8 @@ extension Failure {
     /// The same failure, with advice for a program that takes no transactions.
     package var advisingToDescribe: Failure {
         let example = """
-            For a program without transactions, add `write` and `read` to hunt.yaml, such as:
+            If your program does not use transactions, tell the supervisor how to store and fetch a value.
+            To do that, add `write` and `read` to hunt.yaml, such as:
               write: {http: "PUT /values/{value}"}
               read: {http: GET /values}
             """

@@ -98,7 +98,7 @@ def test_what_is_no_file_to_read_is_refused(cluster: Cluster, make: Callable[[Pa
     [
         ("PORT={{port}}\nCOLOUR={{colour}}\n", [".env.template:2:8", "colour"]),
         ("PORT={{port}\n", [".env.template:1"]),
-        ("PORT={{port}}\n{{env.X}}\n", [".env.template:2:1: {{env.X}} is set neither in worker.env"]),
+        ("PORT={{port}}\n{{env.X}}\n", [".env.template:2:1: {{env.X}} has no value, because that variable is set neither"]),
     ],
     ids=["unknown placeholder", "unclosed placeholder", "variable that is not set"],
 )

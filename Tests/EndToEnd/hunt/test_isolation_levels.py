@@ -78,7 +78,7 @@ def test_lost_answers_do_not_void_a_story(lists):
 
 def test_transactions_need_a_level(store):
     store.story(*SKEW)
-    assert "has a `txn` step, but `keep` is not an isolation level" in store.run(*AGAIN, code=WRONG_FILE).stderr
+    assert "has a `txn` step, but the hunt sends transactions only if `keep` in hunt.yaml is an isolation level" in store.run(*AGAIN, code=WRONG_FILE).stderr
 
 
 def events(*rows):

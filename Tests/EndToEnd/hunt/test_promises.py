@@ -52,7 +52,7 @@ def test_a_refused_write_that_stays_away_is_none(store):
 
 def test_a_duplicate_is_a_breach(store):
     steps = accuse(store, "doubles", "acknowledged", *WRITES)
-    assert steps[-1].endswith("node-1 has v10 twice, although it was written once")
+    assert steps[-1].endswith("node-1 has the value v10 twice, although that value was written only once")
 
 
 def test_a_value_that_was_written_twice_may_be_there_twice(store):
@@ -84,7 +84,7 @@ def test_the_write_after_healing_has_to_be_found(store, keep, requests, breach):
 
 def test_equal_notices_a_log_that_all_nodes_show_twice(store):
     steps = accuse(store, "replays", "equal", "0ms kill node-1 for 1ms")
-    assert steps[-1].endswith("node-1 has v0 twice, although it was written once")
+    assert steps[-1].endswith("node-1 has the value v0 twice, although that value was written only once, before the story's first step")
 
 
 def test_another_order_breaks_ordered_but_not_equal(store):

@@ -191,7 +191,7 @@ class TestCommands:
     def test_a_story_needs_its_command(self, journal):
         store = journal(10, more=COMPACT)
         store.story("0ms command defragment node-1", nodes=1)
-        assert "`commands` in hunt.yaml does not define defragment, only compact" in store.run(*AGAIN, code=WRONG_FILE).stderr
+        assert "`commands` in hunt.yaml does not define `defragment`; it defines only compact" in store.run(*AGAIN, code=WRONG_FILE).stderr
 
 
 class TestFindings:

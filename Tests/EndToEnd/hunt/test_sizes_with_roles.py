@@ -50,7 +50,7 @@ def add_gateway(store):
 def test_a_hunt_gives_its_number_to_the_growing_role(store):
     add_gateway(store)
     refused = store.run("hunt", "--nodes", MAX_HUNTED_NODES, code=WRONG_FILE)
-    assert f"at most {MAX_HUNTED_NODES} nodes, not {MAX_HUNTED_NODES + 1}" in refused.stderr
+    assert f"at most {MAX_HUNTED_NODES} nodes, but this cluster would have {MAX_HUNTED_NODES + 1}" in refused.stderr
     report = store.report("hunt", "--nodes", 4, "--seed", 2, "--seconds", 1, "--faults", "pause", "--clusters", 2)
     assert report["verdict"] == "not_broken"
 

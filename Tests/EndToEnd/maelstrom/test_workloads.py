@@ -39,7 +39,7 @@ def test_a_right_node_is_valid(tmp_path, workload):
     ("unique-ids", "no-prefix", [], r"gives out the id \d+, which n\d had given out before", False),
     ("broadcast", "sends-once", PARTITIONS, r"lacks? \d+, which n\d had acknowledged", True),
     ("broadcast", "invents", [], r"has 77777, which no client has written", True),
-    ("g-set", "doubles", [], r"has \d+ twice", True),
+    ("g-set", "doubles", [], r"has the value \d+ twice", True),
     ("g-counter", "stale-read", ["--node-count", 15, "--rate", 300], r"reports a count of \d+, although the acknowledged", False),
     ("pn-counter", "one-maximum", ["--seed", 1], r"reports a count of -?\d+, although", False),
     ("lin-kv", "sequential", BUSY, r"answers a read with|rejects a compare-and-set|lets \d replace", None),

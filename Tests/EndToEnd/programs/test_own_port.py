@@ -60,7 +60,7 @@ def test_a_kept_node_moves_to_its_new_port(cluster: Cluster) -> None:
 
 def test_no_added_node_gets_the_same_port(new_cluster: MakeCluster) -> None:
     cluster = new_cluster("overrides: {node-1: {port: 4004}}", base_port=4000)
-    assert "overrides.node-1.port is 4004, which node-4 needs too" in cluster.run("up", 4).stderr
+    assert "overrides.node-1.port is 4004, but node-4 needs that port too" in cluster.run("up", 4).stderr
 
 
 @pytest.mark.parametrize("hosts", ["shared", "separate"])

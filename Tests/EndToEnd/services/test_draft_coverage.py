@@ -137,7 +137,7 @@ def test_each_other_key_reaches_the_draft(draft):
     for setting, expected in SETTINGS:
         text, gaps = draft(services(setting))
         assert expected in text, setting
-        assert "left out of the draft" not in gaps, setting
+        assert "left out of the new cluster.yaml" not in gaps, setting
 
 
 def test_each_instruction_reaches_the_draft(draft):

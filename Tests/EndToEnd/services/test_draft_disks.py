@@ -104,7 +104,7 @@ def test_add_says_that_a_new_node_finds_old_data(bare):
     assert "already has files" not in bare.say("add")
     ask(bare, 4, "put v1")
     bare.say("remove", "peer4")
-    assert "peer4 does not start empty, because data4 already has files" in bare.say("add")
+    assert "peer4 starts with existing data, because its linked folder data4 already has files" in bare.say("add")
 
 
 def test_an_update_delivers_edits_and_keeps_what_a_node_has_written(bare):
@@ -202,7 +202,7 @@ def test_a_built_program_comes_from_the_project(bare, dockerfile):
     bare.write(".dockerignore", "server\n")
     said = draft(bare, peers(bare), dockerfile)
     assert "golang:1.22" in said and "has to create server" in said
-    assert "`template` copies server, which does not exist" in bare.say("up", code=4)
+    assert "`template` copies `server`, which does not exist" in bare.say("up", code=4)
     bare.write("server", "#!/usr/bin/env python3\n" + bare.path("peer.py").read_text(), 0o755)
     bare.say("up")
     ask(bare, 1, "put v1")
@@ -246,7 +246,7 @@ def test_a_changed_link_is_replaced_and_the_linked_data_stays(project):
         (["n{{index}}:."], "Only the SOURCE of a link may contain placeholders"),
         (["{{nme}}:data:link"], "nme"),
         (["a:.env:link"], "expected SOURCE:TARGET"),
-        (["data:data:link", "words.py:data/"], "cannot write `data"),
+        (["data:data:link", "words.py:data/"], "another entry creates `data"),
     ],
 )
 def test_a_wrong_list_is_refused(project, template, message):

@@ -14,13 +14,24 @@ package struct DotEnvStatement {
 package enum DotEnvOddity: String {
     case noSetting = "expected KEY=VALUE, or '#' before a comment"
     case notText = "the value is not UTF-8 text; save the file as UTF-8"
-    case strayQuote = "the value does not end at its closing quote; close it, or use quotes that it does not contain"
+    case strayQuote = """
+        the value's closing quote is missing, or more text follows it; \
+        end the value with a quote, and use a kind of quote that does not occur inside the value
+        """
     case colon = "only some programs accept ':' after the name; write '='"
-    case hash = "some programs take the '#' for a comment; put the value in single quotes"
-    case variable = "only some programs expand ${…}; write the value out, or put it in single quotes"
-    case backticks = "only some programs take backticks for quotes; use single quotes"
-    case unknownEscape = "programs differ on backslashes in double quotes; use single quotes"
-    case escape = "its escapes are replaced, though Node replaces only \\n; single quotes keep the text as it is"
+    case hash =
+        "the value contains '#', which some programs treat as the start of a comment; put the value in single quotes"
+    case variable = """
+        the value contains ${…}, which only some programs expand; \
+        replace ${…} with the text that it stands for, or put the value in single quotes to keep it as it is
+        """
+    case backticks = "the value is in backticks, which only some programs treat as quotes; use single quotes"
+    case unknownEscape =
+        "the value has a backslash inside double quotes, which programs interpret in different ways; use single quotes"
+    case escape = """
+        the supervisor replaces the backslash escapes in this value, but Node.js would replace only \\n; \
+        to keep the text as it is, use single quotes
+        """
     case typographicQuote = "typographic quotes are part of the value; type straight ones to quote it"
 
     /// Whether the variable stays out of the program's environment.

@@ -84,7 +84,7 @@ package enum File {
             if count == 0 { return bytes }
             bytes += UnsafeRawBufferPointer(rebasing: piece[..<count])
             if bytes.count > limit {
-                throw SystemCallError("read", "\(path), which may hold \(limit) bytes", code: EFBIG)
+                throw SystemCallError("read", "\(path), which is larger than the limit of \(limit) bytes", code: EFBIG)
             }
             if isEnough(bytes) { return bytes }
         }

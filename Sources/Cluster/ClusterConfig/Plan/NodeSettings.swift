@@ -296,7 +296,7 @@ extension ClusterPlan {
         if node.port == pagePort { return "\(setting), the port of the web page; choose another, or set ui.port" }
         let other = nodes().first { $0.number != node.number && $0.listeningPorts.contains(node.port) }
         return other.map {
-            "\(setting), which \($0.name) needs too; "
+            "\(setting), but \($0.name) needs that port too; "
                 + "choose another port, or add `hosts: separate` to give each node its own IP address"
         }
     }

@@ -8,7 +8,7 @@ extension ConfigSection {
         let key = Self.gapKey.key
         for item in oneOrMore(key) where item.entries?.isEmpty != true {
             guard let text = ConfigValueKind.verbatim.read(item, path: path(of: key), problems) else { continue }
-            let subject = path.isEmpty ? "the draft" : path
+            let subject = path.isEmpty ? "the file" : path
             problems.report("\(subject) is not finished: \(text); then delete this `\(key)`", at: item.position)
         }
     }

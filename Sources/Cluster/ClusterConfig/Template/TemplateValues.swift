@@ -222,7 +222,8 @@ package struct TemplateValues: Equatable, Sendable {
     private func variable(_ name: String) throws(TemplateError) -> String {
         if let value = node.environment[name] { return try fill(value, in: .variable) }
         throw TemplateError(
-            "{{env.\(name.abridged)}} is set neither in worker.env nor in the override of \(node.name)"
+            "{{env.\(name.abridged)}} has no value, because that variable is set neither in worker.env nor in "
+                + "overrides.\(node.name).env"
                 + NearestName.advice("env." + name, in: node.environment.keys.sorted().map { "env." + $0 })
         )
     }
@@ -245,15 +246,21 @@ package struct TemplateValues: Equatable, Sendable {
     private func unknown(_ name: String) -> TemplateError {
         if name == "id" {
             return TemplateError(
-                "unknown placeholder {{id}}; add hooks.init, a command that prints the node's id, or write {{name}}"
+                "{{id}} stands for the id that the hook `init` prints, but this node has no such hook; add hooks.init "
+                    + "with a command that prints the node's id, or write {{name}} for the node's name"
             )
         }
-        if name == "index" { return TemplateError("unknown placeholder {{index}}; add `roles`, or write {{number}}") }
+        if name == "index" {
+            return TemplateError(
+                "{{index}} stands for a node's position within its role, but this cluster has no `roles`; "
+                    + "write {{number}} for the node's number in the cluster"
+            )
+        }
         let isKnownElsewhere = name == "known_peers" || name.hasPrefix("list.") || name.hasPrefix("env.")
         guard isKnownElsewhere else {
             return TemplateError(
                 "unknown placeholder {{\(name.abridged)}}" + NearestName.advice(name, in: names)
-                    + " (for a literal '{{' write '{{{{')"
+                    + " (if you did not mean a placeholder, write '{{{{' to get the text '{{')"
             )
         }
         let here =

@@ -69,7 +69,8 @@ package struct TemplateFolder: Sendable {
         if let missing = listing.missingParts.first {
             throw APIError(
                 .configuration,
-                "`template` copies \(layout.name(of: missing.source)), which does not exist; build it, or delete that entry"
+                "`template` copies `\(layout.name(of: missing.source))`, which does not exist; "
+                    + "create or build it, or delete its entry from `template`"
             )
         }
         guard listing.files.values.reduce(0, { $0 + $1.info.sizeInBytes }) <= TemplateWalk.maxBytes else {

@@ -80,8 +80,8 @@ package struct TemplateListing: Equatable, Sendable {
             guard let other = others.filter({ $0.isWithin(link) }).min() else { continue }
             throw APIError(
                 .configuration,
-                "one entry of `template` makes `\(link)` a symbolic link, so another entry cannot write `\(other)` at "
-                    + "or below that path; change one of the two entries"
+                "one entry of `template` makes `\(link)` a symbolic link, but another entry creates `\(other)`, "
+                    + "which would replace the link or be inside it; change one of the two entries"
             )
         }
     }

@@ -184,8 +184,8 @@ struct NodeUpdater {
         warn(
             node,
             keeps: files.spared,
-            "a file that you delete from the template stays in the node's folder if the node has "
-                + "changed it or is using it"
+            "although you deleted it from the template, the supervisor does not delete a file "
+                + "that the node has changed or is using"
         )
         warn(
             node,

@@ -104,16 +104,18 @@ struct RoleRenames {
         let (name, old) = (new.role?.name ?? "", members[0].role ?? "")
         let places = ReadableText.few(members.map { $0.lastStart.settings.workingPath(in: layout) }.distinct)
         var way =
-            "If you have renamed the role, do it in two steps. First put its old command back and type "
-            + "`supervisor up --update`, so that the supervisor recognises the role. Then change the command. "
-            + "Rename only one role at a time. This does not work if the role uses {{role}}"
+            "The supervisor recognises a renamed role by its command. If you have changed both the name and the "
+            + "command, put the old command back and type `supervisor up --update`. Then change the command. "
+            + "Rename only one role at a time. This does not work if the role uses {{role}}, "
+            + "because that value changes with the name"
         let earlier = members[0].lastStart.settings
         if let pattern = earlier.worker.hostName, new.worker.command == earlier.worker.command,
             new.configuredHostName != earlier.configuredHostName
         {
             let kept = pattern.replacing("{{role}}", with: old)
             way =
-                "Some servers store their data under their host name. To keep the data, give \(name) the old host name, with hostname: \"\(kept)\""
+                "Renaming the role changes its host names, and some servers store their data under their host name. "
+                + "To keep the data, give \(name) the old host name, with hostname: \"\(kept)\""
         }
         let lines = [
             "cannot tell whether the new role \(name) should get the data of the old role \(old), "

@@ -106,7 +106,10 @@ final class PoolCensus {
             let seen = "it was last seen with \(ReadableText.count(pool.transactions, "transaction"))"
             if pool.transactions > most { return describe(node, "\(seen), while no ready node has more than \(most)") }
             guard pool.transactions == most, most > 0, !readyPools.contains(pool) else { return nil }
-            return describe(node, "\(seen), which are not the same as those of the ready nodes")
+            return describe(
+                node,
+                "\(seen). The ready nodes have the same number of transactions, but not the same ones"
+            )
         }
     }
 
@@ -123,7 +126,7 @@ final class PoolCensus {
         let verb = node.state == .paused ? "resume" : "start"
         let note =
             "\(node.name) \(node.state.predicate), and \(observation)\n"
-            + "Let the others fetch its transactions with: supervisor \(verb) \(node.name)"
+            + "The other nodes can fetch its transactions only while it runs, so type: supervisor \(verb) \(node.name)"
         return OtherPool(.restingNode, of: node.name, transactions: lastPool(of: node)?.transactions, note: note)
     }
 }

@@ -44,7 +44,8 @@ extension DiskStore: IDStore {
                 "\(node.name) has no id, because it was created before you added the hook `init`. "
                     + "Running the hook now might overwrite its keys\n"
                     + layout.deletion.offered("Start from scratch")
-                    + "\nOr allow the hook to run in the existing folders with: \(removal)mkdir \(paths)"
+                    + "\nOr allow the hook to run in the existing folders, by creating a marker folder in each: "
+                    + "\(removal)mkdir \(paths)"
             )
         }
         return nil

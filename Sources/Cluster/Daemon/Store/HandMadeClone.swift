@@ -34,7 +34,7 @@ struct HandMadeClone {
             return ownPort == nil || hasOtherCode ? "it does not have the files of node-1" : nil
         }
         let edited = try edited(among: code)
-        return edited.isEmpty ? nil : "it differs from node-1 in \(ReadableText.few(edited))"
+        return edited.isEmpty ? nil : "the following files differ from those in node-1: \(ReadableText.few(edited))"
     }
 
     /// Returns the files that are neither as in node-1, nor as node-1 had them when the folder last ran.

@@ -55,8 +55,9 @@ extension ClusterRecord {
             )
             : (
                 "its command `\(program)` does not match exactly one role",
-                "Temporarily set that command as the `command` of the role that the node should have, "
-                    + "and of no other role. Start the cluster once, and then change the command back"
+                "The supervisor finds a node's role by its command. Temporarily set that command as the `command` of "
+                    + "the role that the node should have, and of no other role. "
+                    + "Start the cluster once, and then change the command back"
             )
         return APIError(
             .configuration,

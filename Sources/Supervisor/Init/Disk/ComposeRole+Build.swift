@@ -59,7 +59,7 @@ extension ComposeRole {
         section.addLeftOut(stage.leftOut.map { "`\($0)`" }, of: "the Dockerfile")
         for line in stage.unread {
             section.addGap(
-                "the Dockerfile has `\(line.abridged)`: this line was left out of the draft, "
+                "the Dockerfile has `\(line.abridged)`: this line was left out of the new cluster.yaml, "
                     + "so check whether you need it"
             )
         }
@@ -153,7 +153,10 @@ extension ComposeRole {
     private mutating func copyWholeContext(_ context: String, because problem: String, _ entry: YAMLEntry) {
         let target = file.text(service["working_dir"]?.value).map { DraftInput.path(of: $0, in: "/") } ?? "/"
         disk.copies = [ContainerDisk.Copy(source: context, target: target, entersFolder: true, kind: .fromContext)]
-        addGap(entry, "\(problem), so build the program yourself, and check `command` and `template` in the draft")
+        addGap(
+            entry,
+            "\(problem), so build the program yourself, and check `command` and `template` in the new cluster.yaml"
+        )
     }
 
     /// Returns where the files of a COPY are in the project; nil for the files of another stage that no node needs.

@@ -98,9 +98,9 @@ extension ComposeRole {
         if isDotEnv || mount.volume.isReadOnly { return }
         addGap(
             mount.entry,
-            "this folder has another mount inside it (\(inner[0])), so each node gets its own copy. Files that a node "
-                + "writes into that copy do not reach your project or the other nodes, and are deleted with the node's "
-                + "folder: check that the program keeps no data there"
+            "this folder has another mount inside it (\(inner[0])), so the supervisor cannot link to the folder, and "
+                + "each node gets its own copy. Files that a node writes into that copy do not reach your project or "
+                + "the other nodes, and are deleted with the node's folder. Check that the program keeps no data there"
         )
     }
 
@@ -115,17 +115,20 @@ extension ComposeRole {
         if mount.isInNodeFolder {
             addGap(
                 mount.entry,
-                "folders such as node-1 belong to the supervisor, so the draft uses a volume instead, which "
-                    + "`down --volumes` deletes. To keep the bind mount or its data, rename the folder, "
-                    + "change its name in \(source.name) too, and create the draft again"
+                "this folder of yours will not be used, because the supervisor needs names such as node-1 for the "
+                    + "folders that it creates. The node starts without your files, and keeps its data in its own "
+                    + "folder, which `down --volumes` deletes. If that is fine, change nothing. To use your folder, "
+                    + "rename it on disk and in \(source.name). "
+                    + "Then delete the new cluster.yaml, and run `init --from` again"
             )
         }
         if mount.isDataFile, disk.isLinked(mount) {
             addGap(
                 mount.entry,
                 "each node gets a symbolic link to this file. A program that saves by replacing the whole file breaks "
-                    + "the link, and your own file no longer changes. "
-                    + "If that matters, mount the folder instead of the file"
+                    + "the link, so its changes no longer reach your own file. "
+                    + "If that matters, mount the file's folder in \(source.name) instead. "
+                    + "Then delete the new cluster.yaml, and run `init --from` again"
             )
         }
         if mount.target.isWithin(Self.folderOfSetupScripts) {
@@ -217,7 +220,7 @@ extension ComposeRole {
         section.set("directory", text: path)
         addGap(
             entry,
-            "the Dockerfile copies no files, but the command needs \(name), so the role runs in your project. "
+            "the Dockerfile copies no files, but the command needs \(name), so the role runs in your project's folder. "
                 + "All nodes share the files that they write there, and `down` does not delete them. "
                 + "To give each node a copy, replace `directory` with `template: [\"\(path):.\"]`"
         )

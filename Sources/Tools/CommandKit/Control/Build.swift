@@ -56,7 +56,8 @@ package struct Build {
 
     /// Make compares times, and so misses a save that is older than the end of the last build.
     package static func noteOnBuildingAgain(for names: [String]) -> String {
-        "\(ReadableText.few(names)) changed during the build. If the next build does not pick up the change, save again"
+        "\(ReadableText.few(names)) changed during the build, so the build runs again. "
+            + "A tool such as make may still miss the change; if it does, save your edit once more"
     }
 
     private static func noteOnGivingUp(_ names: [String]) -> String {

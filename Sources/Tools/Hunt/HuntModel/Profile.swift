@@ -234,14 +234,16 @@ package struct Profile: FaultProfile {
             return "has a `cas` step, but hunt.yaml does not define a `cas` request"
         }
         return story.hasTransactions && !sendsTransactions
-            ? "has a `txn` step, but `keep` is not an isolation level" : nil
+            ? "has a `txn` step, but the hunt sends transactions only if `keep` in hunt.yaml is an isolation level, "
+                + "such as `serializable`"
+            : nil
     }
 
     /// Returns why a fault of a written story cannot happen; nil if it may.
     package func obstacle(to fault: Fault) -> String? {
         if let name = fault.command, commands[name] == nil {
-            let known = commands.isEmpty ? "" : ", only \(ReadableText.list(commands.keys.sorted()))"
-            return "`commands` in hunt.yaml does not define \(name)\(known)"
+            let known = commands.isEmpty ? "" : "; it defines only \(ReadableText.list(commands.keys.sorted()))"
+            return "`commands` in hunt.yaml does not define `\(name)`\(known)"
         }
         if fault.kind == .wipe, !candidates(for: fault.titles.first).contains(where: cast.canWipe),
             !cast.workingElsewhere.isEmpty
@@ -254,7 +256,8 @@ package struct Profile: FaultProfile {
         }
         guard fault.kind.needs.contains(.nat) else { return obstacles[fault.kind] }
         guard case .node(let node) = fault.titles.first, node <= size else { return reason(against: fault.kind) }
-        return nodesBehindNAT.contains(node) ? nil : "\(nodeName(node)) has no `nat` in cluster.yaml"
+        return nodesBehindNAT.contains(node)
+            ? nil : "it needs a node behind a NAT, but \(nodeName(node)) has no `nat` in cluster.yaml"
     }
 
     /// Returns the nodes that may have a title.

@@ -18,7 +18,9 @@ extension Hunt {
                 throw Failure(
                     .configuration,
                     "\(place): \(error.message)",
-                    advice: "Fix the story, or remove it from `known`"
+                    advice:
+                        "The list `known` in hunt.yaml names this story, but the hunt cannot load it. "
+                        + "Correct the name or the story's file, or remove the name from `known`"
                 )
             }
         }

@@ -40,7 +40,8 @@ extension Hunt {
                 if setup.kinds.isEmpty {
                     lines.append(
                         "`faults` in hunt.yaml is empty. "
-                            + "That is allowed only if `keep` is an isolation level, such as `serializable`."
+                            + "A hunt can run without faults only when it checks transactions, that is, "
+                            + "when `keep` is an isolation level such as `serializable`."
                     )
                     lines.append("Name a fault, as in `faults: [kill]`, or delete that line to use the default faults.")
                 }

@@ -139,7 +139,8 @@ final class Hunt {
             if operands.dropFirst().map(Directory.resolved).contains(Directory.resolved(path)) {
                 throw Failure(
                     .usage,
-                    "refusing to write to \(path), because this hunt reads it",
+                    "refusing to write to \(path), because it is also an input of this command and "
+                        + "would be overwritten",
                     advice: "Choose another file for --junit"
                 )
             }

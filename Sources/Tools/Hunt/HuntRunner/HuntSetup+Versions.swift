@@ -56,7 +56,7 @@ extension HuntSetup {
         else {
             let expected = "one line with matching quotes, such as --from 'python3 ../old.py'"
             throw .usage(
-                "the old command is \"\(ReadableText.onOneLine(typed))\"; expected \(expected)",
+                "the command of the old version is \"\(ReadableText.onOneLine(typed))\"; expected \(expected)",
                 of: invocation.verb
             )
         }

@@ -45,10 +45,14 @@ struct HuntSetup {
         let count = try arguments.number(Hunt.nodes, in: Story.nodeCounts, of: verb)
         try cluster.setNodes(count, from: "--nodes", invocation.console)
         guard Story.nodeCounts.contains(cluster.nodes) else {
-            let message = "a hunt can run at most \(Story.nodeCounts.upperBound) nodes, not \(cluster.nodes)"
+            let message =
+                "a hunt can run at most \(Story.nodeCounts.upperBound) nodes, "
+                + "but this cluster would have \(cluster.nodes), counting the nodes of all roles"
             let way =
                 cluster.growingRole(among: []) == nil
-                ? "Lower `nodes` of the roles in cluster.yaml" : "Try: supervisor hunt --nodes 5"
+                ? "Lower `nodes` of the roles in cluster.yaml"
+                : "If cluster.yaml has several roles, --nodes sets the size of only one of them. "
+                    + "Try: supervisor hunt --nodes 5"
             throw Failure(.configuration, message, advice: "A few nodes are enough to find most bugs. \(way)")
         }
         if cluster.foundingMembers.isEmpty {

@@ -172,7 +172,7 @@ package struct Coverage: Sendable {
         let needed = Self.minFaults[min(Set(profile.kinds).count, Self.minFaults.count - 1)]
         guard all.isEmpty, faultCount < needed else { return all }
         let reason = "only \(ReadableText.count(faultCount, "fault")) had an effect"
-        return [Doubt(reason, advice: "Hunt for longer, with --seconds")]
+        return [Doubt(reason, advice: "That is too few for a verdict. Use --seconds to hunt for longer")]
     }
 
     private var interrupted: Doubt? {

@@ -46,8 +46,8 @@ package struct Trial: Sendable {
         }
         if !wereMovesComplete {
             return
-                "a race could not be replayed to its end. "
-                + "Check that the program still sends the messages that the story lists for the `race` fault"
+                "the story's `race` fault delivers messages in a fixed order, but that order could not be replayed to "
+                + "its end. Check that the program still sends the messages that the story lists for this fault"
         }
         return hadEffect ? nil : Coverage.noEffect
     }

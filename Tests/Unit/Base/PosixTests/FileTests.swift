@@ -10,7 +10,9 @@ import Testing
             let content = (0..<100_000).map { UInt8(truncatingIfNeeded: $0) }
             try File.replace(path, with: content)
             #expect(try File.read(path, limitInBytes: 100_000) == content)
-            #expect(throws: SystemCallError("read", "\(path), which may hold 99999 bytes", code: EFBIG)) {
+            #expect(
+                throws: SystemCallError("read", "\(path), which is larger than the limit of 99999 bytes", code: EFBIG)
+            ) {
                 try File.read(path, limitInBytes: 99_999)
             }
         }

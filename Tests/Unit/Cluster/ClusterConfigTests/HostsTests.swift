@@ -18,7 +18,9 @@ import Testing
         #expect(plan.observesConnections)
     }
 
-    @Test(arguments: [(4002, "node-2 needs too"), (5003, "node-3 needs too"), (5001, "'http'"), (4000, "ui.port")])
+    @Test(arguments: [
+        (4002, "node-2 needs that port too"), (5003, "node-3 needs that port too"), (5001, "'http'"), (4000, "ui.port"),
+    ])
     func thePortOfAnOverrideHasNoOtherUse(port: Int, part: String) throws {
         #expect(try errors("worker: {ports: [http]}\noverrides: {node-1: {port: \(port)}}")[0].contains(part))
     }

@@ -61,7 +61,7 @@ struct TemplateRendererTests {
             ("{{}}", "1:1", "unknown placeholder {{}}"),
             (
                 "{{env.LOGLEVEL}}", "1:1",
-                "is set neither in worker.env nor in the override of node-2; did you mean env.LOG_LEVEL?"
+                "is set neither in worker.env nor in overrides.node-2.env; did you mean env.LOG_LEVEL?"
             ),
             ("{{env.}}", "1:1", "is set neither"),
             ("{{port.clint}}", "1:1", "{{port.clint}} is not a port in worker.ports; did you mean port.client?"),

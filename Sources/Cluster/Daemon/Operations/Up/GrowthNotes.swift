@@ -28,8 +28,8 @@ enum GrowthNotes {
                 haveSameFiles(twin, node)
             else { return nil }
             return "\(node.name) starts with the same command and variables as \(twin.name). If they contain an id, "
-                + "both nodes now have the same id\nTo give each node its own value, write "
-                + "\(role.name == nil ? "{{number}}" : "{{index}}") in place of the number in cluster.yaml"
+                + "both nodes now have the same id\nTo give each node its own id, write "
+                + "\(role.name == nil ? "{{number}}" : "{{index}}") in place of the id's number in cluster.yaml"
         }
     }
 
@@ -49,7 +49,9 @@ enum GrowthNotes {
                 userCounts[$0] == 1 && (try? Directory.list($0))?.isEmpty == false
             }
             guard let folder = used.first else { return nil }
-            return "\(node.name) does not start empty, because \(layout.name(of: folder)) already has files"
+            return
+                "\(node.name) starts with existing data, because its linked folder "
+                + "\(layout.name(of: folder)) already has files"
         }
     }
 

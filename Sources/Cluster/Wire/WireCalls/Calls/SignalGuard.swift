@@ -114,15 +114,16 @@ package final class SignalGuard {
 
     /// Returns the sentence about one of the ``GuardThread/strayInterruptions``.
     package static func doubtOnTracing(_ name: String) -> String {
-        "a blocking call of \(name) may have failed with EINTR. This is a side effect of `signal_guard`, which lets "
-            + "even ignored signals interrupt such calls. "
+        "a blocking call of \(name) may have failed with EINTR. The supervisor traces the program (`signal_guard`), "
+            + "so even a signal that the program ignores can interrupt such a call. "
             + "Make the program retry after EINTR, or set `signal_guard: off` in cluster.yaml"
     }
 
     /// The sentence about the ``GuardThread/shortenedWrites``.
     package static let doubtOnWrites =
-        "a blocking write, or a read with MSG_WAITALL, returned early. This is a side effect of `signal_guard`, which "
-        + "lets even ignored signals interrupt such calls. "
+        "one of your programs wrote or read fewer bytes than it asked for: its blocking write, or its read with "
+        + "MSG_WAITALL, returned early. The supervisor traces the program (`signal_guard`), so even a signal that "
+        + "the program ignores can interrupt such a call. "
         + "Make the program check how many bytes were transferred, or set `signal_guard: off` in cluster.yaml"
 
     /// The sentence about the ``GuardThread/fatalTraps`` of a test.

@@ -71,7 +71,7 @@ struct AcknowledgedChecker: Checker {
         let event = history.startedEmpty[read.node].map { $0 == .join ? "it joined" : "it was wiped" }
         let text =
             event == nil && wasSeen
-            ? "\(read.node) has lost \(value), which it had at the beginning"
+            ? "\(read.node) has lost \(value), which was written before the story's first step"
             : "\(read.node) lacks \(value), which was written before \(event ?? "the story")"
         return Breach(of: name, .convergence, text, witnesses: [read], values: [value])
     }

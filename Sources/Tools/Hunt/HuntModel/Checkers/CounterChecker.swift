@@ -31,7 +31,7 @@ struct CounterChecker: Checker {
             tallies[read.key] = (min(excused, max(0, all - max(0, Int(clamping: count)))), all)
             guard let reason = Sums(of: owed).reason(against: count) else { continue }
             let text = "\(read.node) reports a count of \(count), although \(reason)"
-            let start = earlier.isEmpty ? "" : ", including those made before the story"
+            let start = earlier.isEmpty ? "" : ", including what the hunt added before the story's first step"
             let spared = history.excused.isEmpty ? "" : ", not counting those that only a removed node may have had"
             return .broken(Breach(of: name, .convergence, text + start + spared, witnesses: writes + [read]))
         }

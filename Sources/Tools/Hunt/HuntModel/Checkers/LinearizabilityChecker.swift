@@ -101,7 +101,7 @@ struct LinearizabilityChecker: Checker {
         } else if let refused = before.last(where: { claimed != nil && $0.value == claimed }) {
             (reason, witnesses) = ("although its write had failed (\(refused.node): \(refused.answer.text))", [refused])
         } else if claimed == nil, let initial = register.initial {
-            (reason, witnesses) = ("although \(initial) was there at the beginning", [])
+            (reason, witnesses) = ("although \(initial) was written before the story's first step", [])
         } else {
             (reason, witnesses) = ("which no client had written", [])
         }

@@ -80,7 +80,9 @@ struct FinalReads {
         if let read = unanswered.first(where: \.answer.isTooLarge) {
             return "a read at \(read.node) is too large for the hunt (\(read.answer.text))"
         }
-        return pageSize.map { "each read shows exactly \($0) values, so it may be limited to so many" }
+        return pageSize.map {
+            "each read shows exactly \($0) values, so the program may limit its answers to that many values"
+        }
     }
 
     /// The number of values in each read, if that looks like the limit of a program that answers in pages. Only a life
@@ -110,8 +112,9 @@ struct FinalReads {
                 let written = writes[value, default: []].count + (history.earlier.contains(value) ? 1 : 0)
                 guard let count = copies[value], written > 0, count > written else { continue }
                 let text =
-                    "\(read.node) has \(value) \(ReadableText.times(count)), "
-                    + "although it was written \(ReadableText.times(written))"
+                    "\(read.node) has the value \(value) \(ReadableText.times(count)), "
+                    + "although that value was written only \(ReadableText.times(written))"
+                    + (value == history.initial && written == 1 ? ", before the story's first step" : "")
                 return Breach(
                     of: promise,
                     .convergence,

@@ -270,7 +270,8 @@ struct LogChecker: Checker {
             }
             if let first = byMessage.updateValue(entry, forKey: entry.name), first.offset != entry.offset {
                 return breach(
-                    "\(claim), but \(first.call.node) had the same message at offset \(first.offset)",
+                    "\(claim), but \(first.call.node) had the same message at offset \(first.offset), "
+                        + "so one message has two offsets",
                     [first.call, entry.call]
                 )
             }

@@ -56,7 +56,9 @@ struct TransactionWorkload: MaelstromWorkload {
 
     var legend: String? {
         let first = 5 * Self.valuesPerStoryWrite
-        return "a story's `write v5` is a transaction that writes values from \(first) to \(first + maxLength - 1)"
+        return
+            "a story step such as `write v5` is sent as a transaction that writes numbers from \(first) to "
+            + "\(first + maxLength - 1)"
     }
 
     private func request(_ steps: [Step], as operation: ClientOperation) -> Request {

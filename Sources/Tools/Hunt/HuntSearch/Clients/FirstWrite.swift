@@ -91,12 +91,12 @@ package struct FirstWrite: Sendable {
             var advice = """
                 A hunt's nodes get new folders, but they see a copy of your other files, including any data in them
                 Make the program store its data in the node's own folder, or move the old data out of your project
-                If the program writes outside your project, the hunt has added values such as v0 and v1 there
+                If the program stores its data outside your project, that data now has test values such as v0 and v1
                 """
             if traits.isAdjustable {
                 advice +=
-                    "\nIf \(old) is not a stored value, add `each` to `read` in hunt.yaml, "
-                    + "with a pattern that matches only stored values"
+                    "\nIf \(old) is only other text in the answer and not a stored value, "
+                    + "add `each` to `read` in hunt.yaml, with a pattern that matches only stored values"
             }
             let problem = "a new cluster already holds the value \(old), so it seems to start with old data"
             var flaw = Flaw(problem: problem, call: read, advice: advice)

@@ -69,8 +69,8 @@ package struct SurveyFindings: Sendable {
     package mutating func sawComparisons(wrong: Call, right: Call) throws(Flaw) {
         if wrong.isAcknowledged {
             let advice =
-                "In hunt.yaml, add `mismatch:` to `cas`, with a pattern for the answer that a node gives when the key "
-                + "does not have the expected value"
+                "The hunt may have mistaken a rejection for a success. In hunt.yaml, add `mismatch:` to `cas`, with a "
+                + "pattern for the answer that a node gives when the key does not have the expected value"
             throw Flaw(
                 problem: "a compare-and-set (`cas`) succeeds although the key does not have the expected value",
                 call: wrong,

@@ -27,26 +27,32 @@ import Testing
     }
 
     @Test(arguments: [
-        ("acknowledged", ["v0 v1", "v1"], "node-2 has lost v0, which it had at the beginning"),
+        ("acknowledged", ["v0 v1", "v1"], "node-2 has lost v0, which was written before the story's first step"),
         ("acknowledged", ["v0", "v0"], "no node has v1, which node-1 had acknowledged"),
         ("acknowledged", ["v0 v1", "v0 v1 v7"], "node-2 has v7, which no client has written"),
         ("acknowledged", ["v0 v1 v2"], "node-1 has v2, although its write was refused (node-1: HTTP 200)"),
-        ("acknowledged", ["v0 v1 v1"], "node-1 has v1 twice, although it was written once"),
+        ("acknowledged", ["v0 v1 v1"], "node-1 has the value v1 twice, although that value was written only once"),
         ("equal", ["v0", "v0 v1"], "node-2 has v1, and node-1 has not"),
         ("equal", ["v1 v1", "v1"], "node-1 has v1 more often than node-2"),
-        ("equal", ["v0 v0", "v0 v0"], "node-1 has v0 twice, although it was written once"),
+        (
+            "equal", ["v0 v0", "v0 v0"],
+            "node-1 has the value v0 twice, although that value was written only once, before the story's first step"
+        ),
         ("ordered", ["v0 v1", "v1 v0"], "node-1 has v0 in place 1, where node-2 has v1"),
         ("register", ["v1", "v0"], "node-2 answers a read with the initial value, although v1 had replaced it"),
         ("register", ["v2"], "node-1 answers a read with v2, although its write had failed (node-1: HTTP 200)"),
         ("register", ["v7"], "node-1 answers a read with v7, which no client had written"),
-        ("register", [""], "node-1 answers a read with an empty value, although v0 was there at the beginning"),
+        (
+            "register", [""],
+            "node-1 answers a read with an empty value, although v0 was written before the story's first step"
+        ),
         (
             "counter", ["2", "1"],
-            "node-2 reports a count of 1, although the acknowledged increments add up to 2, including those made before the story"
+            "node-2 reports a count of 1, although the acknowledged increments add up to 2, including what the hunt added before the story's first step"
         ),
         (
             "counter", ["3"],
-            "node-1 reports a count of 3, although all increments add up to at most 2, including those made before the story"
+            "node-1 reports a count of 3, although all increments add up to at most 2, including what the hunt added before the story's first step"
         ),
     ])
     func aBreachIsNamed(promise: String, holdings: [String], text: String) {

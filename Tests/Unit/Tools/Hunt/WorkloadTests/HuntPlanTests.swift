@@ -61,7 +61,10 @@ struct HuntPlanTests {
     @Test(arguments: [
         (MaelstromPlan.Workload.broadcast, ", and a value such as v5 is sent as the number 5"), (.gCounter, ""),
         (.echo, ""), (.uniqueIDs, ""),
-        (.transactions, ", and a story's `write v5` is a transaction that writes values from 50 to 53"),
+        (
+            .transactions,
+            ", and a story step such as `write v5` is sent as a transaction that writes numbers from 50 to 53"
+        ),
     ])
     func legendFitsTheWorkload(workload: MaelstromPlan.Workload, ending: String) {
         var cluster = ClusterPlan()

@@ -28,7 +28,7 @@ extension YAMLParser {
         guard let value = anchors[name] else {
             let advice = "quote a value that begins with *"
             throw YAMLError(
-                "YAML reads *\(name.abridged) as a reference to an anchor (&), "
+                "YAML reads *\(name.abridged) as an alias, which refers to an anchor (&), "
                     + "but the file has no anchor of that name above it; \(advice)",
                 at: start
             )

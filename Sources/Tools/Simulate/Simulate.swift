@@ -53,14 +53,33 @@ enum Simulate {
         if (try? invocation.layout().loadPlan())?.hasNetwork == true {
             invocation.console.note("`simulate` leaves out the regions, uplinks, jitter and NAT of cluster.yaml")
         }
-        let start = MonotonicClock.now()
         if options.seedCount == 1 {
-            var progress = SimulationProgress(invocation.console, nodes: options.settings.natives)
-            defer { progress.clear() }
-            let report = try simulate(options.firstSeed, options, invocation, file) { progress.show($0) }
-            progress.clear()
-            return try SimulationFigures(report: report, took: MonotonicClock.now() - start).show(invocation)
+            try runOneSeed(options, invocation, file)
+        } else {
+            try runManySeeds(options, invocation, file)
         }
+        if let file { invocation.console.note("saved the run as \(file.path); open it in a browser") }
+    }
+
+    private static func runOneSeed(
+        _ options: SimulateOptions,
+        _ invocation: Invocation,
+        _ file: RunFile?
+    ) throws(Failure) {
+        let start = MonotonicClock.now()
+        var progress = SimulationProgress(invocation.console, nodes: options.settings.natives)
+        defer { progress.clear() }
+        let report = try simulate(options.firstSeed, options, invocation, file) { progress.show($0) }
+        progress.clear()
+        try SimulationFigures(report: report, took: MonotonicClock.now() - start).show(invocation)
+    }
+
+    private static func runManySeeds(
+        _ options: SimulateOptions,
+        _ invocation: Invocation,
+        _ file: RunFile?
+    ) throws(Failure) {
+        let start = MonotonicClock.now()
         var summary = SimulationSummary()
         var line = LiveLine(invocation.console)
         defer { line.clear() }

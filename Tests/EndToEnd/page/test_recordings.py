@@ -177,7 +177,8 @@ class TestInABrowser:
     @pytest.mark.parametrize("options", [["--nodes", 6], ["--chaos", "--seed", 12]], ids=["load", "chaos"])
     def test_so_does_a_simulated_one(self, tmp_path: Path, options: list[object]) -> None:
         command = [str(SUPERVISOR), "simulate", *map(str, options), "--record", str(tmp_path / "run.html")]
-        subprocess.run(command, check=True, capture_output=True, timeout=60)
+        result = subprocess.run(command, check=True, capture_output=True, text=True, timeout=60)
+        assert f"saved the run as {tmp_path / 'run.html'}" in result.stderr
         with tab(tmp_path / "profile") as page:
             page.open((tmp_path / "run.html").as_uri())
             page.wait("document.querySelectorAll('[data-node]').length > 1")

@@ -7,7 +7,11 @@ extension MaelstromPlan {
         ("topology", "The neighbours that the workload broadcast suggests."),
         ("latency", "The mean time that a message takes."),
         ("latency_dist", "How latencies spread around their mean."),
-        ("consistency_model", "The isolation level that transactions have to keep."),
+        (
+            "consistency_model",
+            "The isolation level that transactions have to keep. "
+                + "For the workload txn-list-append, the default is strict-serializable."
+        ),
         ("first_id", "The number in the id of node-1."),
     ]
 

@@ -10,7 +10,7 @@ package struct RunFile {
     private static let mode: UInt32 = 0o600
 
     private let file: OutputFile
-    var path: String { file.path }
+    package var path: String { file.path }
 
     /// Checks the file before anything is recorded.
     ///

@@ -102,6 +102,25 @@ def test_a_reason_is_told_once_and_only_of_its_own_process(own_program: MakeClus
     assert "summary" not in cluster.node(1)["last_exit"]
 
 
+def test_the_advised_start_runs_the_corrected_command(own_program: MakeCluster) -> None:
+    server = "server = socket.create_server(('127.0.0.1', port))\ntime.sleep(600)"
+    cluster = python(own_program, server, NO_RESTART)
+    file = cluster.directory / "cluster.yaml"
+    correct = file.read_text()
+    file.write_text(correct.replace("main.py", "mian.py"))
+    advised = cluster.run("up", 1).stderr.rpartition("try again with: supervisor ")[2].split()
+    file.write_text(correct)
+    cluster.do(*advised)
+    assert cluster.node(1)["state"] == "ready"
+
+
+@pytest.mark.parametrize(
+    ("command", "advice"), [("./server", "begin its path with ../"), ("python3 ../server.py", "each word as an item of its own")]
+)
+def test_a_program_that_is_not_in_the_folder_is_explained(new_cluster: MakeCluster, command: str, advice: str) -> None:
+    assert advice in new_cluster(f"template: none\nworker: {{command: ['{command}']}}\n").run("up", 1).stderr
+
+
 def test_an_end_with_code_0_is_no_crash(own_program: MakeCluster) -> None:
     said = python(own_program, "print('hello')", "restart: {limit: {count: 1, within: 30s}}\n").run("up", 2).stderr
     assert "ended by itself, and does not listen" in said and "A node has to start a server" in said

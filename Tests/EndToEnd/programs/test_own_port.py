@@ -63,6 +63,20 @@ def test_no_added_node_gets_the_same_port(new_cluster: MakeCluster) -> None:
     assert "overrides.node-1.port is 4004, but node-4 needs that port too" in cluster.run("up", 4).stderr
 
 
+def test_a_deleted_role_that_still_has_the_port_is_named(new_cluster: MakeCluster) -> None:
+    cluster = new_cluster("")
+    file, port = cluster.directory / "cluster.yaml", cluster.base_port + 9
+    start = file.read_text() + "template: none\nhealth: {check: none}\nroles:\n"
+    file.write_text(start + f"  old: {{command: [sleep, '600'], port: {port}}}\n")
+    cluster.do("up")
+    file.write_text(start + f"  new: {{command: [sleep, '601'], port: {port}}}\n")
+    said = cluster.run("up", "--update").stderr
+    assert "the role old is no longer in this file" in said and "supervisor remove old --keep" in said
+    cluster.do("remove", "old", "--keep")
+    cluster.do("up", "--update")
+    assert [(node["role"], node["port"]) for node in cluster.status()["nodes"]] == [("new", port)]
+
+
 @pytest.mark.parametrize("hosts", ["shared", "separate"])
 def test_exports_keep_the_port(new_cluster: MakeCluster, hosts: str) -> None:
     cluster = new_cluster(f"nodes: 2\nhosts: {hosts}\n" + SEED + SERVERS, base_port=4000)

@@ -295,10 +295,14 @@ extension ClusterPlan {
         guard hosts == .shared else { return nil }
         if node.port == pagePort { return "\(setting), the port of the web page; choose another, or set ui.port" }
         let other = nodes().first { $0.number != node.number && $0.listeningPorts.contains(node.port) }
-        return other.map {
-            "\(setting), but \($0.name) needs that port too; "
-                + "choose another port, or add `hosts: separate` to give each node its own IP address"
+        guard let other else { return nil }
+        if let leftover = [node, other].first(where: { !hasRole(of: $0) }), let role = leftover.role {
+            return "the role \(role.name) is no longer in this file, but its node still exists and has the port "
+                + "\(node.port), which another node needs. Choose another port, or remove the old node and keep its "
+                + "folder with: supervisor remove \(role.name) --keep"
         }
+        return "\(setting), but \(other.name) needs that port too; "
+            + "choose another port, or add `hosts: separate` to give each node its own IP address"
     }
 
     /// Whether any node, existing or not, is configured to run a program of the user's own.

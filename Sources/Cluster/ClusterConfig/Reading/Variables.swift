@@ -35,6 +35,8 @@ struct Variables {
     private let ofNode: [String: String]
     private let problems: ConfigProblems
     private let reader: Reader
+    /// The variables that `env` gives a fixed value. A program gets them, but `${NAME}` does not.
+    private var namesInEnv: Set<String> = []
 
     /// Returns the contents of the file with their variables replaced. Keys stay as they are.
     ///
@@ -48,11 +50,14 @@ struct Variables {
         }
         func variables(of worker: YAMLNode?) -> Variables {
             let ownID = (worker?["env"]?["NODE_ID"] ?? root["worker"]?["env"]?["NODE_ID"])?.text
+            let entries = [root["worker"], worker].flatMap { $0?["env"]?.entries ?? [] }
+            let fixedEntries = entries.filter { $0.value.text?.contains("${") == false }
             return Variables(
                 values: values(worker),
                 ofNode: placeholders(ownID: ownID, ports: ports),
                 problems: problems,
-                reader: .supervisor
+                reader: .supervisor,
+                namesInEnv: Set(fixedEntries.map(\.key))
             )
         }
         let shared = variables(of: nil)
@@ -95,7 +100,7 @@ struct Variables {
     }
 
     private func read(by reader: Reader) -> Variables {
-        Variables(values: values, ofNode: ofNode, problems: problems, reader: reader)
+        Variables(values: values, ofNode: ofNode, problems: problems, reader: reader, namesInEnv: namesInEnv)
     }
 
     private func replaced(in node: YAMLNode) -> YAMLNode {
@@ -189,6 +194,12 @@ struct Variables {
         func expand(_ text: String) throws(Problem) -> String { try replaced(in: text[...], depth: depth + 1) }
         let found = (reader == .supervisor ? nil : ofNode[name]) ?? values[name]
         if let value = try reference.value(given: found, expand: expand) { return value }
+        if reference.operation.isEmpty, namesInEnv.contains(name) {
+            throw Problem(
+                message: "${\(name)} is filled in from your shell or from an `env_file`, but not from `env`; "
+                    + "write the value here, or move \(name) to an `env_file`"
+            )
+        }
         if reference.operation.isEmpty {
             let advice =
                 "set it, or write ${\(name):-default}. To pass the text to the program unchanged, write $${\(name)}"

@@ -92,9 +92,10 @@ private struct ProgramSearch: Hashable {
         let inFolder = name.split(separator: "/").filter { $0 != "." }.joined(separator: "/")
         if inFolder.hasPrefix("..") || template.isLinked(inFolder) { return }
         guard template.template.outputPaths.contains(inFolder) else {
+            if template.listing != nil { throw missing("`template` does not copy a file of that name; build it first") }
             throw missing(
-                template.listing == nil
-                    ? "the template has no such file" : "`template` does not copy a file of that name; build it first"
+                "each node runs in its own folder, which has no such file. "
+                    + "To run a program that is beside cluster.yaml, begin its path with ../"
             )
         }
         guard template.mode(of: inFolder) & 0o111 != 0 else {
@@ -103,7 +104,10 @@ private struct ProgramSearch: Hashable {
     }
 
     private func missing(_ why: String) -> APIError {
-        APIError(.configuration, "cannot run \"\(name)\" from \(configured.key): \(why)")
+        let problem = "cannot run \"\(name)\" from \(configured.key): \(why)"
+        guard name.contains(" ") else { return APIError(.configuration, problem) }
+        let advice = "If the command is a list, write each word as an item of its own, as in [python3, server.py]"
+        return APIError(.configuration, "\(problem). \(advice)")
     }
 
     static func isExecutable(_ path: String) -> Bool {

@@ -190,7 +190,9 @@ package struct Formation {
         let wanted = added ?? status.nodes.map(\.name)
         let code: ExitCode = wanted.allSatisfy { failures[$0] != nil || waiting.contains($0) } ? .failed : .someOnly
         let names = failed.map(\.name)
-        let again = Advice.start(failed, of: status.nodes.count).offered("Try again with")
+        // Without --update, the nodes would run their old command again although the user has corrected cluster.yaml.
+        let again = Advice.start(failed, of: status.nodes.count, updating: true)
+            .offered("When you have fixed the cause, try again with")
         return Failure(
             code,
             finishedText: reports.joined(separator: "\n"),

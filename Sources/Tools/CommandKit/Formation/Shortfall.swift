@@ -235,6 +235,8 @@ extension NodeStatus {
         }
         let hasWordOfJob = stateWord != state.rawValue
         let predicate = hasWordOfJob ? "is \(stateWord)" : state.predicate
-        return "\(name) \(predicate)" + ((reason ?? crash).map { ": \($0)" } ?? "")
+        if let details = reason ?? crash { return "\(name) \(predicate): \(details)" }
+        if let exit, state == .backoff { return "\(name) \(predicate) (last exit: \(exit.cause.text))" }
+        return "\(name) \(predicate)"
     }
 }

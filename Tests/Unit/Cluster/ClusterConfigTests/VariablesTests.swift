@@ -34,6 +34,13 @@ import Testing
         #expect(try plan("health: {interval: '${T:-2s}'}").lifecycle.health?.interval == .seconds(2))
     }
 
+    @Test func aVariableThatOnlyEnvSetsIsExplained() throws {
+        let fixed = try plan("worker: {command: [app, '${LEVEL}'], env: {LEVEL: 5}}")
+        #expect(fixed.warnings.count == 1 && fixed.warnings[0].contains("but not from `env`"))
+        let passedOn = try plan("worker: {command: [app], env: {LEVEL: '${LEVEL}'}}")
+        #expect(passedOn.warnings.count == 1 && passedOn.warnings[0].contains("the variable LEVEL is not set"))
+    }
+
     @Test(arguments: [
         (
             "nodes: ${NODES}",

@@ -112,6 +112,12 @@ import Testing
         )
     }
 
+    @Test func aCrashWithoutOutputIsNamedByItsExit() {
+        var silent = node(1, .backoff)
+        silent.lastExit = LastExit(.code(1), at: "2027-01-05T06:00:00.000Z")
+        #expect(silent.stateText == "node-1 is waiting to restart (last exit: code 1)")
+    }
+
     @Test func thePartsOfAPartialMeshAreNamed() {
         let nodes = [node(1, peers: ["node-3"]), node(2, peers: []), node(3, peers: ["node-1"])]
         let mesh = MeshStatus(isFormed: false, isConverged: false, links: 1, linksExpected: 2, degree: 8)

@@ -1,7 +1,7 @@
 # A message broker. What a client sends to one node reaches the subscribers at all nodes.
 #
 # Debian packages: nats-server curl
-# Or: NATS 2.9 or newer from elsewhere; Debian 11 has none
+# Or: install curl, and NATS 2.9 or newer. Debian 11 has no package nats-server
 # Try: curl http://127.0.0.1:6001/routez
 
 name: nats

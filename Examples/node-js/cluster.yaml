@@ -1,7 +1,7 @@
 # A gossip network of your own, in 90 lines of JavaScript.
 #
 # Debian packages: nodejs node-ws
-# Or: npm install
+# Or: install Node.js, then run `npm install`
 # Try: supervisor send '{"hello":"world"}'
 
 name: node-js

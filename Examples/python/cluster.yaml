@@ -1,7 +1,7 @@
 # A gossip network of your own, in 120 lines of Python.
 #
 # Debian packages: python3 python3-websockets
-# Or: pip install 'websockets>=10'
+# Or: install Python, then run `pip install 'websockets>=10'`
 # Try: supervisor send '{"hello":"world"}'
 
 name: python

@@ -1,7 +1,7 @@
 # A key-value store. Three nodes share the keys, and three more take over from those that fail.
 #
 # Debian packages: redis-server redis-tools
-# Or: Redis 7 or newer from elsewhere, if those are older
+# Or: install Redis 7 or newer. Older versions do not work
 # Try: redis-cli -c -p 4001 set greeting hello
 
 name: redis-cluster

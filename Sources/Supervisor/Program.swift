@@ -115,8 +115,8 @@ enum Program {
         }
         throw Failure(
             .usage,
-            "did not run `\(verb.name)`, because \(typed) is the option that shows its help",
-            advice: "Leave out \(typed)"
+            "showed the help instead of running `\(verb.name)`, because you typed \(typed)",
+            advice: "To run the command, leave out \(typed)"
         )
     }
 }

@@ -176,6 +176,7 @@ package struct Advice {
 
     private static func effect(_ verb: String, onJobsIn nodes: [any AdvisedNode]) -> [String] {
         let jobs = nodes.filter(\.isJob).compactMap(\.role).distinct
-        return jobs.isEmpty ? [] : ["\(verb) the \(jobs.count == 1 ? "job" : "jobs") \(ReadableText.list(jobs))"]
+        let names = ReadableText.list(jobs.map { "`\($0)`" })
+        return jobs.isEmpty ? [] : ["\(verb) the \(jobs.count == 1 ? "job" : "jobs") \(names)"]
     }
 }

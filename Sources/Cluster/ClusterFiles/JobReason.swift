@@ -19,6 +19,6 @@ package enum JobReason: Equatable {
             case .always: ", because it has `job: always`"
             case .newStore(let role): " again, because \(role) was created again"
             }
-        return "running the job \(job.role ?? job.name)\(clause)"
+        return "running the job `\(job.role ?? job.name)`\(clause)"
     }
 }

@@ -24,14 +24,16 @@ struct NodeProblems {
         if let incident, now < incident.until { sentences.append(incident.text) }
         for path in leftovers.rescues {
             sentences.append(
-                "may lack transactions, because it ended before it had put its pool back. Send that pool again, then delete "
-                    + "the file:\n" + "supervisor send - < \(ReadableText.forShell(path))"
+                "may be missing transactions, because it exited while it was restoring its transactions.json. "
+                    + "They are saved in another file. Send them again with this command, "
+                    + "and then delete that file:\n" + "supervisor send - < \(ReadableText.forShell(path))"
             )
         }
         if !leftovers.edits.isEmpty {
             sentences.append(
-                "transactions.json was changed while the node ran, so the node has put its pool back. Stop a node before you "
-                    + "edit its pool. This note ends when you remove the changed version: \(ReadableText.few(leftovers.edits))"
+                "transactions.json was edited while the node was running, so the node has restored its own "
+                    + "version. Stop a node before you edit this file. The edited version was saved under "
+                    + "another name. To make this note go away, delete that file: \(ReadableText.few(leftovers.edits))"
             )
         }
         if let lossyRepair { sentences.append("\(lossyRepair)") }

@@ -31,24 +31,31 @@ struct ChangeNotes {
 
     private func text(of nodes: [Comparison.Node]) -> String { labels.text(of: nodes.map(\.name)) }
 
+    /// Lists changed files and settings.
+    /// A name such as `command` is quoted, so that it is not read as part of the sentence.
+    private static func list(ofChanges names: [String]) -> String {
+        ReadableText.few(names.map { $0.allSatisfy(\.isLetter) ? "`\($0)`" : $0 })
+    }
+
     /// - Parameter doubt: what the search for changes could not find out.
     func noChange(doubt: String?) -> String {
         var doubts = [doubt].compactMap(\.self)
         let adopted = comparison.nodes.filter { !$0.areVariablesKnown }
         if !adopted.isEmpty {
             doubts.append(
-                "cannot tell whether the variables of \(text(of: adopted)) have changed, "
-                    + "because an earlier daemon started the nodes and did not record their variables"
+                "The environment variables of \(text(of: adopted)) could not be checked, "
+                    + "because the daemon has been restarted since these nodes started"
             )
         }
         if !comparison.unresolved.isEmpty {
             let words = ReadableText.few(comparison.unresolved.map(ReadableText.harmless))
             return
-                "restarted no node, but may have missed an edit. The supervisor cannot tell which files a node's "
-                + "command uses, because it cannot analyse \(words)\nList the files that the command uses under "
+                "restarted no node, but the supervisor may have overlooked a change to your files. "
+                + "It cannot analyse \(words) in a node's command, so it does not know which files that "
+                + "command uses\nList the files that the command uses under "
                 + "\(comparison.placeOfSources). If it uses none of your files, write `sources: []`"
         }
-        return "found no change" + (doubts.isEmpty ? "" : ", but " + doubts.joined(separator: ", and "))
+        return (["found no change"] + doubts).joined(separator: ". ")
     }
 
     /// Groups the named nodes by a list of theirs, and leaves out those whose list is empty.
@@ -64,26 +71,26 @@ struct ChangeNotes {
         // A node that comes after a job stays down if that fails.
         let verb = comparison.nodes.contains(where: \.isJob) ? "restarting" : "restarted"
         return groups(of: names, by: \.changesOfServer).map { nodes, items in
-            "\(verb) \(text(of: nodes)): \(ReadableText.few(items)) \(items.count == 1 ? "has" : "have") changed"
+            "\(verb) \(text(of: nodes)) because of changes to \(Self.list(ofChanges: items))"
         }
     }
 
     /// Which inherited variables these nodes have lost with their start, or got anew.
     func newVariables(of names: [String]) -> [String] {
         groups(of: names, by: \.changedVariables).map { nodes, items in
-            "\(text(of: nodes)) now \(nodes.count == 1 ? "has" : "have") the variables of your current shell. "
-                + "That shell \(Self.differences(in: items))"
+            "\(text(of: nodes)) \(nodes.count == 1 ? "was" : "were") started with the environment variables of "
+                + "your current shell, which differ from the earlier ones: \(Self.differences(in: items))"
         }
     }
 
     /// Which inherited variables of the running nodes differ from those of this shell.
     var otherVariables: [String] {
         groups(of: nil, by: \.variables).map { nodes, items in
-            let (keep, their) = nodes.count == 1 ? ("keeps", "its") : ("keep", "their")
+            let have = nodes.count == 1 ? "has" : "have"
             let restart = Advice.restart(nodes, of: comparison.nodes.count, updating: true, labels: labels)
             return
-                "your current shell \(Self.differences(in: items)), "
-                + "but \(text(of: nodes)) \(keep) \(their) old environment variables, from the last start\n"
+                "\(text(of: nodes)) still \(have) the environment variables of an earlier shell. "
+                + "In your current shell, \(Self.differences(in: items))\n"
                 + restart.offered("To use the variables of this shell")
         }
     }
@@ -91,17 +98,22 @@ struct ChangeNotes {
     /// Leaves out the values, which may be secret.
     private static func differences(in variables: [String]) -> String {
         let shell = CurrentProcess.environment()
-        let parts = [
-            ("does not set", variables.filter { shell[$0] == nil }),
-            ("has a new value for", variables.filter { shell[$0] != nil }),
-        ]
-        return parts.filter { !$1.isEmpty }.map { "\($0) \(ReadableText.list($1))" }.joined(separator: ", and ")
+        let unset = variables.filter { shell[$0] == nil }
+        let changed = variables.filter { shell[$0] != nil }
+        var parts: [String] = []
+        if !unset.isEmpty {
+            parts.append("\(ReadableText.list(unset)) \(unset.count == 1 ? "is" : "are") no longer set")
+        }
+        if !changed.isEmpty {
+            parts.append("\(ReadableText.list(changed)) \(changed.count == 1 ? "has a new value" : "have new values")")
+        }
+        return parts.joined(separator: ", and ")
     }
 
     /// What these nodes have got with their start.
     func renewals(of names: [String]) -> [String] {
         groups(of: names, by: \.changesOfServer).map {
-            "started \(text(of: $0)) with your changes to \(ReadableText.few($1))"
+            "started \(text(of: $0)) with your changes to \(Self.list(ofChanges: $1))"
         }
     }
 
@@ -109,7 +121,7 @@ struct ChangeNotes {
     func suffix(for names: [String]) -> String {
         let all = groups(of: names, by: \.changed)
         if all.count == 1, all[0].nodes.count == names.count {
-            return " with your changes to \(ReadableText.few(all[0].items))"
+            return " with your changes to \(Self.list(ofChanges: all[0].items))"
         }
         return renewals(of: names).map { "; " + $0 }.joined()
     }
@@ -130,8 +142,9 @@ struct ChangeNotes {
     var oldLists: [String] {
         let nodes = comparison.nodes.filter { !$0.oldLists.isEmpty }
         if nodes.isEmpty { return [] }
-        let lists = ReadableText.few(nodes.flatMap(\.oldLists).distinct)
-        let problem = "\(text(of: nodes)) still \(nodes.count == 1 ? "has" : "have") the old list of nodes in \(lists)"
+        let lists = ReadableText.few(nodes.flatMap(\.oldLists).distinct.map { "`\($0)`" })
+        let problem =
+            "\(text(of: nodes)) still \(nodes.count == 1 ? "has" : "have") the old list of nodes in \(lists)"
         let purpose = "If your program does not discover other nodes by itself, update the list with"
         return ["\(problem)\n" + Advice.restart(nodes, updating: true, labels: labels).offered(purpose)]
     }
@@ -153,7 +166,7 @@ struct ChangeNotes {
     /// What the files say and the cluster does not do, with the command that applies it.
     func unapplied(paused: [String] = []) -> [String] {
         if let problem = comparison.problem {
-            return ["did not apply any changes to the nodes: \(TextFallback.labelling(problem, with: labels))"]
+            return ["your changes have not been applied: \(TextFallback.labelling(problem, with: labels))"]
         }
         let behind = groups(of: nil, by: \.outOfDate)
         guard !behind.isEmpty else {
@@ -168,8 +181,7 @@ struct ChangeNotes {
             let isPaused = nodes.contains { paused.contains($0.name) }
             let advice = Advice.update(outOfDate: comparison.nodes.filter { !$0.outOfDate.isEmpty }, resuming: isPaused)
             return
-                "\(text(of: nodes)) \(are) out of date because of changes to \(items.prefix(5).joined(separator: ", "))"
-                + (items.count > 5 ? " and \(items.count - 5) more" : "")
+                "\(text(of: nodes)) \(are) out of date because of changes to \(Self.list(ofChanges: items))"
                 + advice.offered(". To restart \(them)")
         }
         return lines
@@ -199,7 +211,7 @@ struct ChangeNotes {
             "`up --update` restarts several nodes of the same role at once, so data that is only in memory may be lost"
         guard canRestartOneByOne(servers, paused: paused) else { return warning }
         let rolling = Advice.restart(servers, of: comparison.nodes.count, updating: true, labels: labels)
-        return "\(warning)\n" + rolling.offered("To lower that risk, restart one at a time")
+        return "\(warning)\n" + rolling.offered("It is safer, but not free of risk, to restart one at a time")
     }
 
     /// Names the nodes beyond a count, and those whose role is gone. `up` removes none of them.

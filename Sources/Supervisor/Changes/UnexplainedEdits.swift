@@ -29,11 +29,12 @@ struct UnexplainedEdits {
         var doubt =
             record.exists
             ? nil
-            : "cannot tell whether a file was deleted, because the supervisor had not yet recorded which "
-                + "files your project has"
+            : "The supervisor had no earlier list of your project's files, so it would not have noticed if you "
+                + "had deleted one"
         if project.tree.isCut {
             doubt =
-                "\(project.root) is too large to be searched; list the files that the nodes use under \(comparison.placeOfSources)"
+                "The folder \(project.root) is too large to be searched; list the files that the nodes use under "
+                + "\(comparison.placeOfSources)"
         }
         do {
             let changes = try record.update(to: project, findingChangesAfter: Int64(start)).filter { path, time in
@@ -44,7 +45,7 @@ struct UnexplainedEdits {
             let outputs = ReadableText.few(outputs(among: project).map(layout.name))
             if !outputs.isEmpty {
                 doubt =
-                    "ignored \(outputs), which the nodes seem to write themselves. "
+                    "The supervisor has ignored \(outputs), which the nodes seem to write themselves. "
                     + "If that guess is wrong, list your source files under \(comparison.placeOfSources)"
             }
             return (notesOnPatterns + notes(about: changes), doubt)
@@ -89,20 +90,22 @@ struct UnexplainedEdits {
             Advice.restart($0, of: comparison.nodes.count, labels: labels)
                 .offered(
                     $0[0].isJob
-                        ? "\nOr run \(labels.label(of: $0[0].name)) now" : "\nOr apply the change now with a restart"
+                        ? "\nOr apply the change to \(labels.label(of: $0[0].name)) now"
+                        : "\nOr apply the change now with a restart"
                 )
         }
         let names = others.keys.map { ReadableText.harmless(layout.name(of: $0)) }.sorted()
         let (have, them) = names.count == 1 ? ("has", "it") : ("have", "them")
         let choice =
             nodes.contains { $0.jobKind == .whenChanged }
-            ? "\nOr, if edits should not decide when the job runs, set `job: once` or `job: always` in its role. "
-                + "Such a job does not need `sources`"
+            ? "\nOr set `job: once` in the job's role to run it only once, "
+                + "or `job: always` to run it at every `up`. Then it does not need `sources`"
             : ""
         return [
             "\(ReadableText.few(names)) \(have) changed; the supervisor cannot tell whether \(labels.text(of: nodes.map(\.name))) "
                 + "\(nodes.count == 1 ? "uses" : "use") \(them)\n"
-                + "If the change matters, edit \(comparison.file) and list \(them) under "
+                + "If the change matters, edit \(comparison.file) and list the "
+                + "\(names.count == 1 ? "file" : "files") under "
                 + "\(comparison.placeOfSources(for: nodes))"
                 + advice.joined() + choice
         ]

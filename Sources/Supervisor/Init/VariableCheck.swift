@@ -61,7 +61,7 @@ struct VariableCheck {
         if names.isEmpty { return nil }
         return "Compose uses .env only to fill in the compose file. "
             + "The supervisor also passes variables from .env (\(ReadableText.few(names.sorted()))) to "
-            + "\(ReadableText.few(services)), so check that this does no harm"
+            + "\(ReadableText.few(services)). Check that this does no harm"
     }
 
     private func node(of section: Draft.Section) -> NodeSettings? {

@@ -68,8 +68,8 @@ struct TakeBack {
             if let twin {
                 let label = console.labels.label(of: twin.name)
                 console.note(
-                    "skipped \(node.name), because its folder and the folder of \(label) are copies of each other, "
-                        + "and only one of them can be recovered"
+                    "skipped \(node.name), because its folder and the folder of \(label) belong to the same "
+                        + "node. One was copied from the other, and only one can be recovered"
                 )
             } else {
                 console.note(note(on: node))

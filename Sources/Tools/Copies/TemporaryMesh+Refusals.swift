@@ -16,7 +16,7 @@ extension TemporaryMesh {
         else { return warningsOfFiles(labels) }
         return warningsOfFiles(labels) + [
             "the temporary cluster cannot have its own localhost: \(obstacle)\n"
-                + "The temporary cluster therefore uses different ports from your real cluster. If a port is "
+                + "The temporary cluster therefore runs on other ports than your real cluster. If a port is "
                 + "hard-coded in the program, a connection to that port still reaches your real cluster"
         ]
     }

@@ -55,11 +55,12 @@ extension HuntPlan {
         if showsWrites { return }
         throw Failure(
             .failed,
-            "cannot tell \(question), because with `keep: \(keep.name)` the supervisor has no request that returns "
-                + "all values of a node",
+            "cannot tell \(question). The supervisor would have to read all values of each node, "
+                + "and with `keep: \(keep.name)` it has no way to do that",
             advice: traits.isAdjustable
                 ? "If the nodes store values, give hunt.yaml a `read`, and `keep: acknowledged`"
-                : "Ask each node with: supervisor send --node NODE REQUEST"
+                : "To check by hand, send the same read request to each node, and compare the answers: "
+                    + "supervisor send --node NODE REQUEST"
         )
     }
 }

@@ -127,7 +127,7 @@ package final class LiveCluster {
             let name = NodeName.name(of: node)
             throw Failure(
                 .configuration,
-                "\(place)\(name) redirects reads to \(read.node), so they do not show what \(name) holds",
+                "\(place)\(name) redirects reads to \(read.node), so the answers do not show the data of \(name)",
                 advice: "Write a `read` that each node answers from its own data"
             )
         }

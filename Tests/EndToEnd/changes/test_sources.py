@@ -75,7 +75,7 @@ def test_a_folder_of_the_command_that_is_too_large_to_search_is_named(project):
     project.worker(command=["python3", "../server.py", "../classes"])
     project.say("up", 1)
     said = project.say("up", 1, "--update")
-    assert f"because it cannot analyse the large folder {project.path('classes')}" in said and "no change" not in said
+    assert f"It cannot analyse the large folder {project.path('classes')}" in said and "no change" not in said
 
 
 def test_sources_replace_the_guess_for_the_cluster_or_a_role(project):
@@ -89,7 +89,7 @@ def test_sources_replace_the_guess_for_the_cluster_or_a_role(project):
     with project.watching() as output:
         output.expect("watching cluster.yaml, templates/node, ../lib and typo")
         project.write("../lib/new/table.csv", "")
-        output.expect("restarted app: ../lib/new/table.csv has changed")
+        output.expect("restarted app because of changes to ../lib/new/table.csv")
 
 
 @pytest.mark.parametrize(("sources", "words"), [(["!*.md"], "begins with an exclusion"), (["*.{c,h}"], "without { and }")])
@@ -105,7 +105,7 @@ def test_a_file_in_the_command_counts_whatever_its_ending_unless_the_node_has_ma
     project.worker(command=["python3", "../server.py", "--config=../Caddyfile", "../state.bin"])
     project.say("up")
     project.write("Caddyfile", "two")
-    assert "restarted node-1: Caddyfile has changed" in project.say("up", "--update")
+    assert "restarted node-1 because of changes to `Caddyfile`" in project.say("up", "--update")
     assert "restarted" not in project.say("up", "--update")
 
 
@@ -118,7 +118,7 @@ def test_a_package_of_a_workspace_counts(project):
     project.worker(command=["node", "../api.js"])
     project.say("up", 1)
     project.write("shared/main.js", "// edited")
-    assert "restarted node-1: shared/main.js has changed" in project.say("up", 1, "--update")
+    assert "restarted node-1 because of changes to shared/main.js" in project.say("up", 1, "--update")
 
 
 def test_a_loaded_library_counts_by_its_content(project):
@@ -128,7 +128,7 @@ def test_a_loaded_library_counts_by_its_content(project):
     project.say("up")
     assert "found no change" in project.say("up", "--update")
     project.write("version.c", "int version(void) { return 2; }")
-    assert "restarted node-1: libversion.so has changed" in project.say("up", "--update")
+    assert "restarted node-1 because of changes to libversion.so" in project.say("up", "--update")
     assert project.seen("word") == [2]
 
 
@@ -143,18 +143,18 @@ def test_the_watch_covers_the_repository_around_the_cluster(project):
         output.expect(f"watching {top};")
         output.expect("3 nodes ready")
         project.write("../src/words.in", "WORD = 22\n")
-        output.expect("restarted node-1 to node-3: words.py has changed")
+        output.expect("restarted node-1 to node-3 because of changes to words.py")
 
 
 def test_an_inherited_variable_is_named_before_and_when_it_changes(project):
     project.worker(env={})
     project.say("up", LEVEL="one")
     said = project.say("up", "--update", LEVEL="two", TMUX_PANE="%2")
-    assert "shell has a new value for LEVEL, but" in said and "restart all --update" in said and "no change" not in said
+    assert "In your current shell, LEVEL has a new value" in said and "restart all --update" in said and "no change" not in said
     project.say("restart", "all", "--update", LEVEL="two")
     assert project.seen("LEVEL") == ["two"] * 3
     project.write("server.py", program(2))
-    assert "now have the variables of your current shell. That shell does not set LEVEL" in project.say("up", "--update")
+    assert "your current shell, which differ from the earlier ones: LEVEL is no longer set" in project.say("up", "--update")
 
 
 def test_moved_and_linked_folders_count(project):
@@ -180,13 +180,13 @@ def test_an_edit_that_keeps_size_and_time_is_a_change(running):
     before = running.path("server.py").stat()
     running.write("server.py", program(2))
     os.utime(running.path("server.py"), ns=(before.st_atime_ns, before.st_mtime_ns))
-    assert "server.py has changed" in running.say("up", "--update")
+    assert "because of changes to server.py" in running.say("up", "--update")
 
 
 def test_a_new_daemon_says_that_it_cannot_compare_variables(running):
     running.kill_daemon()
     running.say("up")
-    assert "cannot tell whether the variables of node-1 to node-3 have changed" in running.say("up", "--update")
+    assert "variables of node-1 to node-3 could not be checked" in running.say("up", "--update")
 
 
 def test_sources_include_a_folder_that_is_only_named_like_a_node(project):
@@ -194,7 +194,7 @@ def test_sources_include_a_folder_that_is_only_named_like_a_node(project):
     project.configure(sources=["conf"])
     project.say("up")
     project.write("conf/node-1/app.json", "2")
-    assert "conf/node-1/app.json has changed" in project.say("up", "--update")
+    assert "because of changes to conf/node-1/app.json" in project.say("up", "--update")
 
 
 def test_a_folder_that_the_start_script_makes_is_no_change(project):
@@ -210,7 +210,7 @@ def test_a_node_that_starts_before_the_build_of_an_edit_stays_out_of_date(projec
     project.write("page.in", "two")
     project.say("stop", 1)
     project.say("start", 1)
-    assert "restarted node-1: page.in has changed" in project.say("up", 1, "--update")
+    assert "restarted node-1 because of changes to page.in" in project.say("up", 1, "--update")
     assert project.out_of_date() == [[]]
 
 
@@ -249,7 +249,7 @@ def test_the_watch_deletes_the_compiled_code_of_a_saved_python_module(project):
     with project.watching() as output:
         output.expect("watching")
         project.write("words.py", "WORD = 'other'\n")
-        output.expect("words.py has changed")
+        output.expect("because of changes to words.py")
         assert not project.path("__pycache__/words.any.pyc").exists()
 
 
@@ -268,17 +268,17 @@ def test_a_wildcard_is_followed_and_a_word_that_cannot_be_is_named(project):
     project.worker(command="exec python3 ../server.py '../lib/*' $HOME/plugins/extra.jar")
     project.say("up", 1)
     said = project.say("up", 1, "--update")
-    assert "because it cannot analyse $HOME/plugins/extra.jar" in said and "no change" not in said
+    assert "It cannot analyse $HOME/plugins/extra.jar" in said and "no change" not in said
     for name in "lib/app.jar", "lib/new.jar":
         project.write(name, "two")
-        assert f"restarted node-1: {name} has changed" in project.say("up", 1, "--update")
+        assert f"restarted node-1 because of changes to {name}" in project.say("up", 1, "--update")
 
 
 @pytest.mark.parametrize("name", ["state.json", "state.yaml"])
 def test_a_state_file_that_a_variable_names_restarts_no_node(project, name):
     project.worker(command='echo $$ > "$STATE"; exec python3 ../server.py', env={"STATE": f"../{name}"})
     project.say("up", 1)
-    assert f"found no change, but ignored {name}" in project.say("up", 1, "--update")
+    assert f"found no change. The supervisor has ignored {name}" in project.say("up", 1, "--update")
 
 
 def test_a_file_that_a_failed_node_has_lacked_is_not_its_output(project):

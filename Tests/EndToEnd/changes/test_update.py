@@ -21,12 +21,12 @@ def test_up_names_the_edits_and_update_applies_them(running):
     pids = running.cluster.pids()
     running.worker(env={"LEVEL": "debug"})
     running.write("templates/node/server.conf", "two")
-    assert f"node-1 to node-3 are out of date because of changes to env.LEVEL, server.conf. To restart them: {ADVICE}\n" in running.say("up")
+    assert f"node-1 to node-3 are out of date because of changes to env.LEVEL and server.conf. To restart them: {ADVICE}\n" in running.say("up")
     assert running.cluster.pids() == pids
     assert running.out_of_date() == [["env.LEVEL", "server.conf"]] * 3
     assert running.cluster.do("status").count("out of date") == 3
     said = running.say("up", "--update")
-    assert "restarted node-1 to node-3: env.LEVEL and server.conf have changed\n" in said and "out of date" not in said
+    assert "restarted node-1 to node-3 because of changes to env.LEVEL and server.conf\n" in said and "out of date" not in said
     assert (running.seen("LEVEL"), running.seen("conf")) == (["debug"] * 3, ["two"] * 3)
     assert running.cluster.status()["unapplied_configuration"] is None
     assert "found no change" in running.say("up", "--update")
@@ -46,7 +46,7 @@ def test_only_the_nodes_that_differ_restart_and_data_and_faults_stay(running):
     running.write("node-2/data", "mine")
     before = running.cluster.pids()
     running.configure(overrides={"node-2": {"env": {"LEVEL": "debug"}}})
-    assert "restarted node-2: env.LEVEL has changed" in running.say("up", "--update")
+    assert "restarted node-2 because of changes to env.LEVEL" in running.say("up", "--update")
     assert [old == new for old, new in zip(before, running.cluster.pids())] == [True, False, True]
     assert running.path("node-2/data").read_text() == "mine"
     assert running.cluster.status()["mesh"]["faults"]["partition"] == [["node-1"], ["node-2", "node-3"]]
@@ -78,7 +78,7 @@ def test_a_list_that_is_defined_anew_is_a_change(project):
     project.say("up")
     project.say("add")
     project.configure(lists={"peers": {"each": "{{number}}", "join": ","}})
-    assert "restarted node-1 to node-4: server.conf has changed" in project.say("up", "--update")
+    assert "restarted node-1 to node-4 because of changes to server.conf" in project.say("up", "--update")
     assert project.seen("conf") == ["1,2,3,4"] * 4
 
 
@@ -143,7 +143,7 @@ def test_a_copy_that_was_changed_stays_and_is_named(running, name, member, text)
 
 def test_an_edit_of_a_nodes_own_env_restarts_that_node(running):
     running.write("node-3/.env", "COLOUR=green\n")
-    assert "restarted node-3: .env has changed" in running.say("up", "--update")
+    assert "restarted node-3 because of changes to .env" in running.say("up", "--update")
     assert running.seen("COLOUR") == ["red", "red", "green"]
 
 
@@ -281,7 +281,7 @@ def test_add_starts_what_the_files_say_or_refuses(running):
     assert running.seen("LEVEL")[0] == "info", "a crash applies nothing"
     running.configure(nodes="many")
     running.say("add", code=4)
-    assert "did not apply any changes to the nodes" in running.say("up")
+    assert "your changes have not been applied" in running.say("up")
 
 
 def test_variables_are_those_of_the_present_command(project):
@@ -315,9 +315,9 @@ def test_the_program_its_imports_and_its_interpreter_count(project, command):
     project.say("up")
     assert "found no change" in project.say("up", "--update")
     project.write("server.py", program(2))
-    assert "restarted node-1: server.py has changed" in project.say("up", "--update")
+    assert "restarted node-1 because of changes to server.py" in project.say("up", "--update")
     project.write("words.py", "WORD = 'second'\n")
-    assert "restarted node-1: words.py has changed" in project.say("up", "--update")
+    assert "restarted node-1 because of changes to words.py" in project.say("up", "--update")
     assert (project.seen("version"), project.seen("word")) == ([2], ["second"])
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", project.path(".venv")], check=True)
     path = f"{project.path('.venv/bin')}:{os.environ['PATH']}"
@@ -329,7 +329,7 @@ def test_the_program_its_imports_and_its_interpreter_count(project, command):
 def test_a_variable_that_the_shell_of_a_node_reads_counts(project):
     project.worker(command=["sh", "-c", 'exec python3 ../server.py "$WANTED"'])
     project.say("up", 1, WANTED="a")
-    assert "restarted node-1: $WANTED has changed" in project.say("up", 1, "--update", WANTED="b")
+    assert "restarted node-1 because of changes to $WANTED" in project.say("up", 1, "--update", WANTED="b")
     assert project.seen("arguments") == [["b"]]
 
 
@@ -364,7 +364,7 @@ def test_the_next_daemon_knows_what_the_nodes_were_started_with(running):
     running.kill_daemon()
     running.write("words.py", "WORD = 'second'\n")
     running.worker(env={"LEVEL": "debug"})
-    assert "out of date because of changes to env.LEVEL, words.py" in running.say("up")
+    assert "out of date because of changes to env.LEVEL and words.py" in running.say("up")
     assert running.cluster.pids() == pids
 
 
@@ -377,7 +377,7 @@ def test_an_update_that_is_killed_is_finished_by_the_next(project):
     project.say("up", "--update", "--no-wait")
     project.kill_daemon()
     project.configure(stop={"signal": "KILL"})
-    assert "restarted node-1 to node-3: server.conf has changed" in project.say("up", "--update")
+    assert "restarted node-1 to node-3 because of changes to server.conf" in project.say("up", "--update")
     assert project.seen("conf") == ["two"] * 3
 
 

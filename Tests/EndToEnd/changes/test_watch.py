@@ -11,7 +11,7 @@ from eventually import eventually
 def test_it_begins_with_what_is_out_of_date_and_applies_each_kind_of_save(running):
     running.write("server.py", program(2))
     with running.watching() as output:
-        output.expect("restarted node-1 to node-3: server.py has changed")
+        output.expect("restarted node-1 to node-3 because of changes to server.py")
         output.expect(f"watching {running.cluster.directory};")
         output.expect("3 nodes ready")
         saves = {
@@ -21,7 +21,7 @@ def test_it_begins_with_what_is_out_of_date_and_applies_each_kind_of_save(runnin
         }
         for count, (name, save) in enumerate(saves.items(), 2):
             save()
-            output.expect(f"restarted node-1 to node-3: {name} has changed")
+            output.expect(f"restarted node-1 to node-3 because of changes to {name}")
             output.expect("3 nodes ready", count)
         assert [running.seen(member)[0] for member in ("word", "COLOUR", "LEVEL")] == ["second", "blue", "debug"]
         running.configure(nodes=4)
@@ -37,7 +37,7 @@ def test_a_wrong_file_leaves_the_nodes_running_until_the_next_save(project):
         output.expect("waiting for the next save")
         assert project.cluster.pids() == pids and "cluster.yaml:" in output.text
         project.worker(env={"LEVEL": "debug"})
-        output.expect("env.LEVEL has changed")
+        output.expect("because of changes to env.LEVEL")
 
 
 def test_it_leaves_what_a_second_terminal_has_done(project):
@@ -46,7 +46,7 @@ def test_it_leaves_what_a_second_terminal_has_done(project):
         project.say("remove", 3)
         project.say("stop", 2)
         project.write("templates/node/server.conf", "two")
-        output.expect("restarted node-1: server.conf has changed")
+        output.expect("restarted node-1 because of changes to server.conf")
         output.expect("1 node ready")
         assert [node["state"] for node in project.cluster.status()["nodes"]] == ["ready", "stopped"]
         project.say("start", 2)
@@ -174,7 +174,7 @@ def test_it_follows_go_run_through_a_checkout(project):
     with project.watching() as output:
         output.expect("version 2")
         project.git("checkout", "HEAD~")
-        output.expect("restarted node-1: version.go has changed")
+        output.expect("restarted node-1 because of changes to version.go")
         output.expect("version 1")
 
 

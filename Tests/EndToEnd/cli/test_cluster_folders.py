@@ -110,11 +110,11 @@ def test_clones_made_by_hand_run_follow_node_1_and_stay(own):
     own.do("down")
     assert sorted(own.leftovers()) == ["node-1", "node-2", "node-3", "node-4"]
     (own.folder(1) / "node").write_text(PROGRAM + "# mended\n")
-    assert "with your changes to node" in own.run("up").stderr
+    assert "with your changes to `node`" in own.run("up").stderr
     assert (own.folder(4) / "node").read_text().endswith("# mended\n")
 
 
-@pytest.mark.parametrize(("file", "reason"), [("node", "the following files differ from those in node-1: node"), (".env", "its .env has PORT=1")])
+@pytest.mark.parametrize(("file", "reason"), [("node", "it has another version of the file `node`"), (".env", "its .env has PORT=1")])
 def test_a_folder_that_is_no_true_clone_is_refused_with_the_reason(own, file, reason):
     clone(own, 2)
     (own.folder(2) / file).write_text("PORT=1")

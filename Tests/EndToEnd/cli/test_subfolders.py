@@ -46,7 +46,7 @@ def test_a_named_directory_and_the_copy_of_run_come_first(mesh: Cluster, tmp_pat
 def test_the_advice_starts_the_project(cluster: Cluster) -> None:
     for command in ["status", "logs"]:
         result = typed(cluster.directory / "templates/node", command)
-        assert result.returncode == 3 and result.stderr.endswith("Start it with: supervisor -C ../.. up\n")
+        assert result.returncode == 3 and result.stderr.endswith("Start the cluster with: supervisor -C ../.. up\n")
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can give a file away")

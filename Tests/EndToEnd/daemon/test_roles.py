@@ -177,9 +177,9 @@ def test_the_hook_init_of_a_role_concerns_only_its_nodes(running):
     running.do("up")
     assert [node["id"] for node in running.status()["nodes"]] == ["node-1", "node-2", "node-3", "key"]
     configure(running, roles=swarm(**init) | {"signer": server(**init)})
-    assert "the hook `init` of the role peer was added or removed" in refusal(running, "up", "--update")
+    assert "whether the role peer has a hook `init`" in refusal(running, "up", "--update")
     running.do("down", "--keep")
-    advice = refusal(running, "up").partition("allow the hook to run in the existing folders, by creating a marker folder in each: ")[2].splitlines()[0]
+    advice = refusal(running, "up").partition("To allow that, type: ")[2].splitlines()[0]
     subprocess.run(shell(advice), cwd=running.directory, check=True)
     running.do("up")
     assert [node["id"] for node in running.status()["nodes"]] == ["node-1", "key", "key", "key"]
@@ -378,7 +378,7 @@ class TestFirstAttempts:
         cluster.do("up")
         cluster.do("add", "shard")
         news = cluster.run("up", "--update").stderr
-        assert "proxy still has the old list of nodes in shards" in news and "supervisor restart proxy --update" in news
+        assert "proxy still has the old list of nodes in `shards`" in news and "supervisor restart proxy --update" in news
         assert "found no change" not in news
         cluster.do("restart", "node-1", "--update")
         assert (cluster.directory / "node-1/shards").read_text() == "node-2,node-3"

@@ -107,10 +107,10 @@ def test_a_changed_template_is_named_and_copied_only_on_request(own_program):
         before = copy.read_text()
         source.write_text(words)
         cluster.do("stop", 1)
-        assert "node-1 is out of date because of changes to conf" in cluster.run(*words.split()).stderr
+        assert "node-1 is out of date because of changes to `conf`" in cluster.run(*words.split()).stderr
         assert copy.read_text() == before
         cluster.do("stop", 1)
-        assert "with your changes to conf" in cluster.run(*words.split(), "--update").stderr
+        assert "with your changes to `conf`" in cluster.run(*words.split(), "--update").stderr
         assert copy.read_text() == words
 
 

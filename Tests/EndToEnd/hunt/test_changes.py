@@ -127,7 +127,7 @@ def test_no_node_leaves_private_nodes_alone(store):
     store.write("cluster.yaml", "overrides: {node-2: {public: false}, node-3: {public: false}}\n")
     (store.folder / "hunt.yaml").unlink()
     store.story("0ms leave node-1")
-    assert "only private nodes might remain" in store.run(*AGAIN, code=WRONG_FILE).stderr
+    assert "could remove the last public node" in store.run(*AGAIN, code=WRONG_FILE).stderr
 
 
 def test_a_crash_at_the_stop_signal_is_a_crash(store):
@@ -172,8 +172,8 @@ def test_a_bug_of_the_old_version_is_not_blamed_on_the_mix(store):
 @pytest.mark.parametrize(
     "arguments, code, words",
     [
-        (["--faults", "upgrade"], WRONG_FILE, "name its command with --from"),
-        (["again"], WRONG_FILE, "hunt/1.story needs the old program"),
+        (["--faults", "upgrade"], WRONG_FILE, "the command that starts that version with --from"),
+        (["again"], WRONG_FILE, "hunt/1.story needs the old version of your program"),
         (["--from", "no-such-program"], WRONG_FILE, 'cannot run "no-such-program" from the old command'),
         (["--from", "sh 'open"], WRONG_USAGE, "matching quotes"),
         (["--from", "false"], BROKEN, "with the old version, node-"),

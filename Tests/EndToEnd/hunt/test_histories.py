@@ -82,7 +82,7 @@ def test_each_line_of_a_file_may_be_a_history(store, judge):
 
 def test_the_option_keep_comes_before_the_member(store, judge):
     store.write("set.json", json.dumps(FRESH | {"keep": "acknowledged"}))
-    assert "a lacks 1, which a had acknowledged" in judge("set.json", code=BROKEN).stdout
+    assert "a lacks the value 1, which a had acknowledged" in judge("set.json", code=BROKEN).stdout
     judge("set.json", "--keep", "register")
 
 

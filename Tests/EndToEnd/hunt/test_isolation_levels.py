@@ -18,7 +18,7 @@ def test_a_server_keeps_its_own_level(lists, level):
 
 def test_a_lost_update_is_named_and_judged_again(lists):
     story = lists("read-committed", keep="serializable").finding(*LOST_UPDATE, nodes=1)
-    assert re.fullmatch(r"lost update \(G-single\): .* satisfies only read-committed", story["steps"][-1])
+    assert re.fullmatch(r"lost update \(G-single\): .* satisfies only the weaker level `read-committed`", story["steps"][-1])
     assert story["steps"][0] == "a client repeats a transaction at node-1: read k1, append k1"
 
 
@@ -48,15 +48,15 @@ def test_a_crash_that_takes_committed_transactions_is_found(lists):
 
 
 @pytest.mark.parametrize(("steps", "fails", "reason"), [
-    (["random 7"], "len(set(kinds)) > 1", "both a read and an append, but no such transaction was"),
-    (["random 7"], "kinds.count('r') > 1", "two reads, but no such transaction was"),
-    (["read k1 append k2", "append k1 read k2"], "kinds == ['append', 'r']", '"append k1, read k2" was never'),
+    (["random 7"], "len(set(kinds)) > 1", "both a read and an append, but no such transaction was acknowledged. The answer was: too long"),
+    (["random 7"], "kinds.count('r') > 1", "two reads, but no such transaction was acknowledged. The answer was: too long"),
+    (["read k1 append k2", "append k1 read k2"], "kinds == ['append', 'r']", '"append k1, read k2" was never acknowledged (too long)'),
 ])
 def test_transactions_that_never_commit_leave_no_verdict(lists, steps, fails, reason):
     code = f"kinds = [step[0] for step in request['steps']]\nif {fails}: answer = dict(outcome='unknown', answer='too long')"
     store = lists("strict-serializable", code=code)
     store.story(*(f"0ms txn {step} at node-1 40 times" for step in steps), nodes=1)
-    assert f"{reason} acknowledged (too long)" in store.run(*AGAIN, code=UNKNOWN).stderr
+    assert reason in store.run(*AGAIN, code=UNKNOWN).stderr
 
 
 def test_a_story_without_a_verdict_is_not_hidden_by_others(lists):
@@ -66,7 +66,7 @@ def test_a_story_without_a_verdict_is_not_hidden_by_others(lists):
     result = store.run(*AGAIN, "--junit", "result.xml", code=UNKNOWN)
     assert [line[0] for line in result.stdout.splitlines() if "no promise broken" in line] == ["✓", "?", "✓"]
     assert "(in hunt/2.story)" in result.stderr
-    assert (result.stdout + result.stderr).count("was not checked") == 1
+    assert (result.stdout + result.stderr).count("could not be checked") == 1
     assert [name for name, (outcome, _) in store.junit().items() if outcome == "error"] == ["hunt/2.story"]
 
 
@@ -104,7 +104,7 @@ def test_a_history_of_jepsen_is_judged(store, text):
     ((0, "done", []), "[1].type: expected `invoke`, `ok`, `fail` or `info`"),
     ((0, "ok", [["w", 1, 5]]), "[1].value: expected a list of steps"),
     ((0, "ok", [["append", 1, 6]]), "[1].value: expected the same steps as in the preceding `invoke` event of process 0"),
-    ((1, "ok", []), "[1].type: expected `invoke`, because process 1 has no open transaction"),
+    ((1, "ok", []), "[1].type: expected `invoke`. This event ends a transaction of process 1"),
 ])
 def test_a_wrong_event_is_named(store, row, problem):
     store.write("h.json", json.dumps(STALE[:1] + events(row)))

@@ -203,7 +203,7 @@ def test_copies_that_would_share_a_unix_socket_run_one_at_a_time(steps, name, is
 
 
 def test_alike_alone_is_refused(steps):
-    assert "`never` forbids nothing" in steps(more="never: {alike: panic}\n").run(*HUNT, code=WRONG_FILE).stderr
+    assert "`never` has no pattern to check" in steps(more="never: {alike: panic}\n").run(*HUNT, code=WRONG_FILE).stderr
 
 
 def test_a_known_story_has_to_exist(steps):
@@ -259,4 +259,4 @@ def test_keep_going_saves_each_bug_once(steps):
 def test_the_last_lives_have_a_limit(lists):
     store = lists("acknowledged", code="if request.get('value') == 'v2': time.sleep(999)", settle="1s", timeout="10m")
     said = store.run("hunt", "--seconds", 1, "--clusters", 1, "--faults", "pause", code=UNKNOWN).stderr
-    assert "finishing the last runs, for at most" in said and "not counted: 1 run that did not end in time" in said
+    assert "more seconds for the runs in progress" in said and "not counted: 1 run that did not end in time" in said

@@ -255,7 +255,7 @@ def test_a_story_chooses_the_sectors_and_its_finding_tells_them(store):
         store.story(f"0ms power keeping sectors {pattern} for 1ms before 1 sync data", write, nodes=1)
         outcomes.append(store.run(*AGAIN, code=None))
     [broken] = [outcome for outcome in outcomes if "has lost" in outcome.stdout]
-    assert "node-1/data keeps 1 of the 2 sectors overwritten since its last sync" in broken.stdout
+    assert "node-1/data had 2 sectors overwritten since its last sync, and only 1 reached the disk" in broken.stdout
 
 
 @pytest.mark.parametrize(
@@ -289,7 +289,7 @@ class TestTornJournal:
         store.promises(settle="100ms")
         for words, is_said in ("torn 80%", True), ("torn 80% at sectors", False):
             store.story("0ms write v1 at node-1 and wait", f"1ms power {words} for 1ms", nodes=1)
-            assert ("inside a sector" in store.run(*AGAIN, code=BROKEN).stdout) == is_said
+            assert ("in the middle of a sector" in store.run(*AGAIN, code=BROKEN).stdout) == is_said
 
     def test_a_cut_waits_for_the_record_that_crosses_a_sector(self, store):
         store.runs("flushes")
@@ -310,7 +310,7 @@ class TestTornJournal:
             assert any("journal is torn" in line for line in hunt.stdout)
             # Shrinking would take a minute, because each life waits for a node that cannot start.
             hunt.terminate()
-            assert "inside a sector" not in hunt.stdout.read()
+            assert "in the middle of a sector" not in hunt.stdout.read()
 
 
 #: What a node does with the file `f`, whose 10 bytes are synchronised, and its size after a cut that tears in the middle.

@@ -123,7 +123,7 @@ def test_a_cas_that_compares_nothing_is_refused(store):
     ("mode", "breach"),
     [
         ("loses", "node-1 reports a count of 2, although the acknowledged increments add up to 3"),
-        ("doubles", "node-1 reports a count of 4, although all increments add up to at most 3"),
+        ("doubles", "node-1 reports a count of 4, although the sum of all changes cannot be higher than 3"),
     ],
     ids=["too low", "too high"],
 )
@@ -133,5 +133,5 @@ def test_a_counter_has_to_stay_within_its_increments(store, mode, breach):
 
 def test_an_id_may_not_repeat(store):
     steps = accuse(store, "loses", "unique", "0ms write v10 at node-1", "1ms write v11 at node-1")
-    assert steps[-1] == "node-1 gives out the id 2, which node-1 had given out before"
+    assert steps[-1] == "the id 2 is given out twice: first by node-1, and later by node-1"
     assert [call["values"] for call in store.witnesses()] == [["2"], ["2"]]

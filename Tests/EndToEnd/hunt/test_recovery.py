@@ -157,7 +157,7 @@ class TestCallsOnFiles:
         store = journal(10)
         store.story("0ms kill node-1 for 1ms before 1 unlink snapshot", self.BURST, nodes=1)
         assert store.report(*AGAIN)["reasons"] == [
-        "hunt/1.story: a fault never happened, because the program did not make the call that triggers it (`1 unlink snapshot`)"
+        "hunt/1.story: one of the story's faults was never triggered, because the program did not make the call that triggers it (`1 unlink snapshot`)"
     ]
 
     @pytest.mark.long

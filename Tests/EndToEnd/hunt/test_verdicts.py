@@ -49,9 +49,9 @@ def test_the_summary_says_it_in_words(store):
     store.runs("redirects")
     first, *lines = store.run(*SEARCH, "--faults", "pause", "--clusters", 2).stdout.splitlines()
     assert re.fullmatch(r"no promise broken in \d+ runs \(.*\), with \d+ acknowledged writes and \d+ pauses?", first)
-    assert re.fullmatch(r"  held: every acknowledged write reaches every node, with up to \d+ writes in one run", lines[0])
+    assert re.fullmatch(r"  the promise held: every acknowledged write reaches every node\. The largest run had \d+ writes", lines[0])
     # On a busy machine the start is slow enough to be mentioned.
-    lines = [line for line in lines if "takes to start" not in line]
+    lines = [line for line in lines if "just to start" not in line]
     assert lines[1:] == ["  not checked: a change of leader, because none happened", "  to check more: supervisor hunt --clusters 2 --faults pause"]
 
 
@@ -59,7 +59,7 @@ def test_the_summary_says_that_the_faults_were_shorter_than_the_start(store):
     program = (store.folder / "store.py").read_text()
     store.write("store.py", f"import time\ntime.sleep(2)\n{program}")
     said = store.run(*SEARCH, "--faults", "pause", "--clusters", 2).stdout
-    gap = r"not checked: faults that last as long as the program takes to start \(.*s\); the longest fault lasted only .*s\. "
+    gap = r"not checked: long faults\. The longest fault lasted only .*s, but the program needs .*s just to start, .*\. "
     assert re.search(gap + r"For longer faults, set `life: \d+s` in hunt.yaml", said), said
 
 
@@ -88,7 +88,7 @@ def test_without_an_acknowledged_write_there_is_no_verdict(store):
     result = store.run(*SEARCH, "--faults", "pause", "--nodes", 1, "--clusters", 1, code=UNKNOWN)
     assert re.match(r"\? no verdict after .*, with 0 acknowledged writes ", result.stdout)
     assert "held" not in result.stdout
-    assert "it is unknown whether the promise holds: no write was acknowledged under faults" in result.stderr
+    assert "it is unknown whether the promise holds, because no write was acknowledged under faults" in result.stderr
 
 
 def test_nodes_that_keep_crashing_get_no_verdict(store):
@@ -117,14 +117,14 @@ def test_a_hunt_that_is_cut_short_says_what_it_has(store):
         assert re.search(r"\? no verdict after \d+ runs .* pauses", hunt.stdout.read())
         assert hunt.wait() == 130
     store.write("cluster.yaml", "template: none\nworker: {command: [sleep, '600']}\n")
-    assert "no verdict: the hunt was still trying the program" in store.run("hunt", "--timeout", "1s", code=5).stdout
+    assert "no verdict: the hunt ended during its first check" in store.run("hunt", "--timeout", "1s", code=5).stdout
 
 
 def test_a_promise_that_no_life_could_break_is_unknown(store):
     store.promises(more="one_sender: [{type: APPEND, per: term}]\n")
     store.story("0ms write v1 at node-2")
     result = store.run(*AGAIN, *JUNIT, code=UNKNOWN)
-    assert result.stdout.startswith("? hunt/1.story") and "one_sender was not checked" in result.stderr
+    assert result.stdout.startswith("? hunt/1.story") and "one_sender could not be checked" in result.stderr
     assert store.junit()["hunt/1.story"][0] == "error"
 
 
@@ -134,7 +134,8 @@ def test_each_story_gets_its_own_answer(store):
     result = store.run(*AGAIN, *JUNIT)
     assert [line[:14] for line in result.stdout.splitlines()] == ["? hunt/1.story", "✓ hunt/2.story"]
     assert "hunt/1.story: no fault has affected a message or a process" in result.stderr
-    assert store.junit() == {"hunt/1.story": ("skipped", "no fault has affected a message or a process"), "hunt/2.story": ("passed", "")}
+    reason = "no fault has affected a message or a process, so the program's behaviour under faults is untested"
+    assert store.junit() == {"hunt/1.story": ("skipped", reason), "hunt/2.story": ("passed", "")}
 
 
 # Broken
@@ -221,7 +222,7 @@ def test_a_settle_of_the_user_is_final(store, obstacle):
 
 def test_a_story_with_too_many_faults_at_messages_is_refused(store):
     store.story(*["0ms hold for 1ms on 1 NOTHING"] * 250)
-    assert "a fault never happened" in store.run(*AGAIN).stderr
+    assert "one of the story's faults" in store.run(*AGAIN).stderr
     store.story(*["0ms hold for 1ms on 1 NOTHING"] * 251)
     assert re.search(r"hunt/1.story.*250", store.run(*AGAIN, code=WRONG_FILE).stderr)
 

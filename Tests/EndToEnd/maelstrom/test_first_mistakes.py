@@ -42,7 +42,7 @@ LONG = ["--time-limit", 3600, "--node-count", 1]
     (GREETED + 'send(message["src"], {"type": "echo_ok", "echo": 1})', r"echo, whose msg_id is 1, with a reply that lacks in_reply_to"),
     (GREETED + 'reply(echo=body["echo"], in_reply_to=1)', r"echo, whose msg_id is 2, with a reply that has in_reply_to 1"),
     (GREETED + 'reply(text=body["echo"])', r'lacks echo[^\n]*\n.*"echo": VALUE'),
-    (GREETED + 'reply(echo=body["echo"], more=1)', r"the unexpected field more"),
+    (GREETED + 'reply(echo=body["echo"], more=1)', r"the unexpected field `more`"),
     (GREETED + 'body["nothing"]', r"has crashed: KeyError: 'nothing' \(node.py:\d+\)[\s\S]*Traceback"),
     ("reply(); break", r"has ended by itself"),
     ('os.write(1, b"x" * (9 << 20)); time.sleep(3600)', r"a line of more than"),
@@ -59,7 +59,7 @@ def test_a_mistake_ends_the_test_with_a_sentence(tmp_path, lines, sentence):
 def test_only_init_ok_may_have_further_members(tmp_path, kind, code):
     lines = f'if body["type"] == "{kind}": reply(more=1); continue\n' + GREETED + ONE_SET
     result = run(tmp_path, command("broadcast", program(tmp_path, lines), "--node-count", 1))
-    assert (result.returncode, "has the unexpected field more" in result.stdout) == (code, bool(code)), result
+    assert (result.returncode, "has the unexpected field `more`" in result.stdout) == (code, bool(code)), result
 
 
 @pytest.mark.parametrize(("workload", "lines", "words"), [

@@ -165,9 +165,9 @@ def test_a_topology_ok_of_the_wrong_shape_is_named_and_leaves_the_node_ready(new
     binary = program(tmp_path, 'if body["type"] == "topology": reply(more=1); continue\n' + GREETED + ONE_SET)
     cluster = new_cluster(f"template: none\nworker: {{command: [{binary}]}}\nmaelstrom: broadcast\n")
     cluster.do("up", 2)
-    eventually(lambda: "has the unexpected field more" in cluster.do("events"), "the warning")
+    eventually(lambda: "has the unexpected field `more`" in cluster.do("events"), "the warning")
     result = cluster.run("hunt", "--json", "--faults", "pause", "--seconds", 1, "--clusters", 1, timeout=120)
-    assert "has the unexpected field more" in str(json.loads(result.stdout)["notes"]), result
+    assert "has the unexpected field `more`" in str(json.loads(result.stdout)["notes"]), result
 
 
 def test_a_hunt_does_not_pass_a_store_that_keeps_nothing(new_cluster, tmp_path):
@@ -223,9 +223,9 @@ def test_a_hunt_shrinks_a_lost_broadcast(piped):
 
 
 @pytest.mark.parametrize(("workload", "bug", "steps", "sentence"), [
-    ("pn-counter", "one-maximum", ["0ms write v1 at node-1 and wait", "300ms write v3 at node-1"], "add -2 → acknowledged"),
+    ("pn-counter", "one-maximum", ["0ms write v1 at node-1 and wait", "300ms write v3 at node-1"], "add -2. The answer is: acknowledged"),
     ("kafka", "doubles", None, "even without faults"),
-    ("kafka", "skips", [f"{n}ms write v{n} at node-1 and wait" for n in (1, 2, 3)], "skips the message 1 at offset 10 of key 1"),
+    ("kafka", "skips", [f"{n}ms write v{n} at node-1 and wait" for n in (1, 2, 3)], "It leaves out offset 10 of key 1, which has the value 1"),
     ("lin-kv", "false-mismatch", ["0ms cas v1 at node-1 and wait", "1ms read at node-1"], "fails although the key has the expected value"),
 ])
 def test_a_story_is_judged_by_the_workloads_checker(piped, workload, bug, steps, sentence):

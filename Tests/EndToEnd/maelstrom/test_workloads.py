@@ -36,17 +36,17 @@ def test_a_right_node_is_valid(tmp_path, workload):
 
 @pytest.mark.parametrize(("workload", "bug", "options", "reason", "is_ours"), [
     ("echo", "shouts", [], r'returns "HELLO (\d+)" for "hello \1"', False),
-    ("unique-ids", "no-prefix", [], r"gives out the id \d+, which n\d had given out before", False),
-    ("broadcast", "sends-once", PARTITIONS, r"lacks? \d+, which n\d had acknowledged", True),
-    ("broadcast", "invents", [], r"has 77777, which no client has written", True),
+    ("unique-ids", "no-prefix", [], r"the id \d+ is given out twice: first by n\d, and later by n\d", False),
+    ("broadcast", "sends-once", PARTITIONS, r"lacks? the value \d+, which n\d had acknowledged", True),
+    ("broadcast", "invents", [], r"has the value 77777, which no client has written", True),
     ("g-set", "doubles", [], r"has the value \d+ twice", True),
     ("g-counter", "stale-read", ["--node-count", 15, "--rate", 300], r"reports a count of \d+, although the acknowledged", False),
     ("pn-counter", "one-maximum", ["--seed", 1], r"reports a count of -?\d+, although", False),
     ("lin-kv", "sequential", BUSY, r"answers a read with|rejects a compare-and-set|lets \d replace", None),
     ("lin-kv", "false-mismatch", BUSY, r"answers a read with|rejects a compare-and-set", None),
-    ("kafka", "overwrites", BUSY, r"has the message \d+ at offset \d+ of key \d+, but n\d+ had the message \d+ at the same offset", False),
-    ("kafka", "doubles", [], r"but n\d had the same message at offset", False),
-    ("kafka", "skips", [], r"skips the message \d+ at offset", False),
+    ("kafka", "overwrites", BUSY, r"has the value \d+ at offset \d+ of key \d+, but n\d+ had the value \d+ there", False),
+    ("kafka", "doubles", [], r"but n\d has also reported that value at offset", False),
+    ("kafka", "skips", [], r"skips a message\. .* It leaves out offset", False),
     ("kafka", "reverses", [], r"returns offset \d+ of key \d+ after offset", False),
     ("kafka", "loses", ["--key-count", 1, "--time-limit", 3], r"no node returns the message \d+, which", False),
     ("kafka", "commits-ahead", BUSY, r"lists offset \d+ of key \d+ as committed", True),
@@ -198,7 +198,7 @@ elif body["type"] == "read": reply(messages=[])
 else: reply()""")
     result = run(tmp_path, ONE_PROCESSOR + command("broadcast", binary, "--json", "--node-count", 1, "--time-limit", 2, "--seed", 1))
     document = json.loads(result.stdout)
-    assert (document["valid"], result.returncode) == (valid, 7 if valid is None else 1) and "no node has 0," in document["reason"]
+    assert (document["valid"], result.returncode) == (valid, 7 if valid is None else 1) and "no node has the value 0," in document["reason"]
     assert ("lower --rate" in (document["advice"] or "")) == (valid is None)
 
 
@@ -217,7 +217,7 @@ def spin():
 if body["type"] == "init": import threading; threading.Thread(target=spin, daemon=True).start()
 reply(**{"messages": []} if body["type"] == "read" else {})""")
     result = run(tmp_path, ONE_PROCESSOR + command("broadcast", binary, "--node-count", 1, "--time-limit", 2, "--seed", 1))
-    assert result.returncode == 1 and "no node has 0," in result.stdout, result
+    assert result.returncode == 1 and "no node has the value 0," in result.stdout, result
 
 
 def test_the_count_of_messages_waits_for_a_slow_wire_process(tmp_path):

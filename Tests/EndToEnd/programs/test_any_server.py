@@ -144,7 +144,7 @@ restart: {policy: never}
 """)
         result = cluster.run("up", 1)
         assert result.returncode == FAILED
-        assert "health.ready: exit code 3; last output: no quorum" in result.stderr
+        assert "health.ready failed (exit code 3; last output: no quorum)" in result.stderr
 
     def test_a_missing_command_stops_nothing_half_way(self, make: MakeCluster) -> None:
         cluster = make("health: {ready: [no-such-program]}\n")

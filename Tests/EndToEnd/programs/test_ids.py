@@ -107,7 +107,7 @@ def test_ids_reach_every_text_and_last_as_long_as_the_folders(make: MakeCluster)
     assert {(cluster.directory / hook).read_text().strip() for hook in ("adding", "removed")} == {four[3]}
     cluster.do("down", "--keep")
     assert [node["id"] for node in json.loads(cluster.run("status", "--json").stdout)["nodes"]] == first
-    assert "changed in the template" not in cluster.run("up", 4).stderr
+    assert "out of date" not in cluster.run("up", 4).stderr
     assert ids(cluster) == four
 
     (cluster.folder(1) / "keys/1").write_text("damaged")
@@ -142,7 +142,7 @@ def test_an_interrupted_hook_runs_again_and_a_finished_one_does_not(make: MakeCl
 
 @pytest.mark.parametrize(
     ("script", "reason"),
-    [("echo no entropy >&2; exit 3", "exit code 3; last output: no entropy"), ("echo id >&2", "it printed no id")],
+    [("echo no entropy >&2; exit 3", "exit code 3; last output: no entropy"), ("echo id >&2", "it has to print the node's id")],
 )
 @pytest.mark.guards_data
 def test_a_failed_hook_starts_no_node_and_deletes_nothing(make: MakeCluster, script: str, reason: str) -> None:
@@ -233,7 +233,7 @@ health: {ready: [test, -s, got]}
 
 def test_a_failed_hook_is_told_which_files_it_lacks(make: MakeCluster) -> None:
     said = make(init="cat peers.json").run("up", 2).stderr
-    assert "The hook cannot read peers.json, because template files that contain ids are written only after it" in said
+    assert "Perhaps the hook needs peers.json. Template files that contain ids do not exist until the hook" in said
 
 
 def test_check_runs_the_hook_and_lets_its_files_differ(new_cluster: MakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:

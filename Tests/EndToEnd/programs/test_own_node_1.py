@@ -164,12 +164,12 @@ def test_a_saved_program_runs_in_every_node_at_once(course: Cluster, tmp_path: P
     with watching(course, tmp_path / "output") as expect:
         expect("formed a mesh of 3 nodes")
         program.write_text(right + "\nconsole.log('second version');\n")
-        expect("restarted node-1 to node-3: index.js has changed")
+        expect("restarted node-1 to node-3 because of changes to index.js")
         expect("second version", 3)
         expect("formed a mesh of 3 nodes", 2)
         program.write_text("this is no JavaScript")
         expect("SyntaxError")
-        expect("restarted node-1 to node-3: index.js has changed", 2)
+        expect("restarted node-1 to node-3 because of changes to index.js", 2)
         # A node that restarts after a crash may load the mended file before the watch sees it, and then needs no update.
         program.write_text(mended)
         expect("third version", 3)

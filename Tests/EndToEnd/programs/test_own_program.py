@@ -208,7 +208,7 @@ def test_an_empty_file_that_a_program_never_uses_is_not_its_pool(own_program: Ma
     assert "formed and converged" in cluster.do("up", 3), "nobody has a transaction yet"
     cluster.do("send", json.dumps(transaction()))
     result = cluster.run("wait", "--converged")
-    assert (result.returncode, "was not stored in transactions.json" in result.stderr) == (FAILED, True), result.stderr
+    assert (result.returncode, "did not store it; transactions.json" in result.stderr) == (FAILED, True), result.stderr
     assert cluster.status()["mesh"]["converged"] is None
     cluster.do("restart", "all")
     assert cluster.status()["mesh"]["converged"] is None

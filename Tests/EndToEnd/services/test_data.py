@@ -36,7 +36,7 @@ def filled(project):
     project.write(".env", "COLOUR=red\n")
     seed = {"job": True, "command": "sh ../seed.sh", "after": ["db", "cache"], "env_file": ".env"}
     project.configure(worker={}, roles={"db": SERVER | {"keep_data": True}, "cache": SERVER | {"command": "sleep 700"}, "seed": seed})
-    assert "running the job seed for the first time" in project.say("up")
+    assert "running the job `seed` for the first time" in project.say("up")
     project.write("node-1/rows", "mine")
     return project
 
@@ -52,7 +52,7 @@ def test_marked_data_and_its_job_outlast_down_but_not_volumes(filled):
 
 
 def test_verbs_and_routes_refuse_to_delete_it(filled):
-    advice = "(this deletes the data in db and makes the next `up` repeat the job seed): supervisor remove db --force"
+    advice = "(this deletes the data in db and makes the next `up` repeat the job `seed`): supervisor remove db --force"
     assert advice in filled.say("remove", 1, code=1)
     with Control(filled.cluster.directory) as control:
         assert [control.ask(*call)[0] for call in [("DELETE", "/v1/nodes/3"), ("POST", "/v1/reset")]] == [409, 409]
@@ -172,9 +172,9 @@ def test_only_a_command_a_value_or_a_source_runs_a_job_again(filled):
         assert "running the job" not in filled.say("up", "--update")
     assert is_intact(filled)
     change(filled, "samples", env={"COLOUR": "blue"})
-    assert "(this runs the job samples): supervisor up --update" in filled.say("restart", "cache")
-    assert "running the job samples again, because env.COLOUR has changed" in filled.say("up")
-    assert "running the job samples, as requested" in filled.say("start", "samples")
+    assert "(this runs the job `samples`): supervisor up --update" in filled.say("restart", "cache")
+    assert "running the job `samples` again, because env.COLOUR has changed" in filled.say("up")
+    assert "running the job `samples`, as requested" in filled.say("start", "samples")
 
 
 def test_a_failed_job_on_request_neither_runs_nor_fails_up(filled):
@@ -213,7 +213,7 @@ def test_data_that_is_written_only_at_the_stop_is_not_left_behind(project):
     project.say("up")
     project.path("data").mkdir()
     change(project, "db", directory="data")
-    assert "without its data (dump)" in project.say("up", "--update", code=1)
+    assert "but its data (dump) is still in" in project.say("up", "--update", code=1)
     project.path("node-1/dump").rename(project.path("data/dump"))
     project.say("up")
 

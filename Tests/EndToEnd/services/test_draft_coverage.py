@@ -177,7 +177,7 @@ def test_a_required_service_needs_an_active_profile(draft):
 def test_only_equal_builds_share_a_gap(draft):
     for second, count in [("image: 'i:latest'", 1), ("build: {context: .}", 1), ("build: {target: s}", 2), ("build: {args: [A=1]}", 2)]:
         text, gaps = draft(services("build: ., image: i", second), {"Dockerfile": 'FROM x AS s\nCMD ["serve"]\nFROM s'})
-        assert gaps.count("run the build steps") == count, second
+        assert gaps.count("Run the build steps") == count, second
         assert text.count("command: [serve]") == 2, second
 
 

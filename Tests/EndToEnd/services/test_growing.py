@@ -206,5 +206,5 @@ def test_a_folded_role_is_exported_with_the_values_of_each_node(folded):
 def test_an_env_file_uses_its_port_and_serves_only_its_role(shop):
     shop.write("web.env", "PORT=7100\nURL=http://web:$PORT/${PORT:-1}\n")
     shop.configure(roles={"web": {"port": 7100, "env_file": "web.env"}, "db": {"env": {"A": "${URL:-none}"}}}, mesh={"links": "none"})
-    assert "URL is not set here, because only the role web has it" in shop.cluster.do("up")
+    assert "`URL` is used here, but only the role web gets it" in shop.cluster.do("up")
     assert shop.cluster.do("exec", "web", "printenv", "URL") == "http://web:7100/7100\n"

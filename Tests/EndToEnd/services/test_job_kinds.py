@@ -117,7 +117,7 @@ def test_a_requested_run_that_fails_is_not_repeated(shop):
     shop.failure.unlink()
     shop.say("start", "all")
     shop.say("down")
-    assert "not running the job seed, because db has run before" in shop.say("up")
+    assert "not running the job `seed`, because db has run before" in shop.say("up")
     assert shop.rows == "mine"
     assert "skipped" in shop.project.cluster.do("status")
 
@@ -125,7 +125,7 @@ def test_a_requested_run_that_fails_is_not_repeated(shop):
 def test_a_new_store_gets_the_seed_again(shop):
     shop.fill()
     shop.say("remove", 1, "--force")
-    assert "running the job seed again, because db was created again" in shop.say("add", "db")
+    assert "running the job `seed` again, because db was created again" in shop.say("add", "db")
     eventually(lambda: shop.project.cluster.node(3)["done"], "the seed is done")
     assert (shop.runs(), shop.rows) == (["migrate", "seed"], "samples")
 
@@ -158,7 +158,7 @@ def test_a_backup_is_not_seeded_although_the_store_before_it_still_needed_the_se
     if way != "directory":
         assert "supervisor up --recover" in shop.say("up", code=1)
         shop.say("down", "--keep")
-    assert "not running the job seed" in shop.say("up", *["--recover"] * (way != "directory"))
+    assert "not running the job `seed`" in shop.say("up", *["--recover"] * (way != "directory"))
     assert shop.rows == "mine"
 
 
@@ -227,7 +227,7 @@ def test_data_that_only_another_file_leads_to_is_not_seeded(shop, place):
     shop.fill()
     shop.path("data/rows").chmod(0o777 if place == "executable" else 0o644)
     shop.say("down")
-    assert "not running the job seed" in shop.say("up")
+    assert "not running the job `seed`" in shop.say("up")
     assert shop.rows == "mine"
 
 
@@ -264,7 +264,7 @@ def test_a_job_without_after_belongs_to_the_roles_with_keep_data(shop):
     shop.say("up")
     shop.project.write("node-1/rows", "mine")
     assert "kept the folders of db, migrate and seed because of `keep_data`, and deleted the others" in shop.say("down")
-    assert "the job seed" not in shop.say("up")
+    assert "the job `seed`" not in shop.say("up")
     assert shop.rows == "mine"
     shop.say("remove", 1, "--force")
     shop.say("up")
@@ -314,7 +314,7 @@ def test_a_new_cache_does_not_make_the_seed_overwrite_another_store(shop, file, 
     assert shop.path(file).read_text() == "samples\n"
     shop.project.write(file, "mine")
     shop.say("down")
-    assert "not running the job seed" in shop.say("up")
+    assert "not running the job `seed`" in shop.say("up")
     assert shop.path(file).read_text() == "mine"
 
 
@@ -362,7 +362,7 @@ def test_an_update_ends_although_the_migration_changes_a_source_at_each_run(shop
     shop.change("migrate", command="echo $$ >> ../schema.py")
     shop.change("web", sources=["schema.py"], command="echo $$ >> ../schema.py; touch started; exec sleep 600")
     shop.say("up")
-    assert shop.say("up", "--update").count("running the job migrate") <= 2
+    assert shop.say("up", "--update").count("running the job `migrate`") <= 2
 
 
 def test_a_save_runs_the_migration_only_before_a_later_role(shop):
@@ -384,7 +384,7 @@ def test_a_save_runs_the_migration_only_before_a_later_role(shop):
 def test_job_true_beside_kept_data_is_told_of_the_alternatives_once(shop):
     shop.change("seed", job=True)
     (line,) = [line for line in shop.say("up").splitlines() if "`job: true`" in line]
-    assert "seed runs again whenever you edit it" in line and "`job: once`" in line and "`job: always`" in line
+    assert "`seed` has `job: true`, so it runs again whenever you edit it" in line and "`job: once`" in line and "`job: always`" in line
     assert "`job: true`" not in shop.say("up")
 
 

@@ -59,7 +59,7 @@ def test_a_directory_is_used_by_hooks_and_exec_and_never_deleted(shop):
 def test_a_directory_that_a_clean_build_replaces_restarts_its_node(shop):
     shop.configure(hooks={"build": "rm -rf dist; mkdir dist; cp service.py dist"}, roles={"web": {"directory": "dist"}})
     shop.say("up")
-    assert "restarted web: the folder dist has changed" in shop.say("up", "--update")
+    assert "restarted web because of changes to the folder dist" in shop.say("up", "--update")
 
 
 def test_a_list_in_a_shell_command_needs_single_quotes(shop):
@@ -81,7 +81,7 @@ def test_variables_come_from_files_that_the_state_does_not_repeat(shop):
     assert values == ["first", "second", "env", "first#second$UNSET$B$B", "firstenv", "hidden#{{port}}"]
     assert "hidden" not in shop.path(".supervisor/state.json").read_text()
     shop.write("web.env", "B=third\n")
-    assert "restarted web: web.env has changed" in shop.say("up", "--update")
+    assert "restarted web because of changes to web.env" in shop.say("up", "--update")
 
 
 def test_a_name_that_a_shell_drops_gets_a_warning(shop):

@@ -213,7 +213,7 @@ def test_a_passed_test_is_told_of_a_shortened_write(server):
         "os.write(child.stdin.fileno(), bytes(1 << 22))"
     )
     passed = server().run("run", "--", sys.executable, "-c", program)
-    assert passed.returncode == 0 and "MSG_WAITALL, returned early" in passed.stderr
+    assert passed.returncode == 0 and "transferred fewer bytes than requested" in passed.stderr
 
 
 def test_a_write_that_tracing_has_shortened_is_named(server):
@@ -222,7 +222,7 @@ def test_a_write_that_tracing_has_shortened_is_named(server):
         "Popen(['head', '-c1'], stdin=child.stdout, stdout=PIPE); os.write(child.stdin.fileno(), bytes(1 << 22))"
     )
     cluster.do("up")
-    eventually(lambda: "MSG_WAITALL, returned early" in str(cluster.status()["interruptions"]), "status names the write")
+    eventually(lambda: "transferred fewer bytes than requested" in str(cluster.status()["interruptions"]), "status names the write")
 
 
 def test_so_is_a_shortened_write_to_a_terminal(server):
@@ -231,7 +231,7 @@ def test_so_is_a_shortened_write_to_a_terminal(server):
         "Popen(['head', '-c1'], stdin=screen, stdout=PIPE); os.write(terminal, bytes(1 << 22))"
     )
     cluster.do("up")
-    eventually(lambda: "MSG_WAITALL, returned early" in str(cluster.status()["interruptions"]), "status names the write")
+    eventually(lambda: "transferred fewer bytes than requested" in str(cluster.status()["interruptions"]), "status names the write")
 
 
 def test_a_guarded_node_pauses_exits_and_outlives_its_daemon_like_any_other(server):

@@ -127,7 +127,7 @@ UNREACHED = {
     "dup2": (
         "s = udp(port=7402)",
         "s = udp(); s.connect(('127.0.0.1', 7402)); os.write(os.dup2(s.fileno(), 77), b'x')",
-        "node-1 has a UDP socket whose file descriptor number is outside the range",
+        "network faults may miss some UDP traffic of node-1",
     ),
     "shared port": (
         "s = udp(port=7403, options=[socket.SO_REUSEPORT])",

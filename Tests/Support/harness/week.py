@@ -303,7 +303,7 @@ class Week:
         ended = self.check("update" if name != "up" and "--update" in words else name)
         if self.has_chosen and name == "up" and code == 0 and "seed" in self.kinds and "db" in self.kinds:
             self.check_work_of_up(ended, said, is_new_store=self.store not in known_stores)
-        if self.has_chosen and re.search("not running the job seed", said):
+        if self.has_chosen and re.search("not running the job `seed`", said):
             self.seeded.add(self.store)
         if depth < MAX_ADVICE_DEPTH:
             self.follow_advice(verb, said, depth + 1)
@@ -377,7 +377,7 @@ class Week:
         stores = self.stores()
         for store, rows in self.rows.items():
             self.require(store in stores and (stores[store] / "rows").read_text().split() == rows, "rows are lost")
-        is_compared = "did not apply any changes to the nodes" not in self.cluster.run("status").stdout
+        is_compared = "your changes have not been applied" not in self.cluster.run("status").stdout
         for node in nodes:
             kind = node.get("role", "").split("_")[0]
             if node["state"] != "ready" or kind not in self.kinds or node["role"] != self.names[kind]:
@@ -392,7 +392,7 @@ class Week:
     def check_work_of_up(self, ended: set[str], said: str, is_new_store: bool) -> None:
         self.require("migrate" in ended, "`up` has not run the migration")
         self.require("seed" in ended or not is_new_store, "a new store has not got its seed")
-        is_told = "not running the job seed" in said and ": supervisor start " in said
+        is_told = "not running the job `seed`" in said and ": supervisor start " in said
         self.require(self.store in self.seeded or is_told, "the store lacks its seed, and nobody has said so")
 
     def check_starts(self, lines: list[list[str]], is_ordered: bool) -> None:

@@ -21,7 +21,11 @@ struct ExpressionTranslation {
         anchors = Self.anchors(in: text)
         while let character = rest.popFirst() {
             if isPerlStyle, "*+?}".contains(character), rest.first == "?" {
-                throw InvalidExpression(reason: "\(character)? is not supported; name what may repeat, as in [^,]*")
+                throw InvalidExpression(
+                    reason: "\(character)? is not supported, "
+                        + "because there is no non-greedy matching. Say which characters may match instead. "
+                        + "For example, [^,]* matches up to the next comma"
+                )
             }
             let (start, isExclusion) = (extended.utf8.count, character == "[" && rest.first == "^")
             switch character {

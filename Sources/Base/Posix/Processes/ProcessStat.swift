@@ -175,7 +175,7 @@ extension ProcessActivity {
 
     /// What a process does in other kernel functions, by a part of their names.
     private static let sleeps = [
-        ("nanosleep", "asleep for a time that it chose itself"),
+        ("nanosleep", "waiting in sleep() or a similar call"),
         ("futex_", "waiting for another of its threads"),
         ("pipe_read", "waiting for input from a pipe"),
         ("pipe_write", "waiting for the reader of a pipe"),

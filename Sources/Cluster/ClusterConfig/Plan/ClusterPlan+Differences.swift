@@ -11,15 +11,15 @@ extension ClusterPlan {
     package func fixedSetting(differingFrom other: ClusterPlan) -> String? {
         let role = roles.first { other.role(named: $0.name)?.hooks.givesIDs == !$0.hooks.givesIDs }?.name
         return zip(fixedSettings, other.fixedSettings).first { $0.value != $1.value }?.0.name
-            ?? role.map { "the hook `init` of the role \($0) was added or removed" }
+            ?? role.map { "whether the role \($0) has a hook `init`" }
     }
 
     private var fixedSettings: [(name: String, value: JSONValue?)] {
         [
-            ("hosts", .string(hosts.rawValue)), ("wire", .string(wire.rawValue)),
-            ("power_cuts", .bool(allowsPowerCuts)), ("maelstrom", maelstrom?.json),
-            ("signal_guard", .string(signalGuard.rawValue)),
-            ("worker.reports", .bool(reports)), ("whether there are `roles`", .bool(roles.isEmpty)),
+            ("`hosts`", .string(hosts.rawValue)), ("`wire`", .string(wire.rawValue)),
+            ("`power_cuts`", .bool(allowsPowerCuts)), ("`maelstrom`", maelstrom?.json),
+            ("`signal_guard`", .string(signalGuard.rawValue)),
+            ("`worker.reports`", .bool(reports)), ("whether there are `roles`", .bool(roles.isEmpty)),
             ("whether there is a hook `init`", .bool(givesIDs)),
             ("whether node-1 is the template", .bool(original != nil)),
             ("whether any node runs a program of your own", .bool(runsOwnPrograms)),

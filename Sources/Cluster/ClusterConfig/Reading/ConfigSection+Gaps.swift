@@ -9,7 +9,10 @@ extension ConfigSection {
         for item in oneOrMore(key) where item.entries?.isEmpty != true {
             guard let text = ConfigValueKind.verbatim.read(item, path: path(of: key), problems) else { continue }
             let subject = path.isEmpty ? "the file" : path
-            problems.report("\(subject) is not finished: \(text); then delete this `\(key)`", at: item.position)
+            problems.report(
+                "\(subject) still has a `\(key)`: \(text). When that is settled, delete the `\(key)`",
+                at: item.position
+            )
         }
     }
 }

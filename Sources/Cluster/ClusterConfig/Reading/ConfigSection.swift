@@ -134,7 +134,10 @@ package struct ConfigSection {
     private func items<Value>(_ key: String, of kind: ConfigValueKind<Value>, example: String) -> [Value]? {
         guard let node = values[key] else { return nil }
         guard let items = node.items else {
-            problems.report("\(path(of: key)) is \(node.kind); expected a list such as \(example)", at: node.position)
+            problems.report(
+                "the key \(path(of: key)) is \(node.kind); expected a list such as \(example)",
+                at: node.position
+            )
             return nil
         }
         return items.enumerated().compactMap { kind.read($1, path: "\(path(of: key))[\($0)]", problems) }

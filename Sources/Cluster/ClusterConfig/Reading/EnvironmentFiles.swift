@@ -49,8 +49,9 @@ struct EnvironmentFiles {
             for name in ShellLexer.Dialect.cluster.references(in: node.text ?? "").map(\.name) where !isSet(name) {
                 guard shell[name] == nil, let owner = roles.first(where: { $0.values[name] != nil }) else { continue }
                 problems.warn(
-                    "\(name) is not set here, because only the role \(owner.entry.key) has it in its `env_file`; "
-                        + "to use the variable in all roles, move that `env_file` to the section `worker`",
+                    "the variable `\(name)` is used here, but only the role \(owner.entry.key) gets it, "
+                        + "from its `env_file`. To use the variable in all roles, "
+                        + "move that `env_file` to the section `worker`",
                     at: node.position
                 )
             }

@@ -20,8 +20,8 @@ package enum PrintedID: Equatable, Sendable {
         } else if text.isEmpty {
             self = .invalid(
                 reason:
-                    "it printed no id to standard output; "
-                    + "if the node has no id of its own, add `echo {{name}}` to the hook"
+                    "it has to print the node's id to standard output, but printed no id there. "
+                    + "If your nodes have no ids, add `echo {{name}}` to the hook"
             )
         } else if text.unicodeScalars.contains(where: Self.isUnprintable) {
             self = .invalid(reason: "it printed binary data; print the id in hexadecimal or base64")

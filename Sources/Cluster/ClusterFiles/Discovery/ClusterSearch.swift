@@ -139,8 +139,10 @@ package struct ClusterSearch {
         var notes: [String] = []
         if let command = OriginalNode.command(in: here.directory) {
             notes.append(
-                "the nodes run the built-in program, not `\(command.joined(separator: " "))`. To run your program, "
-                    + "delete the nodes with `supervisor down`, and move your files into a new folder node-1"
+                "the nodes run the built-in program, not `\(command.joined(separator: " "))`. "
+                    + "The supervisor looks for your program only in a folder named node-1. To run it, "
+                    + "first delete these nodes with `supervisor down`. Then create node-1 yourself, "
+                    + "move your files into it, and type `supervisor up`"
             )
         }
         if let folder = plan.template.folder, let command = OriginalNode.command(in: here.path(of: folder)) {

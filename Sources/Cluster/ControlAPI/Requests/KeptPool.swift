@@ -15,8 +15,8 @@ package struct KeptPool: Equatable, Sendable {
     }
 
     package var text: String {
-        "\(node) could not hand over all its transactions, because \(reason). The other nodes may be missing some of "
-            + "them, so they were saved in a file, which is kept until `down`\n"
+        "\(node) could not hand over all its transactions, because \(reason)\n"
+            + "So that none is lost, the transactions of \(node) were saved in a file, which is kept until `down`\n"
             + "Send them to the cluster with: \(command)"
     }
 }

@@ -100,11 +100,12 @@ package struct FileLoss: Equatable, Sendable {
             )
         }
         if let sectors {
-            let all = "\(ReadableText.count(sectors.changed, "sector")) overwritten since its last sync"
+            let count = ReadableText.count(sectors.changed, "sector")
+            let start = "\(file) had \(count) overwritten since its last sync"
             return ReadableText.onOneLine(
                 sectors.kept < sectors.changed
-                    ? "\(file) keeps \(sectors.kept) of the \(all); the first lost byte is at offset \(offset)"
-                    : "\(file) keeps the \(all), but loses what was appended"
+                    ? "\(start), and only \(sectors.kept) reached the disk; the first lost byte is at offset \(offset)"
+                    : "\(start). That change reached the disk, but the appended data is lost"
             )
         }
         let quote = text.map {

@@ -255,7 +255,7 @@ final class ControlServer: ConnectionDelegate {
         let answer = { [status] sync in
             status.ofCluster(since: sync, measuring: measures) { status in
                 var status = status
-                if let problem { status.notes.append("did not apply any changes to the nodes: \(problem)") }
+                if let problem { status.notes.append("your changes have not been applied: \(problem)") }
                 reply(.success(status.json))
             }
         }

@@ -55,7 +55,8 @@ struct ConfigurationReader {
             let option = layout.file.map { " --file \(ReadableText.forShell($0))" } ?? ""
             throw APIError(
                 .conflict,
-                "\(layout.configName) has a change that cannot be applied to a running cluster: \(setting)\n"
+                "\(layout.configName) has a change that cannot be applied to a running cluster. "
+                    + "You have changed \(setting)\n"
                     + "Apply the change with: supervisor down --keep && supervisor up\(option)"
             )
         }

@@ -72,11 +72,13 @@ struct NodeUpdater {
     func requirePrograms(of compared: [ComparedNode]) throws(APIError) {
         let lacking = compared.filter { !$0.diff.program.missing.isEmpty }
         guard let first = lacking.first?.diff else { return }
-        let problem = "the command needs \(first.program.missing[0]), which does not exist; nothing was restarted"
+        let problem =
+            "nothing was restarted, because a node's command refers to \(first.program.missing[0]), "
+            + "which does not exist"
         let restart = Advice.restart(lacking.map(\.node), of: nodes.all.count).offered(
-            "If the program works without it, restart the nodes with"
+            "If the program does not need that file, restart the nodes anyway with"
         )
-        let advice = first.changes.contains(.setting(.command)) ? "Create it, or correct the command" : restart
+        let advice = first.changes.contains(.setting(.command)) ? "Create that file, or correct `command`" : restart
         throw APIError(.configuration, "\(problem). \(advice)")
     }
 

@@ -75,8 +75,8 @@ struct FolderData {
             ? "any data that it has written" : "its data (\(ReadableText.few(data.map(ReadableText.harmless))))"
         let way = "Undo the change of `directory`, or move the files to the new directory"
         return [
-            "\(wanted.nameWithRole) has a new working directory, \(to). "
-                + "It would start without \(files), which is in \(from)",
+            "\(wanted.nameWithRole) has a new working directory, \(to), but \(files) is still in \(from). "
+                + "The node would start without that data",
             node.hasProcess ? Advice.stop([node]).offered("\(way). Before you move them, stop the node with") : way,
             Advice.remove([node]).offered("To start without that data, first remove the node"),
         ].joined(separator: "\n")

@@ -167,7 +167,7 @@ extension OnceRule.Obstacle {
                 "\(store) may already have data, such as \(ReadableText.harmless(path))"
             case .ownData(let path): "it may overwrite existing data, such as \(ReadableText.harmless(path))"
             }
-        return "not running the job \(job.role ?? job.name), because \(reason)\n"
+        return "not running the job `\(job.role ?? job.name)`, because \(reason)\n"
             + Advice.start([job]).offered("To start it anyway")
     }
 }

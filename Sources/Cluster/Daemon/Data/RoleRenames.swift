@@ -104,10 +104,10 @@ struct RoleRenames {
         let (name, old) = (new.role?.name ?? "", members[0].role ?? "")
         let places = ReadableText.few(members.map { $0.lastStart.settings.workingPath(in: layout) }.distinct)
         var way =
-            "The supervisor recognises a renamed role by its command. If you have changed both the name and the "
-            + "command, put the old command back and type `supervisor up --update`. Then change the command. "
-            + "Rename only one role at a time. This does not work if the role uses {{role}}, "
-            + "because that value changes with the name"
+            "If \(name) is \(old) under a new name, keep its data by renaming it in two steps. "
+            + "First give \(name) the same `command` that \(old) had, and type `supervisor up --update`. "
+            + "Then change `command`. Rename only one role at a time. If the role uses {{role}}, "
+            + "the supervisor cannot recognise the rename, even in two steps"
         let earlier = members[0].lastStart.settings
         if let pattern = earlier.worker.hostName, new.worker.command == earlier.worker.command,
             new.configuredHostName != earlier.configuredHostName
@@ -122,7 +122,7 @@ struct RoleRenames {
                 + "which is in \(places); nothing was changed",
             way,
             Advice.remove(members, keepingFolders: true).offered(
-                "To start \(name) without that data, and keep the old folders"
+                "If the role \(name) should start without that data, first remove the old nodes but keep their folders"
             ),
         ]
         return APIError(.conflict, lines.joined(separator: "\n"))

@@ -104,11 +104,13 @@ final class PoolCensus {
                     ? describe(node, "its transactions.json is larger than that of any ready node") : nil
             }
             let seen = "it was last seen with \(ReadableText.count(pool.transactions, "transaction"))"
-            if pool.transactions > most { return describe(node, "\(seen), while no ready node has more than \(most)") }
+            if pool.transactions > most {
+                return describe(node, "\(seen), but the ready nodes have \(most == 0 ? "none" : "at most \(most)")")
+            }
             guard pool.transactions == most, most > 0, !readyPools.contains(pool) else { return nil }
             return describe(
                 node,
-                "\(seen). The ready nodes have the same number of transactions, but not the same ones"
+                "\(seen). The ready nodes have just as many, but their transactions differ from those of this node"
             )
         }
     }

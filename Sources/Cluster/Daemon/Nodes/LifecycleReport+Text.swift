@@ -49,7 +49,7 @@ extension KillReason {
     var missedDeadline: String? {
         switch self {
         case .requested, .stopTimedOut: nil
-        case .startupTimedOut(let time): "not ready within \(time.brief), the limit in health.startup"
+        case .startupTimedOut(let time): "not ready within \(time.brief) (the limit set by health.startup)"
         case .silent(let time): "no sign of life for \(time.brief), which is longer than health.timeout"
         }
     }
@@ -65,7 +65,7 @@ extension FailureReason {
         case .crashLoop(let restarts, let within):
             "gave up after \(ReadableText.count(restarts, "restart")) in \(within.brief)"
                 + (missedDeadline.map { ": \($0)" } ?? "")
-        case .exited(let status): "\(missedDeadline ?? "\(status)"); restart.policy forbids a restart"
+        case .exited(let status): "\(missedDeadline ?? "\(status)"). It was not restarted, because of restart.policy"
         }
     }
 }

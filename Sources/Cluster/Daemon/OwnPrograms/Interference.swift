@@ -49,8 +49,9 @@ enum Interference: Equatable {
         case .refusedRing: "it tried to use io_uring, which the supervisor blocks while `wire` is on"
         case .noNewPrivileges: "sudo and other setuid programs do not work while `wire` is on"
         case .interruptedCall:
-            "while `wire` is on, a signal can interrupt calls such as bind, connect, sendto and fsync (before Linux "
-                + "7.4). `signal_guard` prevents this, but can itself interrupt calls that wait, such as epoll_wait"
+            "the supervisor may have caused this. While `wire` is on, a signal can interrupt calls such as bind, "
+                + "connect, sendto and fsync (before Linux 7.4). Turning on `signal_guard` protects those calls. "
+                + "Its drawback is that it can interrupt calls that wait, such as epoll_wait"
         case .trapUnderGuard:
             "one of its processes died of SIGTRAP while the supervisor was tracing it (see `signal_guard`)"
         case .emptyConnection: "the supervisor's health check had just connected to it without sending anything"

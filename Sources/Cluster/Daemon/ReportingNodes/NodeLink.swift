@@ -68,7 +68,7 @@ final class NodeLink: ConnectionOwner {
     private func register(_ message: WorkerMessage?) {
         guard case .register(let found) = message else { return refuse("the first message has to be a registration") }
         guard let driver = drivers.reporting[found.node], driver.owns(pid) else {
-            return refuse("process \(pid) is not that node's")
+            return refuse("it registered from process \(pid), which does not belong to the node")
         }
         (self.driver, registration) = (driver, found)
         if found.answersQuestions { questions = PoolQuestions(to: found.node) { [weak self] in self?.send($0) } }

@@ -61,7 +61,7 @@ final class ReportingNode: NodeDriver {
 
     func attach(to process: LatestProcess) {
         if program != nil {
-            complaint = "has not registered at SUPERVISOR_SOCKET, which it has to do because worker.reports is true"
+            complaint = "it has not registered at SUPERVISOR_SOCKET, as `worker.reports: true` requires"
         }
     }
 

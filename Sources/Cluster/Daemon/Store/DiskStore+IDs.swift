@@ -42,9 +42,9 @@ extension DiskStore: IDStore {
             throw APIError(
                 .conflict,
                 "\(node.name) has no id, because it was created before you added the hook `init`. "
-                    + "Running the hook now might overwrite its keys\n"
+                    + "That hook provides the id, but running it now might overwrite key files in the node's folder\n"
                     + layout.deletion.offered("Start from scratch")
-                    + "\nOr allow the hook to run in the existing folders, by creating a marker folder in each: "
+                    + "\nOr keep the data, and allow the hook to run anyway. To allow that, type: "
                     + "\(removal)mkdir \(paths)"
             )
         }
@@ -67,9 +67,9 @@ extension DiskStore: IDStore {
         let paths = (try? templates.named(node.template))?.template.pathsHeldBack(node.values(among: all)) ?? []
         if paths.isEmpty { return "" }
         return
-            ". The hook cannot read \(ReadableText.few(paths)), because template files that contain ids are written "
-            + "only after it has run. If the hook needs such a file, add a copy without ids to the template, "
-            + "under another name"
+            ". Perhaps the hook needs \(ReadableText.few(paths)). Template files that contain ids do not exist "
+            + "until the hook has finished. If the hook needs such a file, "
+            + "put a second copy into the template under another name, and remove the ids from that copy"
     }
 
     func complete(_ pending: [StoredNode], among known: [NodeSettings], isFirst: Bool) throws(APIError) -> [(

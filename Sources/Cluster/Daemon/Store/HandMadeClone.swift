@@ -34,7 +34,9 @@ struct HandMadeClone {
             return ownPort == nil || hasOtherCode ? "it does not have the files of node-1" : nil
         }
         let edited = try edited(among: code)
-        return edited.isEmpty ? nil : "the following files differ from those in node-1: \(ReadableText.few(edited))"
+        guard !edited.isEmpty else { return nil }
+        let names = ReadableText.few(edited.map { "`\($0)`" })
+        return "it has another version of the \(edited.count == 1 ? "file" : "files") \(names)"
     }
 
     /// Returns the files that are neither as in node-1, nor as node-1 had them when the folder last ran.

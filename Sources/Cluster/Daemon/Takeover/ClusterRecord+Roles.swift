@@ -55,9 +55,9 @@ extension ClusterRecord {
             )
             : (
                 "its command `\(program)` does not match exactly one role",
-                "The supervisor finds a node's role by its command. Temporarily set that command as the `command` of "
-                    + "the role that the node should have, and of no other role. "
-                    + "Start the cluster once, and then change the command back"
+                "Choose the role that the node should have, and set its `command` to `\(program)` for now. "
+                    + "No other role may have the same `command`. Start the cluster once, "
+                    + "so that the node gets the role. Then undo your edit"
             )
         return APIError(
             .configuration,

@@ -249,9 +249,9 @@ final class RelayedLinks {
         let rest = findings.count - Self.maxFindings
         // `check` refuses a cluster with roles.
         let hasRoles = endpoints.all.contains { $0.settings.role != nil }
-        let test = hasRoles ? "" : "; see also: supervisor check --only 14"
+        let test = hasRoles ? "" : ". To test that, type: supervisor check --only 14"
         return findings.sorted().prefix(Self.maxFindings) + (rest > 0 ? ["and \(rest) more"] : [])
-            + ["a node has to reconnect after a connection is closed\(test)"]
+            + ["your program has to reconnect by itself after a connection is closed\(test)"]
     }
 
     /// Returns what two nodes speak with each other; if several protocols, one whose messages can be dropped by type.

@@ -141,7 +141,10 @@ extension Mistake {
 
     /// - Parameter flaw: the end of `a reply that …`.
     package static func wrongReply(_ reply: JSONValue, to request: String, flaw: String, advice: String) -> Mistake {
-        Mistake("has answered \(request) with a reply that \(flaw): \(quote(reply.bytes()))", advice: advice)
+        Mistake(
+            "has answered the request `\(request)` with a reply that \(flaw): \(quote(reply.bytes()))",
+            advice: advice
+        )
     }
 
     package static func wrongType(of reply: JSONValue, to request: String) -> Mistake {

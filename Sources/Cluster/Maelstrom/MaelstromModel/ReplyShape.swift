@@ -18,7 +18,7 @@ package indirect enum ReplyShape: Sendable {
         guard let flaw = flaw(of: reply, members) else { return }
         let own = members.map { #", "\#($0.key)": \#($0.value.example)"# }.joined()
         let advice =
-            #"The body of the reply looks like this, and may also have a msg_id: {"type": "\#(request)_ok", "in_reply_to": 1\#(own)}"#
+            #"The body of the reply has to look like this, with an optional msg_id: {"type": "\#(request)_ok", "in_reply_to": 1\#(own)}"#
         throw .wrongReply(reply, to: request, flaw: flaw, advice: advice)
     }
 
@@ -31,7 +31,7 @@ package indirect enum ReplyShape: Sendable {
         let stranger = reply.object?.members.first { member in
             !["type", "in_reply_to", "msg_id"].contains(member.key) && !members.contains { $0.key == member.key }
         }
-        return stranger.map { "has the unexpected field \(Mistake.quote($0.key.utf8))" }
+        return stranger.map { "has the unexpected field `\(Mistake.quote($0.key.utf8))`" }
     }
 
     private func fits(_ value: JSONValue) -> Bool {

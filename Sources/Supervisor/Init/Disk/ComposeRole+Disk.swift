@@ -98,8 +98,9 @@ extension ComposeRole {
         if isDotEnv || mount.volume.isReadOnly { return }
         addGap(
             mount.entry,
-            "this folder has another mount inside it (\(inner[0])), so the supervisor cannot link to the folder, and "
-                + "each node gets its own copy. Files that a node writes into that copy do not reach your project or "
+            "another volume is mounted inside this one, at \(inner[0]). With such nested mounts, "
+                + "the nodes cannot share your folder, so each node gets its own copy. "
+                + "Files that a node writes into that copy do not reach your project or "
                 + "the other nodes, and are deleted with the node's folder. Check that the program keeps no data there"
         )
     }
@@ -115,11 +116,12 @@ extension ComposeRole {
         if mount.isInNodeFolder {
             addGap(
                 mount.entry,
-                "this folder of yours will not be used, because the supervisor needs names such as node-1 for the "
-                    + "folders that it creates. The node starts without your files, and keeps its data in its own "
-                    + "folder, which `down --volumes` deletes. If that is fine, change nothing. To use your folder, "
-                    + "rename it on disk and in \(source.name). "
-                    + "Then delete the new cluster.yaml, and run `init --from` again"
+                "this folder of yours will not be used, because names such as node-1 are reserved for the "
+                    + "folders that the supervisor creates. The node will start without your files. "
+                    + "It will keep its data in its own folder, which `down --volumes` deletes. If that is fine, "
+                    + "change nothing. To use your files, rename the folder that has the reserved name, "
+                    + "both on disk and in \(source.name). Then delete the new cluster.yaml, "
+                    + "and run `init --from` again"
             )
         }
         if mount.isDataFile, disk.isLinked(mount) {
@@ -220,9 +222,10 @@ extension ComposeRole {
         section.set("directory", text: path)
         addGap(
             entry,
-            "the Dockerfile copies no files, but the command needs \(name), so the role runs in your project's folder. "
-                + "All nodes share the files that they write there, and `down` does not delete them. "
-                + "To give each node a copy, replace `directory` with `template: [\"\(path):.\"]`"
+            "this role runs directly in your project's folder, because it needs \(name) and the Dockerfile "
+                + "copies no files. All nodes share the files that they write there, "
+                + "and `down` does not delete them. To give each node its own copy of the project, "
+                + "edit the new cluster.yaml, and replace the role's `directory` line with `template: [\"\(path):.\"]`"
         )
     }
 

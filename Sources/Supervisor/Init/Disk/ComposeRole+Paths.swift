@@ -96,8 +96,9 @@ extension ComposeRole {
         if findings.isEmpty { return }
         addGap(
             entry,
-            "these look like paths in the container: \(ReadableText.few(findings)). If the program writes to such a "
-                + "path, all nodes share those files, so make it use a relative path"
+            "your files seem to use paths inside the container (\(ReadableText.few(findings))). "
+                + "Without containers, all nodes would write to the same files there. "
+                + "If the program writes to such a path, change it to a relative path"
         )
     }
 

@@ -108,7 +108,7 @@ package struct ArgumentParser {
         }
         // After `--file $UNSET --keep`, the option --keep would be taken for the path.
         if inline == nil, ["FILE", "DIR"].contains(placeholder), known.contains(where: { $0.isSpelled(value) }) {
-            throw .usage("\(typed) needs a \(placeholder), but \(value) is an option", of: verb)
+            throw .usage("\(typed) needs a \(placeholder), but is followed by the option \(value)", of: verb)
         }
         arguments.set(option, to: value)
     }

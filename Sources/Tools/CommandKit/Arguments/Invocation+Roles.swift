@@ -91,7 +91,7 @@ extension Invocation {
             guard isDestructive else {
                 return console.note(
                     "\(problem)\nThis command uses node number \(number). "
-                        + "For the other node, type \(host) instead of \(word)"
+                        + "To choose the other node, write the number \(host) instead of \(word)"
                 )
             }
             guard verb.name == "remove" else {

@@ -32,7 +32,9 @@ extension Invocation {
     package func pointingToProject(_ failure: Failure, typed words: [String]) -> Failure {
         guard failure.advice != nil, let project = projectAbove, let used = try? layout() else { return failure }
         if used == project.layout {
-            let advice = failure == .noCluster(in: used.directory) ? "Start it with: supervisor up" : failure.advice
+            let advice =
+                failure == .noCluster(in: used.directory)
+                ? "Start the cluster with: supervisor up" : failure.advice
             return failure.advising(
                 advice?.replacing(": supervisor ", with: ": \(command(in: project)) ")
                     .replacing("&& supervisor ", with: "&& \(command(in: project)) ")

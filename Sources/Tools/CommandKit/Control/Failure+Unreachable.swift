@@ -27,7 +27,7 @@ extension Failure {
         return Failure(
             .failed,
             "the cluster in \(layout.directory) belongs to another user: it was started by root",
-            advice: "Stop the cluster, and make yourself the owner of its files again, with: "
+            advice: "This command stops the cluster, and makes you the owner of its files again: "
                 + "sudo \(program) -C \(ReadableText.forShell(layout.directory)) down --keep"
         )
     }

@@ -268,7 +268,7 @@ package struct FormedCluster {
         } else {
             let cut = ReadableText.count(status.mesh.linksCut, "link")
             console.note(
-                "formed a mesh of \(nodes) with \(links) in \(time); faults that you have set block \(cut)\n"
+                "formed a mesh of \(nodes) with \(links) in \(time); your faults are blocking \(cut)\n"
                     + "Clear the faults with: supervisor heal"
             )
         }

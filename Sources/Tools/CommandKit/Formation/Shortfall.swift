@@ -136,8 +136,8 @@ package struct Shortfall {
         var reasons: [String] = []
         if !empty.isEmpty {
             reasons.append(
-                "\(labels.list(empty)) received a transaction, but it was not stored in transactions.json, "
-                    + "which still holds []"
+                "\(labels.list(empty)) received a transaction, but did not store it; "
+                    + "transactions.json is still an empty list"
             )
         }
         if !others.isEmpty {

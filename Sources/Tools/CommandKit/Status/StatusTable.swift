@@ -48,8 +48,9 @@ package struct StatusTable {
         let guarded = nodes.filter { $0.guardedPID != nil }
         guard let first = guarded.first, let pid = first.guardedPID else { return nil }
         return
-            "the supervisor is tracing \(labels.text(of: guarded.map(\.name))) (see `signal_guard`), so start a "
-            + "debugger through `exec`:\nsupervisor exec \(labels.label(of: first.name)) gdb -p \(pid)"
+            "the supervisor is tracing \(labels.text(of: guarded.map(\.name))) (see `signal_guard`). "
+            + "If you want to attach a debugger, start it through `exec`:\n"
+            + "supervisor exec \(labels.label(of: first.name)) gdb -p \(pid)"
     }
 
     /// Wraps a note to the width of the terminal. Shell commands stay on one line, so that the user can copy them.
@@ -174,7 +175,7 @@ package struct StatusTable {
 
     private var summary: String {
         guard let daemon = status.supervisor else { return "\(status.name): " + style(.bad, "no daemon is running") }
-        return "\(status.name): \(mesh.text), daemon \(daemon.pid)"
+        return "\(status.name): \(mesh.text), daemon PID \(daemon.pid)"
     }
 
     /// A line for each fault, except a partition that is in the summary.

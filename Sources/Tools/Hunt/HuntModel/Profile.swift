@@ -15,7 +15,8 @@ package struct Profile: FaultProfile {
     /// Messages are read in the first so many lives, and then in one of so many.
     private static let censusInterval = 16
     private static let reasonAgainstWipe =
-        "a wipe empties only a node's own folder, so it needs `directory: \"{{name}}\"` in cluster.yaml"
+        "a wipe empties a node's own folder, but your nodes work in another directory. To change that, "
+        + "set `directory: \"{{name}}\"` in cluster.yaml"
 
     // MARK: What the user has said
 

@@ -121,7 +121,7 @@ struct HistoryFiles {
         throw Failure(
             .configuration,
             "\(place): \(problem)",
-            advice: "Add --keep with one of \(names.joined(separator: ", "))"
+            advice: "Choose the promise with --keep, followed by one of \(names.joined(separator: ", "))"
         )
     }
 

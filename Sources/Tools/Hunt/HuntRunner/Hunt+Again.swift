@@ -129,7 +129,8 @@ extension Hunt {
             if let gap = trial.gap { report.notes.append("\(path): \(gap)") }
             let isClear = trial.lives == lives && trial.gap == nil && (report.commonDoubts + entry.doubts).isEmpty
             let mark = isClear ? style(.good, "✓ ") : style(.caution, "? ")
-            return try print("\(mark)\(path): no promise broken in \(ReadableText.lives(trial.lives))")
+            let doubt = isClear ? "" : ", but the result is uncertain"
+            return try print("\(mark)\(path): no promise broken in \(ReadableText.lives(trial.lives))\(doubt)")
         }
         try print(style(.bad, "✗ ") + "\(path) breaks the promise \(trial.breaches) of \(trial.lives) times")
         try print(HuntReport.steps(evidence.sentences, invocation.console))

@@ -276,7 +276,7 @@ final class Hunt {
             guard report.interruption == nil, case let doubts = report.doubts, !doubts.isEmpty else { return }
             throw Failure(
                 .unknown,
-                "it is unknown whether the promise holds: \(doubts.map(\.reason).joined(separator: "; "))",
+                "it is unknown whether the promise holds, because \(doubts.map(\.reason).joined(separator: "; "))",
                 advice: doubts.compactMap(\.advice).first
             )
         }

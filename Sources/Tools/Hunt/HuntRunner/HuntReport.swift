@@ -165,7 +165,7 @@ struct HuntReport {
         let activity =
             time < limit
             ? "searching: \(Int(time.seconds)) of \(Int(limit.seconds)) s,"
-            : "finishing the last runs, for at most \(Int((end - time).seconds) + 1) more seconds;"
+            : "waiting up to \(Int((end - time).seconds) + 1) more seconds for the runs in progress;"
         return
             "\(activity) \(ReadableText.lives(coverage.lives)), \(ReadableText.count(coverage.faultCount, "fault")) so far"
     }

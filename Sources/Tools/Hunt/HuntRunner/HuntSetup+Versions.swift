@@ -8,7 +8,9 @@ import Workload
 
 /// Finds the old version in `--from`, in hunt.yaml or in a story.
 extension HuntSetup {
-    static let lackOfOldVersion = "needs the old program; name its command with --from, or with `from` in hunt.yaml"
+    static let lackOfOldVersion =
+        "needs the old version of your program to test an upgrade. "
+        + "Give the command that starts that version with --from, or with `from` in hunt.yaml"
 
     /// - Parameter typed: the old command in shell syntax, perhaps after a role and a colon; nil to use `from` in hunt.yaml.
     func findOldVersion(typed: String?) throws(Failure) -> OldVersion? {

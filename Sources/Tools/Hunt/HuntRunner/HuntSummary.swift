@@ -22,7 +22,8 @@ struct HuntSummary {
         guard let profile = report.profile else {
             return "\(noVerdict): "
                 + (report.seed == nil
-                    ? "no run had finished" : "the hunt was still trying the program without faults")
+                    ? "no run had finished"
+                    : "the hunt ended during its first check, which runs the program without faults")
         }
         guard hasDetails else {
             let start = ReadableText.span(profile.startTime)
@@ -32,7 +33,7 @@ struct HuntSummary {
         }
         let points = PointSummary(profile, after: report.duration)
         let isClean = report.conclusion == .notBroken
-        var lines = isClean ? ["held: \(promise), \(report.coverage.ordeal(profile))"] : []
+        var lines = isClean ? ["the promise held: \(promise). \(report.coverage.ordeal(profile))"] : []
         lines += [report.coverage.lineOnExcuses].compactMap(\.self)
         lines += gaps(profile, points).map { "not checked: \($0)" }
         if isClean { lines.append("to check more: \(nextStep(profile, points))") }

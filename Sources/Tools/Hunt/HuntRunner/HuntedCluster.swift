@@ -356,8 +356,8 @@ final class HuntedCluster {
         }
         if kind == .leave, nodes.count(where: { !mesh.node($0).place.canBeDialled }) > 1 {
             return
-                "after a node leaves, only private nodes might remain. "
-                + "They accept no incoming connections, so they could not reach each other"
+                "it could remove the last public node. The private nodes accept no incoming connections, "
+                + "so they could not reach each other"
         }
         return kind.obstacle(among: nodes.count)
     }

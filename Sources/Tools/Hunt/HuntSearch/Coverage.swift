@@ -31,7 +31,8 @@ package struct Coverage: Sendable {
     private static let minFaults = [0, 1, 4, 6, 8]
     /// A shorter start is mostly the time to load the program, and says nothing about its timeouts.
     private static let minTellingStart: Duration = .seconds(1)
-    static let noEffect = "no fault has affected a message or a process"
+    static let noEffect =
+        "no fault has affected a message or a process, so the program's behaviour under faults is untested"
 
     package private(set) var lives = 0
     private var writes: [Outcome: Int] = [:]
@@ -159,7 +160,8 @@ package struct Coverage: Sendable {
     package func doubts(_ profile: Profile?) -> [Doubt] {
         let never =
             unchecked.sorted(on: \.key).map(\.value).filter { $0.lives == checkedLives }
-            .map { Doubt("\($0.name) was not checked: \($0.reason)") } + [interrupted, spared].compactMap(\.self)
+            .map { Doubt("\($0.name) could not be checked: \($0.reason)") }
+            + [interrupted, spared].compactMap(\.self)
         guard let profile else { return never }
         if profile.isFaultless {
             return never + (lives == 0 ? [Doubt("no run has finished")] : []) + [crashing].compactMap(\.self)
@@ -178,7 +180,7 @@ package struct Coverage: Sendable {
     private var interrupted: Doubt? {
         guard let (lives, reason) = setAside else { return nil }
         return Doubt(
-            "what went wrong in \(ReadableText.lives(lives)) may not be the program's fault: \(reason)",
+            "the supervisor itself may have caused the failure of \(ReadableText.lives(lives)): \(reason)",
             advice:
                 "Fix the cause named above, or make the program retry system calls that fail with EINTR. "
                 + "Then hunt again"
@@ -289,8 +291,8 @@ package struct Coverage: Sendable {
             restarts == 0 ? nil : ReadableText.count(restarts, "restart"),
             profile.hasLeader && leaderChanges > 0 ? "\(ReadableText.count(leaderChanges, "change")) of leader" : nil,
         ].compactMap(\.self)
-        let volume = "with up to \(ReadableText.count(mostWrites, "write")) in one run"
-        return events.isEmpty ? volume : "through \(ReadableText.list(events)), \(volume)"
+        let volume = "The largest run had \(ReadableText.count(mostWrites, "write"))"
+        return events.isEmpty ? volume : "The runs included \(ReadableText.list(events)). \(volume)"
     }
 
     /// Returns what the lives have not checked, although a longer hunt could.
@@ -308,8 +310,9 @@ package struct Coverage: Sendable {
         return [
             kinds.isEmpty
                 ? nil
-                : "the \(kinds.count == 1 ? "fault" : "faults") \(ReadableText.list(kinds.map(\.name))), "
-                    + "which \(kinds.count == 1 ? "has" : "have") had no effect yet",
+                : "the \(kinds.count == 1 ? "fault" : "faults") "
+                    + "\(ReadableText.list(kinds.map { "`\($0.name)`" })), because "
+                    + "\(kinds.count == 1 ? "it has" : "they have") not affected any message or process yet",
             failed.isEmpty
                 ? nil
                 : "the \(failed.count == 1 ? "command" : "commands") \(ReadableText.list(failed.map { "`\($0)`" })), "
@@ -325,8 +328,9 @@ package struct Coverage: Sendable {
         let start = profile.startTime
         guard !faults.isEmpty, start >= Self.minTellingStart, longestFault < start else { return nil }
         let gap =
-            "faults that last as long as the program takes to start (\(ReadableText.span(start))); "
-            + "the longest fault lasted only \(ReadableText.span(longestFault))"
+            "long faults. The longest fault lasted only \(ReadableText.span(longestFault)), "
+            + "but the program needs \(ReadableText.span(start)) just to start, "
+            + "so it may not have had time to react"
         let seconds = Int(start.seconds * 2) + 1
         if let life = profile.life, life >= .seconds(seconds) { return gap }
         return "\(gap). For longer faults, set `life: \(seconds)s` in hunt.yaml"

@@ -35,19 +35,20 @@ package struct Trial: Sendable {
     package var gap: String? {
         if !wereFaultsComplete, hasLastingFaults {
             return
-                "a fault never happened. Either its node or its message was missing, "
-                + "or it would have left the cluster without a majority"
+                "one of the story's faults could not be injected. Either its node or its message was missing, "
+                + "or the fault would have left the cluster without a majority"
         }
         if !wereFaultsComplete {
-            let problem = "a fault never happened, because the program did not"
+            let problem = "one of the story's faults was never triggered, because the program did not"
             guard let (call, nth) = missingCall else { return "\(problem) send the message that triggers it" }
             return "\(problem) make the call that triggers it (`\(nth) \(call.text)`)"
                 + (call.operation == .rename ? ". For a rename, give the file's old name" : "")
         }
         if !wereMovesComplete {
             return
-                "the story's `race` fault delivers messages in a fixed order, but that order could not be replayed to "
-                + "its end. Check that the program still sends the messages that the story lists for this fault"
+                "the story was only partly replayed. Its `race` step lists messages to deliver in a fixed order, "
+                + "but not all of them could be delivered in that order. "
+                + "Check that the program still sends these messages"
         }
         return hadEffect ? nil : Coverage.noEffect
     }

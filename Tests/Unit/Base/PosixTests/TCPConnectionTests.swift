@@ -77,7 +77,7 @@ import Testing
         arguments: [
             ("T", nil, "it was stopped by a signal"), ("R", nil, "it was computing, perhaps in an endless loop"),
             ("S", "futex_wait_queue", "it was waiting for another of its threads"), ("S", nil, "it was waiting"),
-            ("S", "hrtimer_nanosleep", "it was asleep for a time that it chose itself"),
+            ("S", "hrtimer_nanosleep", "it was waiting in sleep() or a similar call"),
             ("S", "ep_poll", "it was waiting for connections or data"),
             ("S", "some_function_of_the_kernel", "it was waiting"),
             ("D", "folio_wait_bit", "it was waiting for a device"),

@@ -68,7 +68,7 @@ struct ServiceKeyTests {
         ("publish: '8000:8000'", "already uses"), ("nodes: 2, publish: 65535", "too high"),
         ("directory: ./node-2/data", "which `down` deletes"), ("hostname: a", "hosts: separate"),
         ("job: true, restart: {policy: always}", "must not restart"), ("job: true, publish: 1", "cannot publish"),
-        ("todo: [name the program]", "roles.a is not finished: name the program"),
+        ("todo: [name the program]", "roles.a still has a `todo`: name the program"),
     ])
     func aMistakeIsAnswered(keys: String, answer: String) {
         let error = #expect(throws: ConfigErrors.self) { try plan("roles: {a: {command: a, \(keys)}}") }

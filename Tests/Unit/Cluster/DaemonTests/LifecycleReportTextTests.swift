@@ -21,7 +21,7 @@ import Testing
     @Test func theDeadlineThatEndedANodeIsTheReasonOfItsFailure() {
         let missed = KillReason.startupTimedOut(.seconds(3)).missedDeadline
         let reason = FailureReason.crashLoop(restarts: 2, within: .seconds(30))
-        let text = "gave up after 2 restarts in 30 s: not ready within 3 s, the limit in health.startup"
+        let text = "gave up after 2 restarts in 30 s: not ready within 3 s (the limit set by health.startup)"
         #expect(reason.text(after: missed) == text)
         #expect(LifecycleReport.gaveUp(reason).message(about: "node-1", at: now, after: missed).hasSuffix(text))
         #expect(reason.text(after: nil) == "gave up after 2 restarts in 30 s")

@@ -25,7 +25,7 @@ import Testing
         return table.text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
     }
 
-    private let summary = "mesh: formed and converged, 780 of 780 links, daemon 7"
+    private let summary = "mesh: formed and converged, 780 of 780 links, daemon PID 7"
 
     @Test(arguments: [1, 2])
     func aPartitionAppearsOnceWhetherOrNotTheSummaryHasIt(ready: Int) throws {

@@ -49,7 +49,7 @@ final class ReadinessCheck: Probe {
             guard let self else { return }
             cancelCommand = nil
             if let problem = result.complaint {
-                complaint = "health.ready: \(problem)"
+                complaint = "its check in health.ready failed (\(problem))"
                 timer.set(after: pause)
                 pause = min(pause * 3 / 2, interval)
             } else {

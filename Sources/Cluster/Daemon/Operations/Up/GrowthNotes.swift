@@ -106,7 +106,7 @@ enum GrowthNotes {
     }
 
     static func onMissingSetup(in nodes: [NodeSettings]) -> String {
-        "\(NodeName.text(of: nodes.map(\.name))) will not have the files that the hook `setup` "
-            + "created in the nodes' folders, because that hook runs only in a new cluster"
+        "\(NodeName.text(of: nodes.map(\.name))) will not have the files that the hook `setup` created for the "
+            + "other nodes. That hook runs only when a cluster is first created"
     }
 }

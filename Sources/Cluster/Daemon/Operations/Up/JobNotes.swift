@@ -22,7 +22,8 @@ struct JobNotes {
             if let note = announceDecision(on: job) { notes.append(note) }
             if plan.jobs[job.number] == .first, job.jobKind == .whenChanged, nodes.all.contains(where: \.isMarked) {
                 notes.append(
-                    "with `job: true`, \(role) runs again whenever you edit it, which may overwrite kept data. "
+                    "the job `\(role)` has `job: true`, so it runs again whenever you edit it. "
+                        + "That may overwrite kept data. "
                         + "Write `job: once` if it loads initial data, or `job: always` if it is a migration"
                 )
             }
@@ -44,8 +45,8 @@ struct JobNotes {
         let hasDataBack = takenBack.contains { $0.number == job.number || job.wanted.comesAfter($0) }
         guard job.isDone, hasDataBack, !job.wanted.runsOnRequest else { return nil }
         return Advice.start([job]).offered(
-            "the job \(job.role ?? "") has already run, and will not run again. "
-                + "If its results are missing from the kept data, run it with"
+            "the job \(job.role ?? "") has already run, so `up` does not repeat it. "
+                + "If its results are missing from the kept data, type"
         )
     }
 }

@@ -324,8 +324,8 @@ struct UpPlanner {
         }
         if !paths.isEmpty {
             text +=
-                "\nIf you do not need the contents, `up` can make new copies of node-1. "
-                + "First delete the old ones with: rm -r \(paths.joined(separator: " "))"
+                "\nIf you do not need those files, delete them, and `up` will copy node-1 again: "
+                + "rm -r \(paths.joined(separator: " "))"
         }
         throw APIError(.conflict, text)
     }

@@ -109,7 +109,7 @@ package final class SignalGuard {
     /// Returns the sentence about a program that has no guard.
     package static func doubt(about name: String, because reason: String) -> String {
         "a system call of \(name) may have failed with EINTR, because a signal arrived while the supervisor was "
-            + "intercepting the call. `signal_guard` could not prevent this, because \(reason)"
+            + "intercepting the call. The protection against this (`signal_guard`) was not active, because \(reason)"
     }
 
     /// Returns the sentence about one of the ``GuardThread/strayInterruptions``.
@@ -121,9 +121,10 @@ package final class SignalGuard {
 
     /// The sentence about the ``GuardThread/shortenedWrites``.
     package static let doubtOnWrites =
-        "one of your programs wrote or read fewer bytes than it asked for: its blocking write, or its read with "
-        + "MSG_WAITALL, returned early. The supervisor traces the program (`signal_guard`), so even a signal that "
-        + "the program ignores can interrupt such a call. "
+        "a signal interrupted a system call in one of your programs, so the call transferred fewer bytes than "
+        + "requested. It was a blocking write, or a read with MSG_WAITALL. "
+        + "The supervisor may have caused this: it traces your program while `signal_guard` is on, "
+        + "and a traced program is interrupted even by signals that it ignores. "
         + "Make the program check how many bytes were transferred, or set `signal_guard: off` in cluster.yaml"
 
     /// The sentence about the ``GuardThread/fatalTraps`` of a test.

@@ -242,8 +242,8 @@ extension SocketCalls {
         if isShared, book.hasFixedName(unixSocket: absolute) {
             let text =
                 "the nodes use their Unix socket \(ReadableText.harmless(absolute)), "
-                + "which is outside the temporary cluster, so other temporary clusters and your own cluster may use "
-                + "the same socket. Give the socket a relative path"
+                + "whose name is the same for the whole machine. Temporary clusters and your own cluster could "
+                + "therefore disturb each other. Give the socket a relative path"
             book.remark(text, on: [], limitsFaults: false, isAboutSharedSocket: true)
         }
         if let other = book.node(atUnixSocket: absolute), other != node {

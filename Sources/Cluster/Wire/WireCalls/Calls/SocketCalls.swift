@@ -167,9 +167,9 @@ package final class SocketCalls {
     private func remarkOnUnwatchedSocket() {
         guard let node else { return }
         book.remark(
-            "\(name) has a UDP socket whose file descriptor number is outside the range that the supervisor watches. "
-                + "If the node sends on that socket with `write`, `send` or `sendmsg`, "
-                + "the supervisor does not see the datagrams, and network faults do not affect them",
+            "network faults may miss some UDP traffic of \(name). The supervisor watches only certain file "
+                + "descriptor numbers, and this node has a UDP socket with another number. "
+                + "The supervisor does not see what the node sends on that socket with `write`, `send` or `sendmsg`",
             on: [node]
         )
     }

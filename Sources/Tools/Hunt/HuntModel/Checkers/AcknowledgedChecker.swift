@@ -44,7 +44,7 @@ struct AcknowledgedChecker: Checker {
         let verb = lacking.count == 1 ? "lacks" : "lack"
         let isGone = lacking.count == reads.holders.count && reads.isComplete
         let subject = isGone ? "no node has" : "\(ReadableText.few(lacking.map(\.node))) \(verb)"
-        var text = "\(subject) \(value), which \(write.node) had acknowledged"
+        var text = "\(subject) \(Self.name(ofValue: value)), which \(write.node) had acknowledged"
         if lost.count > 1 {
             let values = ReadableText.few(lost.map(\.value))
             let writes = history.calls.count { !$0.isRead && $0.isAcknowledged }
@@ -87,9 +87,14 @@ struct AcknowledgedChecker: Checker {
             guard let stray else { continue }
             let refused = history.calls.filter { $0.value == stray }
             let origin = refused.first.map { "although its write was refused (\($0.node): \($0.answer.text))" }
-            let text = "\(read.node) has \(stray), \(origin ?? "which no client has written")"
+            let text = "\(read.node) has \(Self.name(ofValue: stray)), \(origin ?? "which no client has written")"
             return Breach(of: name, .convergence, text, witnesses: refused + [read], values: [stray])
         }
         return nil
+    }
+
+    /// Returns a value for a sentence. A bare number, as in "n0 lacks 7", would be read as a count.
+    private static func name(ofValue value: String) -> String {
+        Int(value) == nil ? value : "the value \(value)"
     }
 }

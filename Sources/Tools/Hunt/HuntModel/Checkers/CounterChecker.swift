@@ -31,8 +31,9 @@ struct CounterChecker: Checker {
             tallies[read.key] = (min(excused, max(0, all - max(0, Int(clamping: count)))), all)
             guard let reason = Sums(of: owed).reason(against: count) else { continue }
             let text = "\(read.node) reports a count of \(count), although \(reason)"
-            let start = earlier.isEmpty ? "" : ", including what the hunt added before the story's first step"
-            let spared = history.excused.isEmpty ? "" : ", not counting those that only a removed node may have had"
+            let start = earlier.isEmpty ? "" : ". That sum includes an amount that the hunt added before step 1"
+            let spared =
+                history.excused.isEmpty ? "" : ". Changes that only a removed node may have had are not counted"
             return .broken(Breach(of: name, .convergence, text + start + spared, witnesses: writes + [read]))
         }
         let (lost, all) = tallies.values.reduce((0, 0)) { ($0.0 + $1.lost, $0.1 + $1.all) }
@@ -60,8 +61,10 @@ private struct Sums {
     func reason(against count: Int128) -> String? {
         let (least, most) = doubtful.reduce((certain, certain)) { ($0.0 + min($1, 0), $0.1 + max($1, 0)) }
         let acknowledged = "the acknowledged increments add up to \(certain)"
-        if count < least { return least == certain ? acknowledged : "all increments add up to at least \(least)" }
-        if count > most { return "all increments add up to at most \(most)" }
+        if count < least {
+            return least == certain ? acknowledged : "the sum of all changes cannot be lower than \(least)"
+        }
+        if count > most { return "the sum of all changes cannot be higher than \(most)" }
         var sums: Set<Int128> = [certain]
         for amount in doubtful where sums.count <= Self.maxSums && !sums.contains(count) {
             sums.formUnion(sums.map { $0 + amount })

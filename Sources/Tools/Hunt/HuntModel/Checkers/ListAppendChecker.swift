@@ -25,8 +25,9 @@ struct ListAppendChecker: Checker {
         case .readUncommitted: "transactions do not overwrite each other in a cycle"
         case .readCommitted: "transactions read only what others have committed"
         case .snapshotIsolation: "each transaction reads one snapshot, and no two change a key at the same time"
-        case .serializable: "transactions seem to run one after the other"
-        case .strictSerializable: "transactions seem to run one after the other, in real-time order"
+        case .serializable: "the results are the same as if the transactions had run one at a time"
+        case .strictSerializable:
+            "the results are the same as if the transactions had run one at a time, in real-time order"
         }
     }
 

@@ -22,12 +22,13 @@ package struct OneSenderChecker: Checker {
             let first = firsts[value] ?? message
             firsts[value] = first
             if first.from == message.from { continue }
-            let text = "\(first.from) and \(message.from) both send \(type) with \(member) \(value)"
+            let text =
+                "\(first.from) and \(message.from) both send the message \(type) with the same `\(member)`, \(value)"
             var breach = Breach(of: name, .safety, text)
             breach.messages = [first, message]
             return .broken(breach)
         }
-        return firsts.isEmpty ? .unknown("no message of type \(type) had the member \(member)") : .kept
+        return firsts.isEmpty ? .unknown("no message of type \(type) had a field named `\(member)`") : .kept
     }
 
     /// Returns the member's value as JSON. Returns nil if the message has another type, lacks the member, or was truncated.

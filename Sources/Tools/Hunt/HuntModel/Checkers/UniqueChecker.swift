@@ -16,7 +16,7 @@ struct UniqueChecker: Checker {
                     return .broken(Breach(of: name, .safety, text, witnesses: [call], values: [id]))
                 }
                 guard let first = owners.updateValue(call, forKey: id) else { continue }
-                let text = "\(call.node) gives out the id \(id), which \(first.node) had given out before"
+                let text = "the id \(id) is given out twice: first by \(first.node), and later by \(call.node)"
                 return .broken(Breach(of: name, .safety, text, witnesses: [first, call], values: [id]))
             }
         }

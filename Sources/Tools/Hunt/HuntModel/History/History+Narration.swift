@@ -135,7 +135,7 @@ extension History {
 
     private func deed(of calls: ArraySlice<Call>, _ writes: CheckerNeeds.Writes) -> String {
         let call = calls[calls.startIndex]
-        if let gist = call.answer.gist { return "asks \(call.node): \(gist.asked) → \(gist.told)" }
+        if let gist = call.answer.gist { return "asks \(call.node): \(gist.asked). The answer is: \(gist.told)" }
         let object = calls.count == 1 ? "it" : "them"
         let answer =
             switch call.outcome {

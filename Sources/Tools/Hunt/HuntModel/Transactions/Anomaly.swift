@@ -57,7 +57,7 @@ package struct Anomaly: Error, Equatable, Sendable {
         let all = "\(cycle.count) transactions"
         switch (level, list) {
         case (.strictSerializable, _) where kinds.contains { $0 >= .conflict }:
-            return ("stale read", "a transaction did not see a change that, in real-time order, came before it")
+            return ("stale read", "a transaction did not see a change that came before it in real time")
         case (.strictSerializable, _):
             return ("reversed order", "a transaction took effect before one that had ended earlier")
         case (.serializable, _):
@@ -99,7 +99,9 @@ package struct Anomaly: Error, Equatable, Sendable {
 
     func breach(of level: IsolationLevel) -> Breach {
         let kept =
-            keptLevel.map { "the history satisfies \(mayKeepMore ? "at least" : "only") \($0.rawValue)" }
+            keptLevel.map {
+                "the history satisfies \(mayKeepMore ? "at least" : "only") the weaker level `\($0.rawValue)`"
+            }
             ?? "this breaks even read-committed"
         let text = name.common + (name.formal.map { " (\($0))" } ?? "") + ": \(summary)"
         var breach = Breach(

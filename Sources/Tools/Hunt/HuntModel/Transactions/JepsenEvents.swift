@@ -88,7 +88,8 @@ package struct JepsenEvents {
             if hasInvocations {
                 throw bad(
                     "type",
-                    "`invoke`, because process \(process) has no open transaction that this event could complete"
+                    "`invoke`. This event ends a transaction of process \(process), "
+                        + "but that process has not started one"
                 )
             }
             history.flawOfTimes = "lacks the `invoke` events that say when transactions began"

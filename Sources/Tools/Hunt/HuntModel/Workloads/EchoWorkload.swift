@@ -23,7 +23,7 @@ struct EchoWorkload: MaelstromWorkload {
 
 struct EchoChecker: Checker {
     let name = "echo"
-    let promise = "every node returns what it is sent"
+    let promise = "every node replies with the value that the client has sent"
     let needs = CheckerNeeds(writes: .identify)
 
     func verdict(on observation: Observation) -> Verdict {

@@ -261,17 +261,18 @@ struct LogChecker: Checker {
     private func conflict(among entries: [Entry], _ byOffset: [String: [Int: Entry]]) -> Breach? {
         var byMessage: [[String]: Entry] = [:]
         for entry in entries {
-            var claim: String { "\(entry.call.node) has the message \(entry.message.text()) at \(entry.place)" }
+            var claim: String { "\(entry.call.node) has the value \(entry.message.text()) at \(entry.place)" }
             if let first = byOffset[entry.key]?[entry.offset], first.name != entry.name {
                 return breach(
-                    "\(claim), but \(first.call.node) had the message \(first.message.text()) at the same offset",
+                    "two different messages have the same offset: \(claim), but \(first.call.node) had the value "
+                        + "\(first.message.text()) there",
                     [first.call, entry.call]
                 )
             }
             if let first = byMessage.updateValue(entry, forKey: entry.name), first.offset != entry.offset {
                 return breach(
-                    "\(claim), but \(first.call.node) had the same message at offset \(first.offset), "
-                        + "so one message has two offsets",
+                    "one message has two offsets: \(claim), but \(first.call.node) has also reported that value "
+                        + "at offset \(first.offset)",
                     [first.call, entry.call]
                 )
             }
@@ -308,8 +309,9 @@ struct LogChecker: Checker {
                 continue
             }
             let text =
-                "\(next.call.node) skips the message \(skipped.message.text()) at \(skipped.place): "
-                + "its answer to a poll from offset \(poll.start) jumps ahead to offset \(next.offset)"
+                "\(next.call.node) skips a message. A client polls from offset \(poll.start), "
+                + "and the answer jumps ahead to offset \(next.offset). It leaves out \(skipped.place), "
+                + "which has the value \(skipped.message.text())"
             let isAtBeginning = poll.start == 0 && next.offset == poll.entries[0].offset
             return breach(
                 text,

@@ -53,7 +53,7 @@ extension MaelstromWorkload {
     package var usualFaults: [Fault.Kind] { [.pause, .cut, .oneway, .hold, .delay, .messageLoss, .reorder, .race] }
 
     package var legend: String? {
-        checker.needs.writes.storesValues ? "a value such as v5 is sent as the number 5" : nil
+        checker.needs.writes.storesValues ? "the test value v5 is sent as the number 5" : nil
     }
 
     package var countsFinalReads: Bool { true }

@@ -57,7 +57,7 @@ struct TransactionWorkload: MaelstromWorkload {
     var legend: String? {
         let first = 5 * Self.valuesPerStoryWrite
         return
-            "a story step such as `write v5` is sent as a transaction that writes numbers from \(first) to "
+            "where this report says `write v5`, the node receives one transaction that writes numbers from \(first) to "
             + "\(first + maxLength - 1)"
     }
 
@@ -138,7 +138,8 @@ struct IsolationChecker: Checker {
     var promise: String {
         isolation == .readUncommitted
             ? "transactions do not overwrite each other in a cycle"
-            : "transactions read only final, committed values, and do not depend on each other in a cycle"
+            : "each transaction sees only final, committed values, and there is no circular dependency between "
+                + "transactions"
     }
 
     func verdict(on observation: Observation) -> Verdict {
@@ -270,8 +271,8 @@ struct IsolationChecker: Checker {
         }
         guard let last = writer.lastWrite(of: read.key), last != read.value else { return nil }
         return breach(
-            "\(found), but that value was only intermediate: the transaction that wrote it later overwrote it with "
-                + "\(last) (anomaly G1b)",
+            "\(found), which it should never have seen. Another transaction wrote that value, "
+                + "but replaced it with \(last) before committing (anomaly G1b)",
             [writer.call, reader.call]
         )
     }

@@ -89,13 +89,13 @@ package struct FirstWrite: Sendable {
         for read in reads {
             guard let old = read.answer.values.first(where: isOld) else { continue }
             var advice = """
-                A hunt's nodes get new folders, but they see a copy of your other files, including any data in them
+                A hunt gives each node a new folder, but it also copies the rest of your project, with any old data there
                 Make the program store its data in the node's own folder, or move the old data out of your project
-                If the program stores its data outside your project, that data now has test values such as v0 and v1
+                Warning: if the program stores its data outside your project, the hunt has written test values there
                 """
             if traits.isAdjustable {
                 advice +=
-                    "\nIf \(old) is only other text in the answer and not a stored value, "
+                    "\nIf \(old) just happens to appear in the answer and is not a stored value, "
                     + "add `each` to `read` in hunt.yaml, with a pattern that matches only stored values"
             }
             let problem = "a new cluster already holds the value \(old), so it seems to start with old data"

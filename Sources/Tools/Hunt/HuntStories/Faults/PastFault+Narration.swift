@@ -100,9 +100,9 @@ extension PastFault {
         let files = losses.filter(\.isTornInsideSector).map(\.file)
         if files.isEmpty { return [] }
         return [
-            "the tear in \(ReadableText.few(files)) lies inside a sector, but a real disk writes only whole sectors; "
-                + "to see whether the bug also occurs with whole sectors, "
-                + "write `torn \(active.amount)% at sectors` in the story"
+            "note: the power cut ended the write to \(ReadableText.few(files)) in the middle of a sector. "
+                + "A real disk writes whole sectors, so this may not happen in practice. To check, "
+                + "change `torn \(active.amount)%` in the story to `torn \(active.amount)% at sectors`, and replay it"
         ]
     }
 

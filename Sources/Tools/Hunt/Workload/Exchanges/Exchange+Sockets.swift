@@ -31,7 +31,9 @@ extension Exchange {
                 && received.dropLast().contains(lineFeed)
             guard !piece.isEmpty else { return mayGoOn ? conclude(call) : () }
             let problem =
-                received.last == lineFeed ? "the answer matches neither `yes` nor `no`" : "no line feed follows"
+                received.last == lineFeed
+                ? "the answer matches neither `yes` nor `no`"
+                : "this answer does not end with a line feed"
             let end = received.dropFirst(NodeAnswer.maxTextLength).suffix(NodeAnswer.searchedBytes)
             let text = AnswerText(received.prefix(NodeAnswer.maxTextLength) + end).plain
             remark = "\(problem): \(text)"

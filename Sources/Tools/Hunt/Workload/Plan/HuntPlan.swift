@@ -79,8 +79,9 @@ package struct HuntPlan {
     /// Tells how the names and values of a story appear in messages; nil if they are the same there.
     package func legend(_ labels: NodeLabels) -> String? {
         let firstNode = labels.label(of: NodeName.name(of: 1))
-        let parts = [nameInMessages.map { "\(firstNode) is \($0)" }, traits.legend].compactMap(\.self)
-        return parts.isEmpty ? nil : "in the messages that the nodes exchange, " + parts.joined(separator: ", and ")
+        let parts = [nameInMessages.map { "\(firstNode) is called \($0)" }, traits.legend].compactMap(\.self)
+        guard !parts.isEmpty else { return nil }
+        return "the nodes' messages use other names than this report: " + parts.joined(separator: "; ")
     }
 
     /// Returns a note on the usual faults that this plan skips, and on how to add them.

@@ -42,8 +42,8 @@ package struct NeverRules {
             if !alike.isEmpty {
                 file.report(
                     "never",
-                    "forbids nothing, because it has only `alike`, which groups similar log lines but does not forbid "
-                        + "them; add a pattern for the lines that must never be logged"
+                    "has no pattern to check. It contains only `alike`, which just groups similar log lines. "
+                        + "Add a pattern for the lines that must never be logged"
                 )
             }
             return nil

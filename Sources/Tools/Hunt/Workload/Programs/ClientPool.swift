@@ -106,7 +106,7 @@ package final class ClientPool {
         job.exchange.isSent = true
         job.exchange.timedOut = { [unowned self] in
             let rest = member.process.unfinishedLine
-            if !rest.isEmpty { job.exchange.remark = "no line feed follows: \(Self.quote(rest))" }
+            if !rest.isEmpty { job.exchange.remark = "this output does not end with a line feed: \(Self.quote(rest))" }
             remove(member)
             failed(at: job.node)
         }
@@ -135,7 +135,7 @@ package final class ClientPool {
         var answer = NodeAnswer(
             .unknown,
             "the client has exited without an answer: \(result.complaint ?? "exit code 0")"
-                + (rest.isEmpty ? "" : "; no line feed follows: \(Self.quote(rest))")
+                + (rest.isEmpty ? "" : "; this output does not end with a line feed: \(Self.quote(rest))")
         )
         answer.isExitOfClient = true
         if case .code(let code) = result.status { answer.exitCodeOfClient = Int(code) }
@@ -150,7 +150,9 @@ package final class ClientPool {
     }
 
     private func received(_ line: [UInt8], from member: Member) {
-        guard let job = member.job.take() else { return report("is followed by a second line", line, of: member) }
+        guard let job = member.job.take() else {
+            return report("has more than one line, but must have exactly one", line, of: member)
+        }
         if let start = member.startedAt.take() {
             startAllowance = min(startAllowance, (MonotonicClock.now() - start) * Self.startAllowance.factor)
         }

@@ -48,11 +48,11 @@ import Testing
         ),
         (
             "counter", ["2", "1"],
-            "node-2 reports a count of 1, although the acknowledged increments add up to 2, including what the hunt added before the story's first step"
+            "node-2 reports a count of 1, although the acknowledged increments add up to 2. That sum includes an amount that the hunt added before step 1"
         ),
         (
             "counter", ["3"],
-            "node-1 reports a count of 3, although all increments add up to at most 2, including what the hunt added before the story's first step"
+            "node-1 reports a count of 3, although the sum of all changes cannot be higher than 2. That sum includes an amount that the hunt added before step 1"
         ),
     ])
     func aBreachIsNamed(promise: String, holdings: [String], text: String) {
@@ -178,7 +178,7 @@ import Testing
     @Test func anIdThatRepeatsIsNamed() {
         let calls = [call(0...1, write: "v1", found: "17"), call(2...3, write: "v2", found: "17", at: 2)]
         let breach = breach("unique", observation(calls))
-        #expect(breach?.text == "node-2 gives out the id 17, which node-1 had given out before")
+        #expect(breach?.text == "the id 17 is given out twice: first by node-1, and later by node-2")
         #expect(breach?.witnesses == calls)
         #expect(self.breach("unique", observation([calls[0]], initial: "17"))?.witnesses == [calls[0]])
     }
@@ -186,12 +186,12 @@ import Testing
     @Test func twoSendersInOneTermAreFound() {
         let checker = OneSenderChecker(of: "APPEND", per: "data.term")
         var seen = Observation()
-        #expect(checker.verdict(on: seen) == .unknown("no message of type APPEND had the member data.term"))
+        #expect(checker.verdict(on: seen) == .unknown("no message of type APPEND had a field named `data.term`"))
         seen.messages = [("node-1", 1), ("node-1", 1), ("node-2", 2)].map(append)
         #expect(checker.verdict(on: seen) == .kept)
         seen.messages.append(append(from: "node-3", term: 2))
         let breach = checker.verdict(on: seen).breach
-        #expect(breach?.text == "node-2 and node-3 both send APPEND with data.term 2")
+        #expect(breach?.text == "node-2 and node-3 both send the message APPEND with the same `data.term`, 2")
         #expect(breach?.messages == seen.messages.suffix(2))
     }
 }

@@ -38,7 +38,7 @@ import Testing
     @Test func aPromiseIsInDoubtOnlyIfNoLifeHasCheckedIt() {
         var coverage = Coverage()
         coverage.count([.unknown("no read")], of: [AcknowledgedChecker()])
-        #expect(coverage.doubts(nil).map(\.reason) == ["acknowledged was not checked: no read"])
+        #expect(coverage.doubts(nil).map(\.reason) == ["acknowledged could not be checked: no read"])
         coverage.count([.kept], of: [AcknowledgedChecker()])
         #expect(coverage.doubts(nil).isEmpty)
         #expect(coverage.notesOnUnchecked(isBroken: false) == ["acknowledged was not checked in 1 of 2 runs: no read"])
@@ -69,7 +69,7 @@ import Testing
     @Test func faultsWithoutEffectProveNothing() {
         let (idle, kill) = (life([fault(.cut, 0...10, hadEffect: false)]), life([fault(.kill, 0...10)]))
         let untouched = ["no fault has touched any traffic between the nodes"]
-        #expect(reasons([life([])]) == ["no fault has affected a message or a process"])
+        #expect(reasons([life([])]) == [Coverage.noEffect])
         #expect(reasons([idle]) == untouched)
         #expect(reasons([idle, kill]).isEmpty)
         #expect(reasons(Array(repeating: idle, count: 8) + [kill]) == untouched)
@@ -111,8 +111,15 @@ import Testing
         coverage.count(life([PastFault(held, time: .zero ... .milliseconds(5), hadEffect: true)]))
         #expect(coverage.tried == "2 acknowledged writes, 1 kill and 1 late message")
         profile.wantedKinds = [.kill, .cut, .hold, .pause]
-        #expect(coverage.ordeal(profile) == "through 1 restart and 1 change of leader, with up to 1 write in one run")
-        #expect(coverage.gaps(profile) == ["the faults cut and pause, which have had no effect yet"])
+        #expect(
+            coverage.ordeal(profile)
+                == "The runs included 1 restart and 1 change of leader. The largest run had 1 write"
+        )
+        #expect(
+            coverage.gaps(profile) == [
+                "the faults `cut` and `pause`, because they have not affected any message or process yet"
+            ]
+        )
     }
 
     @Test func aFileThatPowerCutsHaveSparedLeavesNoVerdict() {

@@ -137,10 +137,10 @@ private struct Script {
 @Suite struct LogCheckerTests {
     @Test(
         arguments: [
-            ([[5, 1], [9, 2]], nil), ([[5, 1]], "no node returns the message 2"), ([[9, 2]], "skips the message 1"),
-            ([[5, 2]], "has the message 2 at offset 5"),
+            ([[5, 1], [9, 2]], nil), ([[5, 1]], "no node returns the message 2"), ([[9, 2]], "which has the value 1"),
+            ([[5, 2]], "has the value 2 at offset 5"),
             ([[5, 1], [9, 2], [10, 3]], "no client has sent"),
-            ([[5, 1], [9, 2], [10, 1]], "had the same message at offset 5"),
+            ([[5, 1], [9, 2], [10, 1]], "also reported that value at offset 5"),
             ([[9, 2], [5, 1]], "after offset 9"), ([], "2 of 2 acknowledged messages are missing"),
         ] as [(JSONValue, String?)]
     )

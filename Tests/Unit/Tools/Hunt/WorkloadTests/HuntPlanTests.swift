@@ -59,18 +59,19 @@ struct HuntPlanTests {
     }
 
     @Test(arguments: [
-        (MaelstromPlan.Workload.broadcast, ", and a value such as v5 is sent as the number 5"), (.gCounter, ""),
+        (MaelstromPlan.Workload.broadcast, "; the test value v5 is sent as the number 5"), (.gCounter, ""),
         (.echo, ""), (.uniqueIDs, ""),
         (
             .transactions,
-            ", and a story step such as `write v5` is sent as a transaction that writes numbers from 50 to 53"
+            "; where this report says `write v5`, the node receives one transaction that writes numbers from 50 to 53"
         ),
     ])
     func legendFitsTheWorkload(workload: MaelstromPlan.Workload, ending: String) {
         var cluster = ClusterPlan()
         cluster.maelstrom = MaelstromPlan(workload)
         #expect(
-            HuntPlan.usual(for: cluster).legend(NodeLabels()) == "in the messages that the nodes exchange, node-1 is n0"
+            HuntPlan.usual(for: cluster).legend(NodeLabels())
+                == "the nodes' messages use other names than this report: node-1 is called n0"
                 + ending
         )
     }
@@ -82,7 +83,9 @@ struct HuntPlanTests {
         let plan = try HuntPlan.parse(Array(text.utf8), file: "hunt.yaml", for: cluster)
         #expect(plan.keep.name == "acknowledged" && plan.keys == 1 && !plan.traits.canCompare)
         #expect(plan.faults?.contains(.kill) == false && plan.fairFaults?.kinds == plan.faults)
-        #expect(plan.legend(NodeLabels()) == "in the messages that the nodes exchange, node-1 is n0")
+        #expect(
+            plan.legend(NodeLabels()) == "the nodes' messages use other names than this report: node-1 is called n0"
+        )
     }
 
     @Test func readsTheOldCommandLikeTheWorkers() throws {

@@ -57,8 +57,8 @@ extension Network {
         if form?.canDropByType == true { return try require(.traps, for: "dropped lines") }
         throw APIError(
             .badRequest,
-            "\(one) and \(other) speak \(form?.name ?? "in datagrams without a type"), and only messages of WebSocket "
-                + "and of JSON can be dropped by type; use --packet-loss, --delay or --down"
+            "\(one) and \(other) speak \(form?.name ?? "in datagrams without a type"), but only WebSocket messages "
+                + "and JSON messages can be dropped by their type; use --packet-loss, --delay or --down instead"
         )
     }
 

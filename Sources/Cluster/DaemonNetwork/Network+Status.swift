@@ -40,7 +40,9 @@ extension Network {
             }
         ).sorted()
         if let obstacle = wire.obstacle {
-            status.notes.append("messages and network faults are not available, because \(obstacle)")
+            status.notes.append(
+                "the supervisor cannot show the nodes' messages or inject network faults, because \(obstacle)"
+            )
         }
         status.notes += notesOnUnguarded + status.unreached + status.caveats
         status.notes += lateness.notes(now: loop.now) + links.fullLines
@@ -70,7 +72,7 @@ extension Network {
         let servers = ReadableText.few(Set(uses.map { "\($0.address)" }).sorted())
         return
             "\(nodes) talked to \(servers) outside the cluster. Simulated distances and partitions do not apply to "
-            + "that traffic. To include it, run that program as a node"
+            + "that traffic. To make them apply, run the program at the other end as a node of this cluster"
     }
 
     private var notesOnOldWire: [String] {

@@ -44,7 +44,8 @@ extension Network {
         throw APIError(
             .configuration,
             "`hosts: separate` needs the supervisor to intercept connections, which is not possible here: \(reason)\n"
-                + "Or let all nodes use this machine's address: delete `hosts` and `worker.port`, and use {{port}}"
+                + "If you cannot fix that, let all nodes share this machine's address: delete `hosts` and "
+                + "`worker.port` from cluster.yaml, and write {{port}} wherever you give a node its port number"
         )
     }
 

@@ -43,8 +43,9 @@ struct ChangeNotes {
         let adopted = comparison.nodes.filter { !$0.areVariablesKnown }
         if !adopted.isEmpty {
             doubts.append(
-                "The environment variables of \(text(of: adopted)) could not be checked, "
-                    + "because the daemon has been restarted since these nodes started"
+                "The environment variables of \(text(of: adopted)) could not be checked for changes. "
+                    + "The supervisor's daemon has been restarted since these nodes started, "
+                    + "and no longer knows which values they were given"
             )
         }
         if !comparison.unresolved.isEmpty {
@@ -211,7 +212,8 @@ struct ChangeNotes {
             "`up --update` restarts several nodes of the same role at once, so data that is only in memory may be lost"
         guard canRestartOneByOne(servers, paused: paused) else { return warning }
         let rolling = Advice.restart(servers, of: comparison.nodes.count, updating: true, labels: labels)
-        return "\(warning)\n" + rolling.offered("It is safer, but not free of risk, to restart one at a time")
+        return "\(warning)\n"
+            + rolling.offered("Restarting them one at a time lowers that risk, but does not remove it. To do so")
     }
 
     /// Names the nodes beyond a count, and those whose role is gone. `up` removes none of them.

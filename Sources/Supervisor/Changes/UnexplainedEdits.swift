@@ -29,8 +29,8 @@ struct UnexplainedEdits {
         var doubt =
             record.exists
             ? nil
-            : "The supervisor had no earlier list of your project's files, so it would not have noticed if you "
-                + "had deleted one"
+            : "If you have deleted a file, the supervisor may have missed that, "
+                + "because it had no earlier list of your project's files to compare with"
         if project.tree.isCut {
             doubt =
                 "The folder \(project.root) is too large to be searched; list the files that the nodes use under "
@@ -98,15 +98,15 @@ struct UnexplainedEdits {
         let (have, them) = names.count == 1 ? ("has", "it") : ("have", "them")
         let choice =
             nodes.contains { $0.jobKind == .whenChanged }
-            ? "\nOr set `job: once` in the job's role to run it only once, "
-                + "or `job: always` to run it at every `up`. Then it does not need `sources`"
+            ? "\nA job does not need `sources` if file changes do not decide when it runs: "
+                + "set `job: once` in its role to run the job only once, or `job: always` to run it at every `up`"
             : ""
         return [
             "\(ReadableText.few(names)) \(have) changed; the supervisor cannot tell whether \(labels.text(of: nodes.map(\.name))) "
                 + "\(nodes.count == 1 ? "uses" : "use") \(them)\n"
                 + "If the change matters, edit \(comparison.file) and list the "
                 + "\(names.count == 1 ? "file" : "files") under "
-                + "\(comparison.placeOfSources(for: nodes))"
+                + "\(comparison.placeOfSources(for: nodes)). That key tells the supervisor which files a node uses"
                 + advice.joined() + choice
         ]
     }

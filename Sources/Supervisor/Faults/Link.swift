@@ -123,7 +123,7 @@ enum Link {
         let names = Set(ends.pairs(in: status).flatMap { [$0.0, $0.1] })
         let sockets = status.nodes.filter { names.contains($0.name) }.flatMap { $0.listens ?? [] }
         if sockets.contains(where: { $0.transport == "udp" }) { return [] }
-        return ["these nodes listen on no UDP port, and TCP neither duplicates nor reorders"]
+        return ["--duplicate and --reorder affect only UDP datagrams, but none of these nodes listens on a UDP port"]
     }
 
     /// Returns a question if a type looks mistyped. It is no error, because a program may have types of its own.
@@ -174,7 +174,7 @@ enum LinkOrder: Equatable {
         if arguments.has(Link.down) {
             guard impairing.isEmpty else {
                 let names = ReadableText.list(impairing.map { "--\($0.name)" })
-                throw .usage("nothing passes a link that is down: leave out --down, or \(names)", of: verb)
+                throw .usage("--down cannot be combined with \(names), because --down blocks all traffic", of: verb)
             }
             guard !arguments.has(Link.oneWay) else {
                 throw .usage("--down cuts both directions; to cut one, use --message-loss 100% --one-way", of: verb)

@@ -82,7 +82,11 @@ enum Attach {
         }
         let path = "/proc/\(pid)/fd/0"
         guard try reporting(Directory.linkTarget(path)).hasPrefix("pipe:") else {
-            throw Failure(.failed, "\(labels.label(of: name)) has no standard input to type to", advice: advice)
+            throw Failure(
+                .failed,
+                "you cannot type into \(labels.label(of: name)), because its standard input is not open for typing",
+                advice: advice
+            )
         }
         return try reporting(File.open(path, .reopening))
     }

@@ -25,7 +25,11 @@ enum Restore {
         let pools = SavedPools(layout)
         let names = try reporting(pools.nodes()).sorted(by: NodePair.isBefore)
         guard !names.isEmpty else {
-            throw Failure(.failed, "nothing to restore: pools are saved only when TRANSACTIONs go round in a loop")
+            throw Failure(
+                .failed,
+                "nothing to restore: the supervisor saves a copy of each node's transactions.json "
+                    + "only when it detects that the nodes forward a TRANSACTION message in an endless loop"
+            )
         }
         let client = layout.hasSocket ? try ControlClient(invocation) : nil
         let nodes = try client?.status().nodes ?? []
@@ -43,7 +47,8 @@ enum Restore {
         for name in names { try reporting(pools.restore(name)) }
         try NodeReport(names, "restored transactions.json of").show(invocation)
         invocation.console.note(
-            "later transactions are in \(layout.stateFolder)/node-N.after-loop.json until the next `down`"
+            "the replaced files, with any transactions stored since the loop began, are kept until the next `down` as "
+                + "\(layout.stateFolder)/node-N.after-loop.json (N is the node's number)"
         )
         try perform(.start)
     }

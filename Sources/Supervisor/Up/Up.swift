@@ -175,8 +175,8 @@ struct Up {
         }
         if plan.original != nil {
             console.note(
-                "running `\(plan.worker.command.joined(separator: " "))` in node-1 and its clones "
-                    + "(copies of that folder)"
+                "running `\(plan.worker.command.joined(separator: " "))` in your folder node-1; "
+                    + "any other nodes run in copies of that folder"
             )
         }
     }

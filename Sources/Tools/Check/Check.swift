@@ -92,7 +92,8 @@ enum Check {
         if let spoken = plan.carrier.onlyProtocol {
             throw Failure(
                 .configuration,
-                "`check` is for nodes that speak HANDSHAKE and TRANSACTION, and these speak \(spoken.name)",
+                "`check` tests nodes that exchange HANDSHAKE and TRANSACTION messages, "
+                    + "but your nodes speak \(spoken.name)",
                 advice: "Test them with: supervisor hunt, or: \(spoken.test)"
             )
         }
@@ -106,7 +107,8 @@ enum Check {
         }
         if plan.hasNetwork {
             invocation.console.note(
-                "`check` leaves out regions, uplinks, jitter and NAT; `supervisor hunt` tests with them"
+                "`check` ignores the simulated network in cluster.yaml (regions, uplinks, jitter and NAT). "
+                    + "`supervisor hunt` does use those settings"
             )
         }
         if let advice = OriginalNode.advice(in: layout) {

@@ -43,9 +43,11 @@ extension NodeNames {
     /// Says which jobs do not run in a temporary cluster. The other notes of the response are meant for `up`.
     package func noteSkippedJobs(on console: Console) {
         if skippedJobs.isEmpty { return }
+        let jobs = skippedJobs.count == 1 ? "the job" : "the jobs"
         console.note(
-            "the temporary cluster does not run \(ReadableText.list(skippedJobs)): with `job: once`, "
-                + "a job runs only on an empty store, and the copy of your files may already have data"
+            "the temporary cluster does not run \(jobs) \(ReadableText.list(skippedJobs.map { "`\($0)`" })). "
+                + "A job with `job: once` runs only while its database is empty, "
+                + "and the files copied from your project may already contain data"
         )
     }
 }

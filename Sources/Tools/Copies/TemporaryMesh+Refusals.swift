@@ -38,8 +38,11 @@ extension TemporaryMesh {
 
     private func warningOfRunningServer(_ labels: NodeLabels) -> String? {
         contents.fileInUse().map { path, node in
-            "\(labels.label(of: node)) of your cluster is writing \(path). The copy of a running server's files may be locked or damaged\n"
-                + "Keep them in the node's own folder with `keep_data: true`, or first type: supervisor down --keep"
+            "\(labels.label(of: node)) of your cluster is writing \(path). "
+                + "That file is copied for the temporary cluster while it is in use, "
+                + "so the copy may be locked or damaged\n"
+                + "Keep such files in the node's own folder and set `keep_data: true`, "
+                + "or first stop your cluster with: supervisor down --keep"
         }
     }
 

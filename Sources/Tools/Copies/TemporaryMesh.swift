@@ -33,12 +33,13 @@ package struct TemporaryMesh {
     package static let copy = CommandOption(
         "copy",
         value: "PATHS",
-        "copy these files or folders into the temporary cluster, however large they are, such as data,target"
+        "copy these files or folders, such as `data,target`, into the temporary cluster, however large they are"
     )
 
     package static let freePorts = CommandOption(
         "free-ports",
-        "give the temporary nodes unused ports, instead of redirecting their usual ports"
+        "tell the temporary nodes to listen on unused ports, instead of letting them ask for their usual ports "
+            + "and redirecting those to unused ones"
     )
 
     package let layout: Layout

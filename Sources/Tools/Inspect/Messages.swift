@@ -114,7 +114,8 @@ enum Messages {
                 "no message is recorded yet: built-in nodes report messages only while somebody watches"
             )
             invocation.console.note(
-                "They do so for a minute now. Run this again, or watch with: supervisor messages -f"
+                "The nodes will now report their messages for one minute. "
+                    + "Run this command again, or watch with: supervisor messages -f"
             )
         }
         return cursor

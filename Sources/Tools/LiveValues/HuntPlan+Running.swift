@@ -55,8 +55,9 @@ extension HuntPlan {
         if showsWrites { return }
         throw Failure(
             .failed,
-            "cannot tell \(question). The supervisor would have to read all values of each node, "
-                + "and with `keep: \(keep.name)` it has no way to do that",
+            "cannot tell \(question). The supervisor would have to read all values of each node. "
+                + "It cannot do that with the requests that it knows for your program, "
+                + "which is checked for the promise `keep: \(keep.name)`",
             advice: traits.isAdjustable
                 ? "If the nodes store values, give hunt.yaml a `read`, and `keep: acknowledged`"
                 : "To check by hand, send the same read request to each node, and compare the answers: "

@@ -162,8 +162,9 @@ extension ClusterStatus {
         let takesWrites = { (node: NodeStatus) in RoleName.isChosen(node.role, by: plan.traits.rolesOfWrites) }
         let chosen = members.filter { names?.contains($0.name) ?? takesWrites($0) }
         if let other = chosen.first(where: { !takesWrites($0) }) {
-            let roles = ReadableText.list(plan.traits.rolesOfWrites?.sorted() ?? [])
-            throw Failure(.usage, "\(other.name) takes no writes: hunt.yaml sends them only to \(roles)")
+            let quoted = (plan.traits.rolesOfWrites?.sorted() ?? []).map { "`\($0)`" }
+            let roles = (quoted.count == 1 ? "the role " : "the roles ") + ReadableText.list(quoted)
+            throw Failure(.usage, "cannot write to \(other.name): hunt.yaml sends writes only to \(roles)")
         }
         let ready = chosen.filter { $0.state == .ready }
         guard ready.isEmpty else { return ready.map(\.number) }

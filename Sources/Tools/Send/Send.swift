@@ -40,10 +40,12 @@ extension Verb {
             If the nodes speak Maelstrom's protocol, JSON is the body of a request, and the command prints the body of
             the reply.
 
-            If hunt.yaml says how to write and read, the command uses that `write`, with its argument as {value}.
-            Without an argument, it makes up a value such as v1234567. --trace then reads each node until the value
-            appears. If such nodes also speak WebSocket and have a transactions.json, then JSON objects, `-` and the
-            sample are still sent as transactions.
+            If hunt.yaml has the keys `write` and `read`, the command sends the `write` request instead, and replaces
+            {value} in it with your argument. Without an argument, it makes up a value such as v1234567. --trace then
+            reads each node until the value appears.
+
+            There is one exception. If the nodes speak WebSocket and have a transactions.json, the command still sends
+            transactions when the argument is a JSON object, is `-`, or is missing.
             """,
         examples: [
             ("send", "send a sample transaction"),
@@ -58,7 +60,8 @@ extension Verb {
 enum Send {
     static let node = CommandOption("node", value: "NODE", "the node to send to (default: any node)")
     static let trace = CommandOption("trace", "show when each node receives the transaction, and from which node")
-    static let duplicateNote = "already stored: the same content is the same transaction; change it to send a new one"
+    static let duplicateNote =
+        "already stored: a transaction with the same content was sent before. To send a new one, change the content"
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let text = invocation.arguments.operands.first
@@ -137,7 +140,8 @@ enum Send {
                     .failed,
                     "--trace follows TRANSACTION messages, and these nodes send none",
                     advice: "Watch what they send with: supervisor messages --follow\n"
-                        + "Or follow a new value by reading the nodes, with: supervisor send --trace"
+                        + "Or leave out the argument, to write a new value and read each node until it appears: "
+                        + "supervisor send --trace"
                 )
             }
             let transaction = if let text { Array(text.utf8) } else { try sample(client, node) }

@@ -56,7 +56,8 @@ struct SendValue {
     private func obstacle(toFinding text: String) -> String? {
         let isUsual = text.count > 1 && text.hasPrefix("v") && text.dropFirst().allSatisfy { $0.isASCII && $0.isNumber }
         if isUsual || plan.dialect.valueTraits.findsAnyValue { return nil }
-        return "reads find only values such as v12; to follow or compare others, add `each` to read in hunt.yaml"
+        return "in the answer to a read, the supervisor recognises only values of the form v12 (a v and digits). "
+            + "To trace or compare other values, add `each` to `read` in hunt.yaml, with a pattern that matches them"
     }
 
     func send(_ text: String) throws(Failure) {
@@ -187,8 +188,11 @@ struct SendValue {
         }
         let nodes = ReadableText.count(cluster.readers(in: status).count, "ready node")
         let summary =
-            "written to \(origin), and read from \(value.arrivals.count) of \(nodes); reads do not show who passed it on"
-        let caveat = "if a read asks other nodes, as in a DHT, a node shows the value without holding it"
+            "the value was written to \(origin), and read from \(value.arrivals.count) of \(nodes); "
+            + "reads cannot show which route it took"
+        let caveat =
+            "if a node asks other nodes in order to answer a read, as in a DHT, "
+            + "it may return the value without storing it"
         let lines = table.lines(invocation.console.style) + [summary, caveat]
         try invocation.console.print(lines.joined(separator: "\n"))
     }

@@ -39,7 +39,7 @@ struct SimulationProgress {
         switch run.phase {
         case .forming: "forming the mesh of \(ReadableText.count(nodes, "node"))"
         case .loading: "submitting \(ReadableText.count(run.plan.transactionCount, "transaction"))"
-        case .settling: "waiting until all pools are equal"
+        case .settling: "waiting until all nodes have the same transactions"
         case .over: "done"
         }
     }
@@ -57,9 +57,10 @@ struct SimulationFigures {
     }
 
     private func text(_ style: Style) -> String {
-        var times = Table([("REACHED", .left), ("MEDIAN", .right), ("SLOWEST", .right)])
+        var times = Table([("TIME FOR A TRANSACTION TO REACH", .left), ("MEDIAN", .right), ("SLOWEST", .right)])
         for (name, spread) in [
-            ("half of the nodes", report.half), ("99 %", report.ninetyNinePercent), ("all", report.all),
+            ("half of the nodes", report.half), ("99 % of the nodes", report.ninetyNinePercent),
+            ("all nodes", report.all),
         ] {
             guard let spread else { continue }
             times.append([
@@ -72,7 +73,7 @@ struct SimulationFigures {
     }
 
     private var formation: String {
-        guard let duration = report.formation else { return "present from the start" }
+        guard let duration = report.formation else { return "counted at the start of the run" }
         return "formed in \(ReadableText.span(duration)) with \(report.dials) dials"
     }
 
@@ -85,10 +86,15 @@ struct SimulationFigures {
             ("last hop", "\(ReadableText.decimal(report.meanLastHop, places: 1)), at most \(report.longestLastHop)"),
             (
                 "sent by a node",
-                "\(ReadableText.byteCount(report.meanBytes)), at most \(ReadableText.byteCount(report.peakBytes))"
+                "\(ReadableText.byteCount(report.meanBytes)) on average, "
+                    + "at most \(ReadableText.byteCount(report.peakBytes))"
             ),
             ("messages", "\(report.traffic.messages), of these \(report.traffic.lost) lost"),
-            ("all pools equal", "\(ReadableText.span(report.convergenceTime)) after the faults ended"),
+            (
+                "same data everywhere",
+                "\(ReadableText.span(report.convergenceTime)) after the run stopped sending transactions "
+                    + "and ended any faults"
+            ),
         ]
         if report.forgotten > 0 { rows.append(("lost in power cuts", "\(report.forgotten)")) }
         rows.append(("simulated", "\(ReadableText.span(report.length)) in \(ReadableText.span(took))"))
@@ -123,7 +129,8 @@ struct SimulationSummary {
         let lines = [
             "\(ReadableText.count(runs, "run")) without failure, \(ReadableText.count(transactions, "transaction")), "
                 + "\(steps) events, in \(ReadableText.span(took))",
-            "all pools equal within \(ReadableText.span(longestConvergence)) after the faults ended (slowest: seed \(slowestSeed))",
+            "all nodes had the same transactions at most \(ReadableText.span(longestConvergence)) "
+                + "after the faults ended (slowest: seed \(slowestSeed))",
         ]
         try invocation.console.print(lines.joined(separator: "\n"))
     }

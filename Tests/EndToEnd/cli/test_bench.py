@@ -37,7 +37,7 @@ def test_every_transaction_is_seen_on_every_node_once(mesh: Cluster) -> None:
 @pytest.mark.guards_data
 def test_the_table_and_one_source(mesh: Cluster) -> None:
     text = mesh.do("bench", "broadcast", "--rate", "max", "--seconds", 1, "--size", 1000, "--from", 2)
-    for words in ("as many as possible for 1 s, 1000 bytes each, from node-2", "MEDIAN", "submitted to all nodes", "0 lost"):
+    for words in ("as many as possible for 1 s, 1000 bytes each, from node-2", "MEDIAN", "time until on all nodes", "0 lost"):
         assert words in text
 
 

@@ -74,7 +74,7 @@ def test_of_two_clusters_below_none_is_chosen(own):
     shutil.copytree(own.directory, own.directory.parent / "other")
     own.do("up")
     assert run_in(own.directory.parent, "down").returncode == 3
-    assert "Did you mean the cluster in mesh and other?" in run_in(own.directory.parent, "config").stderr
+    assert "Did you mean the clusters in mesh/ and other/?" in run_in(own.directory.parent, "config").stderr
 
 
 def test_what_lies_about_unused_is_named(cluster):

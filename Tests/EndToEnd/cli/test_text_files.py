@@ -72,7 +72,7 @@ def test_an_odd_line_is_named_once_and_costs_no_other(own_program: MakeCluster) 
     )
     result = cluster.run("up", 2)
     assert result.returncode == 0 and result.stderr.count(".env:") == 1, result.stderr
-    assert "node-1/.env:2: B is not put into" in result.stderr and "secret" not in result.stderr
+    assert "node-1/.env:2: the variable B is not put into" in result.stderr and "secret" not in result.stderr
     assert printed(cluster, 2) == "2,,x\ny\n"
 
 

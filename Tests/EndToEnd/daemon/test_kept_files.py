@@ -28,7 +28,7 @@ def keep_node_3(mesh: Cluster) -> None:
 def test_up_takes_a_kept_folder_back(mesh, is_down):
     keep_node_3(mesh)
     if is_down:
-        assert f"did not delete {mesh.folder(3)}: an earlier `remove --keep` has kept it" in mesh.down().stderr
+        assert f"did not delete {mesh.folder(3)}: the folder belongs to a node that was removed with `remove --keep`" in mesh.down().stderr
     result = mesh.run("up", 3)
     assert result.returncode == 0 and "node-3 starts with the data that was kept" in result.stderr, result.stderr
     mesh.eventually_all_store([{"only": "node-3"}])
@@ -38,7 +38,7 @@ def test_up_takes_a_kept_folder_back(mesh, is_down):
 
 def test_add_passes_a_kept_folder_and_says_why(mesh):
     keep_node_3(mesh)
-    assert f"skipped {mesh.folder(3)}: an earlier `remove --keep` has kept it" in mesh.run("add").stderr
+    assert f"skipped {mesh.folder(3)}: the folder belongs to a node that was removed with `remove --keep`" in mesh.run("add").stderr
     mesh.do("down")
     assert mesh.pool(3) == [{"only": "node-3"}]
 
@@ -56,7 +56,7 @@ def test_a_kept_folder_with_another_port_is_refused(mesh):
     keep_node_3(mesh)
     (mesh.folder(3) / ".env").write_text("PORT=1\n")
     result = mesh.run("up", 3)
-    assert result.returncode == 1 and "was kept with PORT=1" in result.stderr
+    assert result.returncode == 1 and "already exists, and its .env has PORT=1" in result.stderr
 
 
 def test_down_deletes_the_logs_that_it_made_and_no_saved_one(new_cluster):

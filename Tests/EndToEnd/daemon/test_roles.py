@@ -177,9 +177,9 @@ def test_the_hook_init_of_a_role_concerns_only_its_nodes(running):
     running.do("up")
     assert [node["id"] for node in running.status()["nodes"]] == ["node-1", "node-2", "node-3", "key"]
     configure(running, roles=swarm(**init) | {"signer": server(**init)})
-    assert "whether the role peer has a hook `init`" in refusal(running, "up", "--update")
+    assert "the role peer by adding or removing its hook `init`" in refusal(running, "up", "--update")
     running.do("down", "--keep")
-    advice = refusal(running, "up").partition("To allow that, type: ")[2].splitlines()[0]
+    advice = refusal(running, "up").partition("To create the marker, type: ")[2].splitlines()[0]
     subprocess.run(shell(advice), cwd=running.directory, check=True)
     running.do("up")
     assert [node["id"] for node in running.status()["nodes"]] == ["node-1", "key", "key", "key"]
@@ -242,7 +242,7 @@ def example(cluster):
 
 def test_a_value_is_sent_only_to_a_role_that_takes_writes(example):
     example.do("up")
-    assert "only to peer" in refusal(example, "send", "--node", "tracker")
+    assert "only to the role `peer`" in refusal(example, "send", "--node", "tracker")
 
 
 def test_a_test_that_reads_the_files_of_setup_does_not_reach_the_users_cluster(cluster):

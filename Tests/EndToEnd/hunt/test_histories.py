@@ -157,7 +157,7 @@ def test_a_file_that_is_no_history_gets_no_verdict(store, judge, text, said):
         ("absent.json", "there is no file absent.json"),
         (".", "cannot read a history"),
         ("fresh.json --keep one_sender", 'not "one_sender"'),
-        ("fresh.json --times 2", "--times is not for `hunt judge`"),
+        ("fresh.json --times 2", "--times cannot be used with `hunt judge`"),
         ("fresh.json --junit ./fresh.json", "refusing to write"),
     ],
 )

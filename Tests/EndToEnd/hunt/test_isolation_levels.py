@@ -48,8 +48,8 @@ def test_a_crash_that_takes_committed_transactions_is_found(lists):
 
 
 @pytest.mark.parametrize(("steps", "fails", "reason"), [
-    (["random 7"], "len(set(kinds)) > 1", "both a read and an append, but no such transaction was acknowledged. The answer was: too long"),
-    (["random 7"], "kinds.count('r') > 1", "two reads, but no such transaction was acknowledged. The answer was: too long"),
+    (["random 7"], "len(set(kinds)) > 1", "both a read and an append, but no such transaction was acknowledged. The answer to the first attempt was: too long"),
+    (["random 7"], "kinds.count('r') > 1", "two reads, but no such transaction was acknowledged. The answer to the first attempt was: too long"),
     (["read k1 append k2", "append k1 read k2"], "kinds == ['append', 'r']", '"append k1, read k2" was never acknowledged (too long)'),
 ])
 def test_transactions_that_never_commit_leave_no_verdict(lists, steps, fails, reason):

@@ -62,7 +62,7 @@ def test_a_rename_is_trapped_by_its_new_name(steps, draft):
 def test_shrinking_a_saved_story_still_names_an_unchecked_promise(steps):
     store = steps("compact", more="one_sender: [{type: NOTHING, per: term}]\n")
     store.story(*AT_COMPACT, nodes=1)
-    assert "one_sender was not checked" in "".join(store.report("hunt", "again", 1, "--shrink", code=BROKEN)["notes"])
+    assert "`one_sender` was not checked" in "".join(store.report("hunt", "again", 1, "--shrink", code=BROKEN)["notes"])
 
 
 #: Makes steps.py lose its values at the second crash of all lives, and at each crash after a slow sync.

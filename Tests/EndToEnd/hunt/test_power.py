@@ -171,13 +171,13 @@ def test_a_sync_of_the_file_system_counts_too(cluster):
 def test_an_undone_truncation_is_not_called_a_loss_of_bytes(cluster):
     do(cluster, "f = put('log', 'abcdef'); os.fsync(f); os.ftruncate(f, 2)")
     said = cluster.do("kill", 1, "--power", "--for", "1h")
-    assert said == "node-1/log gets back 4 bytes, because its truncation was not synchronised\n"
+    assert said == "node-1/log gets back 4 bytes, because the power cut undoes a truncation that was not synced to disk\n"
 
 
 def test_an_append_is_torn_and_the_rest_survives_the_next_cut(cluster):
     do(cluster, "os.fsync(put('log', 'one\\n')); put('log', 'second\\n')")
     said = cluster.do("kill", 1, "--power", "--torn", "50%", "--for", "1h")
-    assert said == 'node-1/log is torn, and loses 4 bytes that were not synchronised ("ond\\n")\n'
+    assert said == 'node-1/log is torn (only part of the appended data reached the disk), and loses 4 bytes that were not synced to disk ("ond\\n")\n'
     cluster.do("start", 1)
     do(cluster, "put('log', 'more')")
     cut(cluster)
@@ -450,7 +450,7 @@ def test_a_forgotten_sync_is_found_only_with_power_cuts(store):
     store.promises(settle="1s")
     assert "--faults usual,power" in store.run("hunt", "--nodes", 1, "--seconds", 10, "--seed", 1).stdout
     [story] = store.report("hunt", "--nodes", 1, "--faults", "power", "--seed", 1, code=BROKEN)["stories"]
-    assert any(step.startswith("node-1/journal ") and "not synchronised" in step for step in story["steps"]), story
+    assert any(step.startswith("node-1/journal ") and "not synced to disk" in step for step in story["steps"]), story
     store.runs("flushes")
     store.promises()
     store.passes("0ms write v1 at node-1 and wait", "1ms power for 1ms", nodes=1)

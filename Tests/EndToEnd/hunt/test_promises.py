@@ -97,7 +97,7 @@ def test_another_order_breaks_ordered_but_not_equal(store):
 def test_a_lost_update_is_told_with_its_overlap(store):
     first, second, breach = accuse(store, "races", "register", *RIVALS)
     assert first == "a client changes the initial value to v1 at node-1, which acknowledges it"
-    assert second.startswith("while the write of v1 is still open, another client changes the initial value to v2 at node-2")
+    assert second.startswith("while the write of v1 is still in progress, another client changes the initial value to v2 at node-2")
     assert "replace the initial value, although" in breach
     assert sorted((call["kind"], call["from"], call["value"]) for call in store.witnesses()) == [
         ("cas", "v0", "v1"),

@@ -130,7 +130,7 @@ class TestCallsOnFiles:
         store = journal(3, "clears-first")
         writes = [f"1{n}ms write v{n} at node-1 and wait" for n in range(1, 4)]
         steps = store.finding("0ms kill for 1ms before 1 rename snapshot.new", *writes, nodes=1)["steps"]
-        assert re.search(r"while the write of v\d is still open, node-1 is killed", "\n".join(steps))
+        assert re.search(r"while the write of v\d is still in progress, node-1 is killed", "\n".join(steps))
 
     def test_after_that_rename_nothing_is_lost(self, journal):
         store = journal(10, "clears-first")
@@ -191,7 +191,7 @@ class TestCommands:
     def test_a_story_needs_its_command(self, journal):
         store = journal(10, more=COMPACT)
         store.story("0ms command defragment node-1", nodes=1)
-        assert "`commands` in hunt.yaml does not define `defragment`; it defines only compact" in store.run(*AGAIN, code=WRONG_FILE).stderr
+        assert "`commands` in hunt.yaml does not define `defragment`; it defines only `compact`" in store.run(*AGAIN, code=WRONG_FILE).stderr
 
 
 class TestFindings:

@@ -23,12 +23,12 @@ LONG = ["--time-limit", 3600, "--node-count", 1]
 @pytest.mark.parametrize(("lines", "sentence"), [
     (f'send(message["src"], {INIT_OK}, end="")', r"without a line end"),
     (GREETED + 'send(message["src"], {"type": "echo_ok"}, end="")', r"without a line end"),
-    (f'send(message["src"], {INIT_OK}, flush=False)', r"has not answered init[^\n]*\n.*flush"),
-    ("pass", r"has not answered init"),
+    (f'send(message["src"], {INIT_OK}, flush=False)', r"has not answered the request `init`[^\n]*\n.*flush"),
+    ("pass", r"has not answered the request `init`"),
     ('print("starting up", flush=True)', r"not a message: starting up\n.*standard error"),
     ("print({'src': me}, flush=True)", r"not JSON .*double quotes"),
     ('print(json.dumps(message, indent=1), flush=True)', r"in the middle of a message"),
-    (f'send(message["src"], {INIT_OK}, end=""); reply()', r"more after a message, on the same line"),
+    (f'send(message["src"], {INIT_OK}, end=""); reply()', r"extra text after a message, on the same line"),
     (f"print(json.dumps({INIT_OK}), flush=True)", r"a message without src"),
     ('print(json.dumps({"src": me, "dest": me, "body": {}, "msg_id": 1}), flush=True)', r"msg_id outside its body"),
     (f'send("c77", {INIT_OK})', r"whose `dest` is not a known node"),
@@ -36,12 +36,12 @@ LONG = ["--time-limit", 3600, "--node-count", 1]
     (f'send(message["src"], {INIT_OK}, source="me")', r"whose `src` is not a known node"),
     ('send("seq-kv", {}, source="lin-kv")', r"whose `src` is a service"),
     ("os.dup2(2, 1); reply()", r"has closed or redirected its standard output"),
-    ('reply(type="init")', r"is no init_ok"),
-    ('reply(type="error", code=10)', r"is no init_ok[^\n]*\n.*needs a handler for init"),
-    ("reply(in_reply_to=0)", r"init, whose msg_id is 1, with a reply that has in_reply_to 0"),
-    (GREETED + 'send(message["src"], {"type": "echo_ok", "echo": 1})', r"echo, whose msg_id is 1, with a reply that lacks in_reply_to"),
-    (GREETED + 'reply(echo=body["echo"], in_reply_to=1)', r"echo, whose msg_id is 2, with a reply that has in_reply_to 1"),
-    (GREETED + 'reply(text=body["echo"])', r'lacks echo[^\n]*\n.*"echo": VALUE'),
+    ('reply(type="init")', r"does not have the type `init_ok`"),
+    ('reply(type="error", code=10)', r"does not have the type `init_ok`[^\n]*\n.*needs a handler for init"),
+    ("reply(in_reply_to=0)", r"the `init` request with msg_id 1, but the reply has in_reply_to 0"),
+    (GREETED + 'send(message["src"], {"type": "echo_ok", "echo": 1})', r"the `echo` request with msg_id 1, but the reply lacks in_reply_to"),
+    (GREETED + 'reply(echo=body["echo"], in_reply_to=1)', r"the `echo` request with msg_id 2, but the reply has in_reply_to 1"),
+    (GREETED + 'reply(text=body["echo"])', r'lacks the field `echo`[^\n]*\n.*"echo": VALUE'),
     (GREETED + 'reply(echo=body["echo"], more=1)', r"the unexpected field `more`"),
     (GREETED + 'body["nothing"]', r"has crashed: KeyError: 'nothing' \(node.py:\d+\)[\s\S]*Traceback"),
     ("reply(); break", r"has ended by itself"),
@@ -70,7 +70,7 @@ def test_only_init_ok_may_have_further_members(tmp_path, kind, code):
 def test_a_whole_number_has_no_fraction_unless_it_is_an_id(tmp_path, workload, lines, words):
     result = run(tmp_path, command(workload, program(tmp_path, GREETED + lines), "--node-count", 1))
     assert result.returncode == bool(words), result.stdout + result.stderr
-    assert words is None or f"n0 has answered {words}, which Maelstrom does not take for" in result.stdout, result.stdout
+    assert words is None or f"n0 has answered {words}. Maelstrom treats" in result.stdout, result.stdout
 
 
 def test_a_flood_of_delayed_messages_is_bounded(tmp_path):
@@ -111,12 +111,12 @@ def test_a_wrapper_that_waits_for_a_pipe_of_its_own_is_not_accused(tmp_path, pre
 @pytest.mark.skipif([int(part) for part in re.findall(r"\d+", os.uname().release)] < [5, 16], reason="this kernel may hide what a thread waits for")
 def test_a_silent_program_is_recognised_behind_a_wrapper(tmp_path):
     result = run(tmp_path, command("echo", wrapped(tmp_path, "pass"), *LONG))
-    assert "it has read it, and waits for more input" in result.stdout, result.stdout + result.stderr
+    assert "has read the request and is waiting for more input" in result.stdout, result.stdout + result.stderr
 
 
 def test_a_request_that_is_never_answered_is_named(tmp_path):
     result = run(tmp_path, command("echo", program(tmp_path, GREETED)))
-    assert result.returncode == 1 and "has not answered echo (no reply within 5" in result.stderr
+    assert result.returncode == 1 and "has not answered the request `echo` (no reply within 5" in result.stderr
 
 
 @pytest.mark.parametrize(("text", "mode", "sentence"), [
@@ -144,9 +144,9 @@ def test_a_program_that_cannot_be_executed(tmp_path, text, mode, sentence):
     ("test --bin x --nodes ,", "names that count up from n0 or n1"),
     ("test --bin x --node n1", "write --nodes n1,n2,n3"),
     ("test --bin x -w txn-list-append --consistency-models causal", "causal is not checked"),
-    ("test --bin x -w txn-rw-register", "strict-serializable, which Maelstrom checks by default, is not checked"),
+    ("test --bin x -w txn-rw-register", "default consistency model is strict-serializable, but the supervisor cannot check"),
     ("test --bin x -w txn-rw-register --consistency-models serializable", "serializable is not checked"),
-    ("test --bin x --nemesis clock", "some of partition,kill,pause"),
+    ("test --bin x --nemesis clock", "one or more of partition,kill,pause"),
     ("test --bin x --concurrency n", "written as 4 or 2n"),
     ("test --bin x --rate nan", "--rate takes a number"),
     ("test --bin x --availability 2", "--availability takes a number from 0 to 1"),
@@ -191,7 +191,7 @@ def test_files_that_cannot_be_saved_do_not_change_the_verdict(tmp_path):
 
 def test_a_failure_of_the_supervisor_is_no_verdict(tmp_path):
     result = run(tmp_path, command("echo", program(tmp_path, GREETED + "os.kill(os.getppid(), 9)"), *LONG))
-    assert (result.returncode, result.stdout) == (7, "") and "nothing is known about the program" in result.stderr, result.stdout + result.stderr
+    assert (result.returncode, result.stdout) == (7, "") and "cannot tell whether your program is correct" in result.stderr, result.stdout + result.stderr
     eventually(lambda: processes_of(tmp_path) == [], "the end of the cluster")
 
 

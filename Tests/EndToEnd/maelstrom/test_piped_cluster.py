@@ -85,11 +85,11 @@ def test_what_does_not_fit_these_nodes_is_refused(piped):
     cluster = piped("lin-kv")
     cluster.do("up", 2)
     for arguments, sentence in [
-        (["send", '{"amount": 5}'], "takes the body of a request with its type"),
+        (["send", '{"amount": 5}'], "expects the body of a Maelstrom request, with a string in the field `type`"),
         (["send", '{"type": "read", "key": 1}'], "has answered with an error"),
         (["send", "--trace", '{"type": "read", "key": 1}'], "--trace follows TRANSACTION"),
-        (["bench", "broadcast", "--churn", "50%/min"], "fixed at their start"),
-        (["check"], "these speak Maelstrom's protocol"),
+        (["bench", "broadcast", "--churn", "50%/min"], "does not let nodes join or leave"),
+        (["check"], "your nodes speak Maelstrom's protocol"),
         (["export", "compose"], "cannot be exported"),
     ]:
         result = cluster.run(*arguments)

@@ -103,13 +103,13 @@ def test_availability_counts_errors(tmp_path):
 def test_a_type_of_request_that_always_fails_is_not_valid(tmp_path):
     binary = program(tmp_path, GREETED + 'reply(value=0) if body["type"] == "read" else reply(type="error", code=10)')
     result = run(tmp_path, command("g-counter", binary))
-    assert result.returncode == 1 and result.stdout.startswith("✗ not valid: no add has succeeded")
+    assert result.returncode == 1 and result.stdout.startswith("✗ not valid: no `add` request has succeeded")
 
 
 def test_a_commit_that_always_fails_is_not_valid(tmp_path):
     binary = program(tmp_path, GREETED + ONE_LOG + 'if body["type"] == "commit_offsets": reply(type="error", code=10)')
     result = run(tmp_path, command("kafka", binary, "--node-count", 1))
-    assert result.returncode == 1 and result.stdout.startswith("✗ not valid: no commit_offsets has succeeded")
+    assert result.returncode == 1 and result.stdout.startswith("✗ not valid: no `commit_offsets` request has succeeded")
 
 
 @pytest.mark.parametrize(("workload", "lines", "reason"), [
@@ -120,7 +120,7 @@ def test_a_commit_that_always_fails_is_not_valid(tmp_path):
 def test_a_node_that_keeps_nothing_is_not_valid(tmp_path, workload, lines, reason):
     options = [*BUSY, "--node-count", 1, "--max-writes-per-key", 1000, "--seed", 1]
     result = run(tmp_path, command(workload, program(tmp_path, GREETED + lines), *options))
-    assert result.returncode == 1 and re.search(reason, result.stdout) and "This rule is ours" in result.stdout, result
+    assert result.returncode == 1 and re.search(reason, result.stdout) and "Here the supervisor is stricter than Maelstrom" in result.stdout, result
 
 
 @pytest.mark.parametrize(("topology", "published"), [("tree4", 11.99), ("grid", 27.81)])

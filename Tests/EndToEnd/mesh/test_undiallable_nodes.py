@@ -43,9 +43,9 @@ def test_built_in_nodes_form_and_serve_clients_behind_a_nat(new_cluster, topolog
     assert report["spread"]["timeout_seconds"] > 5, "a slow value is not a lost one"
     if topology == "full":
         assert report["watched"] == report["nodes"]
-        assert "unknown without the count of node-4" in cluster.do("bench", "broadcast", "--seconds", 1)
+        assert "no message count is available from node-4" in cluster.do("bench", "broadcast", "--seconds", 1)
     assert ("node-4" in report["watched"]) != ("leave out node-4" in str(report["spread"]["warnings"]))
-    assert "behind no NAT" in cluster.run("rebind", 4).stderr
+    assert "not behind a NAT" in cluster.run("rebind", 4).stderr
 
 
 def test_verbs_without_the_network_say_so(new_cluster):
@@ -53,7 +53,7 @@ def test_verbs_without_the_network_say_so(new_cluster):
     for target in "compose", "kubernetes", "systemd --hosts a,b,c,d,e,f":
         assert "regions, uplink and nat: not exported" in cluster.run("export", *target.split()).stderr
     assert "leaves out" in cluster.run("simulate", "--nodes", 2).stderr
-    assert "leaves out" in cluster.run("check", "--only", 1).stderr
+    assert "ignores the simulated network" in cluster.run("check", "--only", 1).stderr
 
 
 @pytest.mark.parametrize("setting", ["public: false", "nat: full-cone"])

@@ -101,7 +101,7 @@ def test_a_description_that_cannot_answer_says_what_to_write(cluster):
 
 
 def test_reads_that_may_mislead(cluster):
-    assert "if a read asks other nodes" in cluster.do("send", "--trace")
+    assert "if a node asks other nodes in order to answer a read" in cluster.do("send", "--trace")
     for error, is_advised in ("Connection refused", False), ("no such key", True):
         describe(cluster, WRITE + f"read: {{command: [sh, -c, 'echo {error}; exit 1']}}\n")
         said = cluster.run("wait", "--converged", "--timeout", "1s").stderr
@@ -130,7 +130,7 @@ def test_an_unused_pool_does_not_decide(cluster):
 def test_the_bench_says_which_nodes_it_measures(cluster):
     cluster.do("remove", 2)
     said = cluster.run("bench", "broadcast", "--churn", "0%/min", "--from", 3).stderr
-    assert "copy with node-1 to node-2" in said and "it has no node-3" in said
+    assert "temporary cluster with node-1 to node-2" in said and "That cluster has no node-3" in said
     cluster.do("stop", 3)
     assert "The figures leave out node-3 (stopped)." in bench(cluster)["warnings"]
 

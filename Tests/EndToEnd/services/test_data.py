@@ -131,7 +131,7 @@ def test_a_role_is_renamed_once_it_keeps_its_host_name(project):
     project.configure(hosts="separate", worker={"hostname": "{{role}}-{{index}}"}, roles=roles)
     project.say("up")
     rename(project, "db", "store")
-    assert 'give store the old host name, with hostname: "db-{{index}}"' in project.say("up", "--update", code=1)
+    assert 'set `hostname: "db-{{index}}"` in the role store' in project.say("up", "--update", code=1)
     change(project, "store", hostname="db-{{index}}")
     said = project.say("up", "--update")
     assert "the role db was renamed to store" in said and "the roles above" not in said

@@ -201,7 +201,7 @@ def test_a_copied_dotenv_is_only_a_file(bare):
 def test_a_built_program_comes_from_the_project(bare, dockerfile):
     bare.write(".dockerignore", "server\n")
     said = draft(bare, peers(bare), dockerfile)
-    assert "golang:1.22" in said and "has to create server" in said
+    assert "golang:1.22" in said and "has to create `server`" in said
     assert "`template` copies `server`, which does not exist" in bare.say("up", code=4)
     bare.write("server", "#!/usr/bin/env python3\n" + bare.path("peer.py").read_text(), 0o755)
     bare.say("up")

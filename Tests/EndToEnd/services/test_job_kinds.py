@@ -74,7 +74,7 @@ def test_no_edit_runs_the_seed_again_and_status_names_the_edit(shop):
     shop.fill()
     assert "edited" not in shop.project.cluster.do("status")
     shop.project.write("seed.sh", SEED + "# second\n")
-    assert "the job seed has been edited (seed.sh)" in shop.project.cluster.do("status")
+    assert "the job `seed` has been edited (changes to seed.sh)" in shop.project.cluster.do("status")
     shop.change("seed", command='sh ../seed.sh; echo new >> "$RUNS"', env={"LEVEL": "debug"})
     for verb in "up --update", "restart all", "restart all --update", "stop all", "start all", "down", "up":
         shop.say(*verb.split())
@@ -201,7 +201,7 @@ def test_data_outside_the_folder_of_the_node_is_not_seeded(shop, folder, keys):
     shop.fill()
     with Control(shop.project.cluster.directory) as control:
         assert control.ask("POST", "/v1/reset")[0] == 200
-    assert "the temporary cluster does not run seed" in shop.say("run", "--", "true")
+    assert "the temporary cluster does not run the job `seed`" in shop.say("run", "--", "true")
     shop.say("down")
     said = shop.say("up")
     assert f"because db may already have data, such as {shop.path(folder) / 'rows'}" in said

@@ -302,7 +302,7 @@ class TestRefusals:
             (("--like", "5g"), "wifi, 4g, transatlantic, satellite"),
             (("--first", "2"), "--drop TRANSACTION --first 2"),
             (("--silent",), "--down --silent"),
-            (("--down", "--loss", "10%"), "leave out --down, or --loss"),
+            (("--down", "--loss", "10%"), "--down cannot be combined with --loss"),
         ):
             result = mesh.run("link", 1, 2, *options)
             assert result.returncode == WRONG_USAGE

@@ -322,7 +322,7 @@ def test_rebinding_ends_mappings_and_connections(world, server):
     public(f"inbox.sendto(b'fresh', {mapped(node, server())})")
     assert node("take(own)[0][0]") == "fresh"
     code, answer = post(world, "nodes/1/rebind")
-    assert code == 409 and "behind no NAT" in answer["error"]["message"]
+    assert code == 409 and "not behind a NAT" in answer["error"]["message"]
 
 
 def test_a_mapping_expires_unless_it_has_a_connection(world, cluster, server):

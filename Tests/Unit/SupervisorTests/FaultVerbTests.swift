@@ -146,7 +146,8 @@ import Testing
 
     @Test func whatExcludesEachOtherIsNamed() throws {
         let failure = #expect(throws: Failure.self) { try order("--down --delay 5ms --loss 1%") }
-        #expect(failure?.message == "nothing passes a link that is down: leave out --down, or --delay and --loss")
+        let expected = "--down cannot be combined with --delay and --loss, because --down blocks all traffic"
+        #expect(failure?.message == expected)
         #expect(try order("--down --silent") == .takeDown(silently: true))
         #expect(try order("") == .show)
     }

@@ -16,7 +16,9 @@ package struct DotEnv: Equatable, Sendable {
 
         /// Returns the place, the effect on a program's environment, and the reason.
         package func description(in file: String) -> String {
-            let effect = key.map { $0.abridged + (oddity.isLeftToProgram ? " is not put into the environment" : "") }
+            let effect = key.map {
+                oddity.isLeftToProgram ? "the variable \($0.abridged) is not put into the environment" : $0.abridged
+            }
             return "\(file):\(line): \(effect ?? "the line is skipped"): \(reason)"
         }
     }

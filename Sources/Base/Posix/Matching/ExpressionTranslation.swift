@@ -73,7 +73,12 @@ struct ExpressionTranslation {
         groups += 1
         extended += "("
         if skip("?:") { return }
-        if skip("?") { throw InvalidExpression(reason: "only (…) and (?:…) are supported") }
+        if skip("?") {
+            throw InvalidExpression(
+                reason: "only (…) and (?:…) are supported as groups. "
+                    + "The expression has another kind that begins with `(?`, such as a lookahead or a flag"
+            )
+        }
         firstCapture = firstCapture ?? groups
     }
 

@@ -55,7 +55,8 @@ package enum RoleName {
     static let expectation = "up to 32 letters a-z, digits, '-' and '_', beginning with a letter"
     static let pattern = "[a-z][a-z0-9_-]{0,31}"
     package static let adviceOnSharedHosts =
-        "the name of a role resolves only with `hosts: separate`; add that to cluster.yaml, or use localhost"
+        "that is the name of a role, which works as a host name only with `hosts: separate`. "
+        + "Add that setting to cluster.yaml, or use localhost instead"
     private static let reserved: Set<String> = [
         "all", "leader", "former-leader", "newcomer", "sender", "receiver", "for", "over", "by", "on",
     ]

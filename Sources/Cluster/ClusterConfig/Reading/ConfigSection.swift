@@ -118,7 +118,7 @@ package struct ConfigSection {
         record(.command, of: key)
         let command = items(key, of: .verbatim, example: example) ?? []
         if node(key)?.items?.isEmpty == true || command.first == "" {
-            let message = "\(path(of: key)) names no program; expected a list such as \(example)"
+            let message = "`\(path(of: key))` names no program; expected a list such as \(example)"
             problems.report(message, at: position(of: key))
         }
         return command.isEmpty ? nil : command

@@ -25,7 +25,8 @@ struct EnvironmentFiles {
                 let odd = file.values.keys.filter { !EnvironmentName.isValid($0) }.sorted().map(\.abridged)
                 guard !odd.isEmpty else { return }
                 problems.warn(
-                    "\(path.abridged) sets \(ReadableText.few(odd)). If a shell script starts your program, such "
+                    "\(path.abridged) sets the \(odd.count == 1 ? "variable" : "variables") \(ReadableText.few(odd)). "
+                        + "If a shell script starts your program, such "
                         + "variables might not reach the program, because sh allows only letters, "
                         + "digits and underscores in a name",
                     at: position

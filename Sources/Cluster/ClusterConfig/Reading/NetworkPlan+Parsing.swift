@@ -61,7 +61,7 @@ extension ClusterPlan {
             }
             if let unplaced, let region = entry.value["region"] {
                 let message =
-                    "node-\(unplaced) has no region, so its distance from \(entry.key) is unknown; "
+                    "node-\(unplaced) has no region, so its distance from `\(entry.key)` is unknown; "
                     + "to give every node a region, add a line such as `network: {regions: [frankfurt]}`"
                 file.problems.warn(message, at: region.position)
             }

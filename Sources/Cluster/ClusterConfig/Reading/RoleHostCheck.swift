@@ -13,7 +13,7 @@ struct RoleHostCheck {
             let entries = [files.root["worker"], written].flatMap { $0?["env"]?.entries ?? [] }
             let places = Dictionary(entries.map { ($0.key, $0.value) }) { _, own in own }
             for (name, value) in variables.sorted(by: <) {
-                check(value, after: name, in: name, at: places[name] ?? written)
+                check(value, after: name, in: "the variable \(name)", at: places[name] ?? written)
             }
             let words = ([role.worker.command] + role.commands.map(\.command)).joined()
                 .flatMap { $0.split { $0 == " " || $0 == "=" } }.map(String.init)

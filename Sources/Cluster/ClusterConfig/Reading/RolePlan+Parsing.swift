@@ -43,7 +43,7 @@ extension RolePlan {
         where isBuiltIn(role) && !roles.allSatisfy(isBuiltIn) && entry.value["command"] == nil {
             let advice = "if that is what you want, write `command: [\(NodeProgram.builtInName)]`"
             file.problems.warn(
-                "the role \(entry.key) has no command, so it runs the built-in node; \(advice)",
+                "the role `\(entry.key)` has no command, so it runs the built-in node; \(advice)",
                 at: entry.keyPosition
             )
         }

@@ -3,7 +3,8 @@ extension ConfigSection {
     func template(default fallback: TemplatePlan) -> TemplatePlan {
         let key = "template"
         let entry = ConfigValueKind.string(
-            "SOURCE:TARGET, SOURCE:TARGET:link, none:TARGET or !PATTERN. TARGET has to be inside the node's folder. "
+            "SOURCE:TARGET (to copy files), SOURCE:TARGET:link (to link to them), none:TARGET (to create a folder) "
+                + "or !PATTERN (to leave files out). TARGET has to be inside the node's folder. "
                 + "Only the SOURCE of a link may contain placeholders",
             schema: .string(pattern: "!.+|.+:.+")
         ) { TemplateEntry(text: $0) != nil }

@@ -106,7 +106,8 @@ extension NodeList {
         separator = section.value("join", as: .text)
         if section.requiredKey(among: ["each"]) == nil, entry.value.entries != nil {
             problems.report(
-                "\(path) lacks the key 'each'; add the text for one node, such as each: \"{{address}}\"",
+                "\(path) lacks the key 'each', which says how every node is written in the list; "
+                    + "for example, add each: \"{{address}}\"",
                 at: section.position
             )
         }

@@ -32,7 +32,7 @@ package struct EnvironmentFile {
             let isLiteral = raw.first { !$0.isWhitespace } == "'"
             let value = isLiteral || !written.contains("$") ? written : Self.expand(raw, by: known)
             if let reason = ConfigSection.reservedVariables[key] {
-                skipped.append((statement.line, "\(key) cannot be set in this file; \(reason)"))
+                skipped.append((statement.line, "\(key) cannot be set in an `env_file`; \(reason)"))
                 known[key] = value
                 if key == "PORT" { portsByLine[statement.line] = value.flatMap { Int($0) } }
             } else if isLiteral, written.hasSuffix("\\"), raw.contains("\\'#") {

@@ -160,9 +160,11 @@ package struct ClusterSearch {
         let names = others.map { File.split($0.directory).name }
         guard let first = names.first else { return [] }
         let way =
-            "To run that cluster, delete these nodes with `supervisor down`, then type: "
+            "To run the cluster in \(first)/, delete these nodes with `supervisor down`, then type: "
             + "cd \(ReadableText.forShell(first))"
-        return ["the nodes run the built-in program. Did you mean the cluster in \(ReadableText.few(names))? \(way)"]
+        let places = ReadableText.few(names.map { $0 + "/" })
+        let question = "Did you mean the \(names.count == 1 ? "cluster" : "clusters") in \(places)?"
+        return ["the nodes run the built-in program. \(question) \(way)"]
     }
 
     private var projectFiles: [String] {

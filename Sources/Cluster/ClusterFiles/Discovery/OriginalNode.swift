@@ -39,7 +39,7 @@ package struct OriginalNode {
                 template: node-1
                 worker: {command: [java, Node]}
 
-            Without these lines, the folder has to contain \(recognised).
+            Without these lines, the supervisor can work out the command only if node-1 contains \(recognised).
             """
     }
 

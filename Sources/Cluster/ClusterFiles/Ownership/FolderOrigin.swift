@@ -13,7 +13,7 @@ package enum FolderOrigin: Equatable, Sendable {
 
     package var text: String {
         switch self {
-        case .kept: "an earlier `remove --keep` has kept it"
+        case .kept: "the folder belongs to a node that was removed with `remove --keep`"
         case .unrecorded: "it is a copy of a node's folder, or is left over from an earlier cluster"
         case .user: "not made by the supervisor"
         }

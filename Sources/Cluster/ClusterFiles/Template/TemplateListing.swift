@@ -190,9 +190,10 @@ package struct TemplateListing: Equatable, Sendable {
         let largest = totals.max { $0.value < $1.value }?.key ?? ""
         return APIError(
             .configuration,
-            "`template` copies more than \(limit) for each node, and most of that is in \(largest)\n"
+            "`template` copies more than \(limit) for each node, and most of that is in `\(largest)`\n"
                 + "If the nodes do not need it, exclude it by adding \"!\(largest)\" to `template`. "
-                + "If they only read it, exclude it, and add a link to it with \"\(largest):\(largest):link\""
+                + "If they only read it, add both that entry and \"\(largest):\(largest):link\", "
+                + "which gives each node a link instead of a copy"
         )
     }
 

@@ -92,11 +92,12 @@ package struct FileLoss: Equatable, Sendable {
 
     package var isTornInsideSector: Bool { isTorn && !offset.isMultiple(of: FileTear.sectorBytes) }
 
-    /// The loss in words, as in `node-1/log loses 3 bytes that were not synchronised ("v1\n")`.
+    /// The loss in words, as in `node-1/log loses 3 bytes that were not synced to disk ("v1\n")`.
     package var sentence: String {
         if isTruncation {
             return ReadableText.onOneLine(
-                "\(file) gets back \(ReadableText.count(bytes, "byte")), because its truncation was not synchronised"
+                "\(file) gets back \(ReadableText.count(bytes, "byte")), "
+                    + "because the power cut undoes a truncation that was not synced to disk"
             )
         }
         if let sectors {
@@ -111,9 +112,10 @@ package struct FileLoss: Equatable, Sendable {
         let quote = text.map {
             " (\"\($0.replacing("\r\n", with: "\\r\\n").replacing("\n", with: "\\n"))\($0.utf8.count < bytes ? "…" : "")\")"
         }
-        let amount = "\(ReadableText.count(bytes, "byte")) that \(bytes == 1 ? "was" : "were") not synchronised"
+        let amount = "\(ReadableText.count(bytes, "byte")) that \(bytes == 1 ? "was" : "were") not synced to disk"
         return ReadableText.onOneLine(
-            "\(file) \(isTorn ? "is torn, and " : "")loses \(amount)\(quote ?? ", from offset \(offset) on")"
+            "\(file) \(isTorn ? "is torn (only part of the appended data reached the disk), and " : "")"
+                + "loses \(amount)\(quote ?? ", from offset \(offset) on")"
         )
     }
 }

@@ -20,7 +20,10 @@ extension ControlServer {
         }
         let named = Set(wanted.nodes).subtracting(cluster.faults.current.nodes)
         if let job = parts.nodes.all.first(where: { $0.wanted.isJob && named.contains($0.name) }) {
-            throw APIError(.conflict, "\(job.wanted.nameWithRole) is a job, which gets no faults; leave it out")
+            throw APIError(
+                .conflict,
+                "\(job.wanted.nameWithRole) is a job, and faults cannot be applied to jobs; leave it out"
+            )
         }
         if !wanted.isEmpty { try network.require(for: "faults") }
         if !wanted.areBasic, let note = status.noteOnOldWorkers { throw APIError(.conflict, note) }
@@ -46,7 +49,8 @@ extension ControlServer {
         guard node.settings.place.nat != nil else {
             throw APIError(
                 .conflict,
-                "cannot rebind \(node.name): it is behind no NAT; give it one in cluster.yaml: "
+                "cannot rebind \(node.name): it is not behind a NAT. "
+                    + "To put it behind one, add this to cluster.yaml: "
                     + "overrides: {\(node.name): {nat: port-restricted}}"
             )
         }

@@ -124,7 +124,10 @@ extension ControlServer {
 
     func requireMember(_ node: Node) throws(APIError) {
         guard node.wanted.isJob else { return }
-        throw APIError(.conflict, "\(node.wanted.nameWithRole) is a job, which gets no faults; leave it out")
+        throw APIError(
+            .conflict,
+            "\(node.wanted.nameWithRole) is a job, and faults cannot be applied to jobs; leave it out"
+        )
     }
 
     private func pageCache() throws(APIError) -> PageCache {

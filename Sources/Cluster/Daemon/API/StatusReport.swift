@@ -100,7 +100,8 @@ final class StatusReport {
         return edited.compactMap(\.role).distinct.map { role in
             let jobs = edited.filter { $0.role == role }
             let edits = ReadableText.few(jobs.flatMap(\.edited).distinct)
-            return "the job \(role) has been edited (\(edits)), but will not run again, because it has `job: once`\n"
+            return "the job `\(role)` has been edited (changes to \(edits)), "
+                + "but will not run again, because it has `job: once`\n"
                 + Advice.start(jobs, updating: true).offered("To apply the change to your data")
         }
     }

@@ -186,8 +186,8 @@ struct NodeUpdater {
         warn(
             node,
             keeps: files.spared,
-            "although you deleted it from the template, the supervisor does not delete a file "
-                + "that the node has changed or is using"
+            "when you delete a file from the template, the supervisor does not delete the node's copy "
+                + "if the node has changed that copy or is using it"
         )
         warn(
             node,

@@ -115,7 +115,7 @@ struct RoleRenames {
             let kept = pattern.replacing("{{role}}", with: old)
             way =
                 "Renaming the role changes its host names, and some servers store their data under their host name. "
-                + "To keep the data, give \(name) the old host name, with hostname: \"\(kept)\""
+                + "To keep the data, keep the old host names: set `hostname: \"\(kept)\"` in the role \(name)"
         }
         let lines = [
             "cannot tell whether the new role \(name) should get the data of the old role \(old), "

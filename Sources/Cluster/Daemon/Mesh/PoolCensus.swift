@@ -110,7 +110,7 @@ final class PoolCensus {
             guard pool.transactions == most, most > 0, !readyPools.contains(pool) else { return nil }
             return describe(
                 node,
-                "\(seen). The ready nodes have just as many, but their transactions differ from those of this node"
+                "\(seen). The ready nodes have the same number of transactions, but not the same ones"
             )
         }
     }

@@ -112,7 +112,8 @@ final class Drivers {
         if piped.values.contains(where: { $0.members ?? members != members }) {
             status.notes.append(
                 Advice.restartServers(among: nodes.all).offered(
-                    "some nodes still have the node_ids from before nodes were added or removed\n"
+                    "nodes were added or removed, but some nodes still have the old list of nodes "
+                        + "(`node_ids` in Maelstrom's init message)\n"
                         + "Restart them to give them the new list"
                 )
             )

@@ -164,7 +164,8 @@ final class PipedNode: NodeDriver {
         guard submission.object["type"]?.string != nil else {
             throw APIError(
                 .badRequest,
-                "\(node.name) takes the body of a request with its type, such as \(plan.workload.sample(drivers.pipedRequests + 1).text())"
+                "\(node.name) expects the body of a Maelstrom request, with a string in the field `type`, "
+                    + "such as \(plan.workload.sample(drivers.pipedRequests + 1).text())"
             )
         }
         drivers.pipedRequests += 1

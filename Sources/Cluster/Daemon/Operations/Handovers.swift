@@ -105,7 +105,7 @@ final class Handovers {
             reportKept(
                 try files.keep(pool, of: node),
                 of: node,
-                because: "it had stopped using the file \(File.split(pool).name)"
+                because: "some may exist only in \(File.split(pool).name), a file that the node had set aside"
             )
         }
     }

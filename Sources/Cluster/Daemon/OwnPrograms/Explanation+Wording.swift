@@ -24,7 +24,7 @@ extension LastExit.Explanation {
         switch reason {
         case .requested, .stopTimedOut: return nil
         case .startupTimedOut: advice = "If it needs longer to start, raise health.startup in cluster.yaml"
-        case .silent: advice = "If it can be busy for that long, raise health.timeout in cluster.yaml"
+        case .silent: advice = "If the program can be busy for that long, raise health.timeout in cluster.yaml"
         }
         let parts = [reason.text, listener?.text ?? activity].compactMap(\.self)
         self.init(parts.joined(separator: "; "), advice: listener?.advice ?? advice)
@@ -66,7 +66,7 @@ extension LastExit.Explanation {
         let own = found?.summary ?? lastLine(of: log).map { "its last log line: \($0)" }
         return Self(
             [own, interference.text].compactMap(\.self).joined(separator: "; "),
-            advice: [interference.advice, found?.advice].compactMap(\.self).joined(separator: ". Or else: ")
+            advice: [interference.advice, found?.advice].compactMap(\.self).joined(separator: beforeOtherAdvice)
         )
     }
 
@@ -75,7 +75,7 @@ extension LastExit.Explanation {
     /// Nothing shows whether a program has read /dev/null, so the advice is conditional.
     static func allowingForEmptyInput(_ found: Self?, log: [String], status: ExitStatus) -> Self? {
         let cure =
-            "If it reads from its terminal, set `worker: {stdin: true}` in cluster.yaml. "
+            "If the program reads from its terminal, set `worker: {stdin: true}` in cluster.yaml. "
             + "You can then type its input with: supervisor attach"
         guard let summary = found?.summary ?? lastLine(of: log).map({ "its last log line: \($0)" }) else { return nil }
         // A loop over the lines of the input ends without an error.
@@ -91,7 +91,7 @@ extension LastExit.Explanation {
         guard isScanner || saysEnd && !summary.hasPrefix("SyntaxError") else {
             return found
         }
-        return Self(summary, advice: [cure, found?.advice].compactMap(\.self).joined(separator: ". Or else: "))
+        return Self(summary, advice: [cure, found?.advice].compactMap(\.self).joined(separator: beforeOtherAdvice))
     }
 
     /// How programs word the end of their input, in lower case. Rust's error for parsing an empty line is one of these.
@@ -106,4 +106,5 @@ extension LastExit.Explanation {
     }
 
     private static let maxQuoteLength = 200
+    private static let beforeOtherAdvice = ". The cause may also be something else. "
 }

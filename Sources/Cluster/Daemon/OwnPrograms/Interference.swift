@@ -46,14 +46,19 @@ enum Interference: Equatable {
 
     var text: String {
         switch self {
-        case .refusedRing: "it tried to use io_uring, which the supervisor blocks while `wire` is on"
+        case .refusedRing:
+            "it tried to use io_uring, which the supervisor blocks while it intercepts the nodes' network traffic "
+                + "(the setting `wire`)"
         case .noNewPrivileges: "sudo and other setuid programs do not work while `wire` is on"
         case .interruptedCall:
-            "the supervisor may have caused this. While `wire` is on, a signal can interrupt calls such as bind, "
-                + "connect, sendto and fsync (before Linux 7.4). Turning on `signal_guard` protects those calls. "
-                + "Its drawback is that it can interrupt calls that wait, such as epoll_wait"
+            "the supervisor may have caused this failure. While `wire` is on, the supervisor intercepts "
+                + "system calls such as bind, connect, sendto and fsync. "
+                + "Before Linux 7.4, a signal can interrupt an intercepted call. "
+                + "Turning on `signal_guard` protects those calls, "
+                + "but can interrupt calls that wait, such as epoll_wait"
         case .trapUnderGuard:
-            "one of its processes died of SIGTRAP while the supervisor was tracing it (see `signal_guard`)"
+            "one of its processes died of SIGTRAP while the supervisor was tracing it, as a debugger does. "
+                + "The setting `signal_guard` controls this tracing"
         case .emptyConnection: "the supervisor's health check had just connected to it without sending anything"
         }
     }
@@ -64,7 +69,9 @@ enum Interference: Equatable {
         case .noNewPrivileges: "If the program needs a setuid program, \(Self.wireOff)"
         case .interruptedCall:
             "If a call such as bind has failed with EINTR, set `signal_guard: all` in cluster.yaml, "
-                + "or give the signal's handler SA_RESTART. If a wait has failed, retry it, or set `signal_guard: off`"
+                + "or install the signal's handler with the flag SA_RESTART. "
+                + "If a call that waits, such as epoll_wait, has failed, make the program repeat that call, "
+                + "or set `signal_guard: off`"
         case .trapUnderGuard:
             "If the program refuses to run under a debugger, set `signal_guard: off` in cluster.yaml"
         case .emptyConnection:

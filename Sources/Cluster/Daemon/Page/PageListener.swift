@@ -88,7 +88,7 @@ final class PageListener {
         DaemonLog.noting {
             borrowed = try BorrowedPort(port, loop: transport.loop) { [unowned self, unowned transport] in
                 transport.stopListening(at: listener)
-                let reason = "a node of another cluster needs port \(port)"
+                let reason = "a node of another cluster needs port \(port), which the page was using"
                 (address, note) = (nil, reason)
                 // The ports below are that cluster's, too, so the system picks one. An open page sends its key to
                 // whoever has the old port next, so the key changes.

@@ -58,7 +58,8 @@ struct DescriptorNeed {
             : ""
         throw APIError(
             .unavailable,
-            "\(nodes) nodes need \(count) open files in one process, and the limit is \(limit)\n\(advice)\(alternative)"
+            "\(nodes) nodes need \(count) open files in one process, "
+                + "but a process may open only \(limit) files (`ulimit -Hn`)\n\(advice)\(alternative)"
         )
     }
 }

@@ -44,7 +44,8 @@ extension DiskStore: IDStore {
                 "\(node.name) has no id, because it was created before you added the hook `init`. "
                     + "That hook provides the id, but running it now might overwrite key files in the node's folder\n"
                     + layout.deletion.offered("Start from scratch")
-                    + "\nOr keep the data, and allow the hook to run anyway. To allow that, type: "
+                    + "\nOr keep the data, and allow the hook to run anyway. The supervisor takes an empty marker "
+                    + "folder as your permission. To create the marker, type: "
                     + "\(removal)mkdir \(paths)"
             )
         }
@@ -67,9 +68,10 @@ extension DiskStore: IDStore {
         let paths = (try? templates.named(node.template))?.template.pathsHeldBack(node.values(among: all)) ?? []
         if paths.isEmpty { return "" }
         return
-            ". Perhaps the hook needs \(ReadableText.few(paths)). Template files that contain ids do not exist "
-            + "until the hook has finished. If the hook needs such a file, "
-            + "put a second copy into the template under another name, and remove the ids from that copy"
+            ". Perhaps the hook needs \(ReadableText.few(paths)). The hook prints the node's id, so template files "
+            + "that use {{id}} (even through a list or a variable) are written only after the hook has finished. "
+            + "If the hook needs such a file, put a second copy into the template under another name, "
+            + "and remove the placeholders for ids from that copy"
     }
 
     func complete(_ pending: [StoredNode], among known: [NodeSettings], isFirst: Bool) throws(APIError) -> [(

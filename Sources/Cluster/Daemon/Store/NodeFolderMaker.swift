@@ -161,7 +161,8 @@ struct NodeFolderMaker {
         if (try? InstalledFiles(in: path).mayReplace(NodeTemplate.settingsFile, in: path)) == true { return }
         throw APIError(
             .conflict,
-            "\(path) was kept with PORT=\(port) in its .env, but \(node.name) has port \(node.port) now; "
+            "the folder \(path) already exists, and its .env has PORT=\(port), "
+                + "but \(node.name) has port \(node.port) now; "
                 + "set PORT=\(node.port) in that file, or move the folder away"
         )
     }

@@ -14,15 +14,18 @@ struct RefusedPort {
     func explanation(for node: Int, _ book: SocketBook) -> LastExit.Explanation? {
         let (number, isShared) = (asked.port ?? 0, book.loopback.hosts == nil)
         let port = "\(transport.rawValue.uppercased()) port \(number)"
+        let ownAddress =
+            "Make the program listen on all addresses, or on the node's own address, "
+            + "which you can pass to it with the placeholder {{host}}"
         let separate = "put `hosts: separate` and `worker: {port: \(number)}` into cluster.yaml"
         if error.isPermissionDenied {
             let advice =
-                isShared ? "Use port 1024 or higher, or \(separate)" : "Listen on {{host}}, or on all addresses"
+                isShared ? "Use port 1024 or higher, or \(separate)" : ownAddress
             return .init("may not listen on \(port), which is reserved for root", advice: advice)
         }
         if error.isMissingAddress, asked.ipFamily == .ipv4 {
             let summary = "cannot listen on \(asked.host), which is not an address of this machine"
-            return .init(summary, advice: "Listen on {{host}}, or on all addresses")
+            return .init(summary, advice: ownAddress)
         }
         guard error.isAddressInUse else { return nil }
         if isShared, transport == .tcp, book.aliases.published[number] != nil {
@@ -37,8 +40,9 @@ struct RefusedPort {
         {
             let advice =
                 isShared
-                ? "Listen on the port in the variable PORT. If all nodes need this port, \(separate)"
-                : "Listen on {{host}}, or on all addresses"
+                ? "Make the program listen on the port in the environment variable PORT. "
+                    + "If all nodes need port \(number), \(separate)"
+                : ownAddress
             return .init("cannot listen on \(port), because \(NodeName.name(of: other)) is using it", advice: advice)
         }
         guard book.socket(transport, at: destination.address) == nil,

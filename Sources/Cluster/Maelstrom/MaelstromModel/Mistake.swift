@@ -37,7 +37,7 @@ extension Mistake {
         switch error {
         case .trailingBytes:
             return Mistake(
-                "has written more after a message, on the same line: \(quote(line))",
+                "has written extra text after a message, on the same line: \(quote(line))",
                 advice:
                     "End each message with \\n. If several threads write, "
                     + "make each thread hold a lock until its line is complete"
@@ -75,7 +75,8 @@ extension Mistake {
         return Mistake(
             "sends faster than \(receiver.map { "\($0) reads" } ?? "the network delivers"): \(limit) of messages are waiting, and further ones are lost",
             advice:
-                "Do the nodes pass on messages that they already know\(receiver.map { ", or has \($0) stopped reading its input" } ?? "")?"
+                "Check whether the nodes keep forwarding messages that they have already seen"
+                + (receiver.map { ", or whether \($0) has stopped reading its input" } ?? "")
         )
     }
 
@@ -126,7 +127,7 @@ extension Mistake {
     /// - Parameter evidence: what else is known, as the end of the sentence.
     package static func silence(after request: String, _ evidence: String) -> Mistake {
         Mistake(
-            "has not answered \(request)\(evidence)",
+            "has not answered the request `\(request)`\(evidence)",
             advice: "Reply with \(request)_ok, and flush standard output after each message. \(flushing)"
         )
     }
@@ -134,7 +135,7 @@ extension Mistake {
     package static func wrongReference(in reply: JSONValue, to request: String, numbered id: Int) -> Mistake {
         let found = reply["in_reply_to"].map { "has in_reply_to \(quote($0.bytes()))" } ?? "lacks in_reply_to"
         return Mistake(
-            "has answered \(request), whose msg_id is \(id), with a reply that \(found): \(quote(reply.bytes()))",
+            "has answered the `\(request)` request with msg_id \(id), but the reply \(found): \(quote(reply.bytes()))",
             advice: "Copy the request's msg_id into in_reply_to, in the body of the reply"
         )
     }
@@ -152,6 +153,6 @@ extension Mistake {
             reply["type"] == "error"
             ? "Every node needs a handler for \(request) that answers \(request)_ok, even if it ignores the content"
             : "Give the reply the type \(request)_ok"
-        return wrongReply(reply, to: request, flaw: "is no \(request)_ok", advice: advice)
+        return wrongReply(reply, to: request, flaw: "does not have the type `\(request)_ok`", advice: advice)
     }
 }

@@ -24,7 +24,7 @@ package indirect enum ReplyShape: Sendable {
 
     private static func flaw(of reply: JSONValue, _ members: KeyValuePairs<String, ReplyShape>) -> String? {
         for (name, shape) in members {
-            guard let value = reply[name] else { return "lacks \(name)" }
+            guard let value = reply[name] else { return "lacks the field `\(name)`" }
             if !shape.fits(value) { return "has \(name) in another form than \(shape.example)" }
         }
         if let id = reply["msg_id"], id.integer == nil { return "has a msg_id that is not a whole number" }

@@ -8,7 +8,9 @@ extension CrashReason {
         (["classnotfound", "noclassdeffound"], "Compile the class, or add its jar to the class path"),
         (
             ["address already in use"],
-            "Make the program listen on the port in the variable PORT, only once, and with SO_REUSEADDR set"
+            "Make the program listen on the port in the environment variable PORT. "
+                + "If it already does, check that it opens that port only once, "
+                + "and that it sets the socket option SO_REUSEADDR"
         ),
         (
             ["econnrefused", "connection refused"],
@@ -17,12 +19,13 @@ extension CrashReason {
         (["econnreset", "connection reset", "epipe", "broken pipe"], "A peer can leave at any time: handle the error"),
         (
             ["no such file", "nosuchfile"],
-            "A node runs in its own folder, or in its `directory`. Put the file there, or let the program create it"
+            "A relative path starts in the node's own folder, unless cluster.yaml sets `directory` for the node. "
+                + "Put the file where the program looks for it, or let the program create it"
         ),
         (
             ["end of json input", "not valid json", "json at position", "jsondecodeerror"],
             "The program read a file or message that is empty or is not JSON. "
-                + "If it is transactions.json, that file has to contain at least []"
+                + "If it was reading transactions.json, that file must not be empty: write [] for an empty list"
         ),
     ]
 

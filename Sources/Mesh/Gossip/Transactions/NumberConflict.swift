@@ -20,8 +20,9 @@ package struct NumberConflict: Equatable, Sendable, CustomStringConvertible {
 
     package var description: String {
         "the transaction has \(submitted.text.prefix(Self.maxShownCharacters)) where a stored one has "
-            + "\(stored.text.prefix(Self.maxShownCharacters)); nodes compare numbers with the precision of a double, "
-            + "and cannot tell the two apart. Write such numbers as strings"
+            + "\(stored.text.prefix(Self.maxShownCharacters)). "
+            + "Nodes compare numbers as 64-bit floating-point values, so they cannot tell the two transactions apart. "
+            + "Write such numbers as strings"
     }
 }
 

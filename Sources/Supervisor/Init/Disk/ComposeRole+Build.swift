@@ -82,8 +82,8 @@ extension ComposeRole {
         let built = disk.copies.filter { $0.kind == .built }.map { source.rebased($0.source) }.distinct
         if !built.isEmpty {
             advice +=
-                ". Your build has to create \(ReadableText.list(built)), "
-                + "which `template` copies into each node's folder"
+                ". Your build has to create \(ReadableText.list(built.map { "`\($0)`" })), "
+                + "which the key `template` copies into each node's folder"
         }
         addGap(entry, advice)
     }

@@ -59,7 +59,11 @@ enum BenchVerb {
         invocation.console.noteQuickBuild()
         if options.churn != nil { return try page.show(measureCopy(of: layout, options, invocation)) }
         if invocation.arguments[TemporaryMesh.copy] != nil {
-            throw .usage("--copy needs --churn; without that, the bench measures your own nodes", of: invocation.verb)
+            throw .usage(
+                "--copy needs --churn. It copies files into a temporary cluster, which only --churn creates. "
+                    + "Without --churn, the command measures your running nodes",
+                of: invocation.verb
+            )
         }
         // Without a daemon, too, a wrong size is a mistake of usage. Its range depends on what the nodes take.
         if layout.runningDaemon == nil, try !HuntPlan.exists(in: layout) {
@@ -137,20 +141,20 @@ enum BenchVerb {
         let names = (0..<plan.cluster.nodes).map { NodeName.name(of: $0 + 1) }
         let labels = invocation.console.labels
         let range = plan.cluster.nodes == 1 ? "node-1" : "node-1 to \(NodeName.name(of: plan.cluster.nodes))"
-        let copy = "a fresh copy with \(labels.isEmpty ? range : labels.few(names)), set up by cluster.yaml"
+        let copy = "a temporary cluster with \(labels.isEmpty ? range : labels.few(names)), set up by cluster.yaml"
         if let missing = options.sources?.first(where: { !names.contains($0) }) {
             throw Failure(
                 .failed,
-                "--churn measures \(copy); it has no \(labels.label(of: missing))",
-                advice: "Give --from a node of the copy"
+                "with --churn, the command measures \(copy). That cluster has no \(labels.label(of: missing))",
+                advice: "Choose one of the temporary cluster's nodes for --from"
             )
         }
         // A wrong size is refused before any node starts.
         _ = try PolledBench.valueBytes(for: plan, options, of: invocation.verb)
         if isResized {
             invocation.console.note(
-                "measuring \(copy); of your running cluster it has only the number of nodes, "
-                    + "not their names, data, faults or options of `add`"
+                "measuring \(copy). Only the number of nodes is taken from your running cluster. "
+                    + "The nodes' names, data and faults are not copied, nor are options that you gave to `add`"
             )
         }
         try plan.requireReads(toTell: "how values spread")

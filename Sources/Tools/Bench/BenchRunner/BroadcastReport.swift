@@ -124,7 +124,7 @@ struct BroadcastReport {
         return Failure(
             .failed,
             "lost \(ReadableText.count(ledger.lostCount, "transaction")): \(ReadableText.list(behind))",
-            advice: "Check whether they still arrive with: supervisor wait --converged"
+            advice: "To see whether the missing transactions arrive later, type: supervisor wait --converged"
         )
     }
 
@@ -133,10 +133,10 @@ struct BroadcastReport {
         let from = sources.count == 1 ? sources[0] : "\(sources.count) nodes in turn"
         let to = ReadableText.count(watched.count, "node")
         let time = shortenedTime?.brief ?? "\(load.seconds) s"
-        let head = "\(rate) for \(time), \(load.size) bytes each, from \(from), to \(to)"
+        let head = "transactions sent: \(rate) for \(time), \(load.size) bytes each, from \(from), to \(to)"
         var table = Table([("", .left)] + LatencyQuantiles.shown.map { ($0.name, .right) })
-        table.append(Self.row("submitted to SUCCESS", ledger.successLatencies))
-        table.append(Self.row("submitted to all nodes", ledger.broadcastLatencies))
+        table.append(Self.row("time until acknowledged", ledger.successLatencies))
+        table.append(Self.row("time until on all nodes", ledger.broadcastLatencies))
         return [head, ""] + table.lines(style) + ["", summary, messages]
     }
 
@@ -151,7 +151,7 @@ struct BroadcastReport {
     private var summary: String {
         var parts = [
             "\(Self.grouped(ledger.sentCount)) sent",
-            "\(Self.grouped(Int(perSecond.rounded()))) per second on all nodes",
+            "\(Self.grouped(Int(perSecond.rounded()))) per second reached every node",
             "\(Self.grouped(ledger.lostCount)) lost", "\(Self.grouped(ledger.duplicateCount)) duplicated",
         ]
         if ledger.rejectedCount > 0 { parts.append("\(Self.grouped(ledger.rejectedCount)) refused") }
@@ -165,11 +165,12 @@ struct BroadcastReport {
                 return "messages per transaction: unknown, because \(ReadableText.few(restarted)) dropped out"
             }
             if uncounted == nodes { return "messages per transaction: these nodes do not count them" }
-            return "messages per transaction: unknown without the count of \(ReadableText.few(uncounted))"
+            return "messages per transaction: unknown, "
+                + "because no message count is available from \(ReadableText.few(uncounted))"
         }
         let perNode = messages / Double(max(1, nodes.count - 1))
         return "\(ReadableText.decimal(messages, places: 2)) messages per transaction, "
-            + "\(ReadableText.decimal(perNode, places: 2)) for each other node"
+            + "which is \(ReadableText.decimal(perNode, places: 2)) for each node that it has to be passed on to"
     }
 
     /// Returns the duration with about three digits.

@@ -41,7 +41,11 @@ final class Churn {
     static func requirePossible(in plan: ClusterPlan, _ options: BenchOptions) throws(Failure) {
         if options.churn == 0 { return }
         guard plan.carrier.hasConnections else {
-            throw Failure(.configuration, "Maelstrom's nodes are fixed at their start", advice: "Leave out --churn")
+            throw Failure(
+                .configuration,
+                "--churn replaces nodes, but Maelstrom's protocol does not let nodes join or leave after the start",
+                advice: "Leave out --churn"
+            )
         }
         guard spared(in: plan, options).count == plan.nodes else { return }
         throw Failure(

@@ -224,7 +224,10 @@ final class PolledBench {
 
     private func explain(_ result: inout SpreadResult, misses: [Call]) {
         if plan.dialect.valueTraits.envelopeBytes == 0 {
-            result.notes.append("If a read asks other nodes, as in a DHT, the times and bytes include that.")
+            result.notes.append(
+                "If a node asks other nodes in order to answer a read, as in a DHT, "
+                    + "the times and bytes above include those lookups."
+            )
         }
         if writeCount == writeLimit {
             result.notes.append("The writing ended at the limit of \(writeLimit) values.")
@@ -240,7 +243,8 @@ final class PolledBench {
             blur.seconds > half / 2
         {
             result.warnings.append(
-                "The reads were too slow to follow the values, so the times are only upper bounds."
+                "The bench could not read the nodes often enough to see exactly when each value arrived, "
+                    + "so the real times may be shorter."
             )
         }
         if let call = failedWrites.first {

@@ -57,14 +57,17 @@ struct SpreadResult {
 
     private var figures: [String] {
         var lines = [
-            "never arrived: \(Self.percent(neverShare)) (\(pairs.missed) of \(pairs.all), "
+            "never arrived: \(Self.percent(neverShare)) (\(pairs.missed) of \(pairs.all) expected deliveries, "
                 + "after waiting up to \(timeout.brief))",
             "bytes sent for each byte delivered: "
                 + (bytesPerByte.map { ReadableText.decimal($0, places: 1) } ?? "not known"),
         ]
         if let resolution {
             let spans = [0.5, 1].map { ReadableText.span(resolution.quantile($0)) }
-            lines.append("resolution: a time is late by up to \(spans[0]) for the median arrival, \(spans[1]) at worst")
+            lines.append(
+                "resolution: a value is noticed only at the next read, so a measured time may be too long, "
+                    + "typically by up to \(spans[0]), and by \(spans[1]) at worst"
+            )
         }
         if let churn {
             lines.append(

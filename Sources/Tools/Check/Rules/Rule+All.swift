@@ -8,7 +8,8 @@ extension Rule {
             .course,
             "known-peers.json names node-1 and node-3",
             .ownNode,
-            hint: "It is a JSON array, such as [\"ws://localhost:4001\"]. Does your program overwrite the file?",
+            hint: "The file has to contain a JSON array of addresses, such as [\"ws://localhost:4001\"]. "
+                + "Does your program overwrite the file?",
             NodeCheck.namesKnownPeers
         ),
         Rule(
@@ -55,7 +56,7 @@ extension Rule {
         Rule(
             7,
             .course,
-            "its HANDSHAKE names an address while the connection is open",
+            "its HANDSHAKE names a peer while that peer is connected",
             needs: [5],
             hint:
                 "Add an address to the list when its connection opens, and build each HANDSHAKE from the present list.",
@@ -64,7 +65,7 @@ extension Rule {
         Rule(
             8,
             .course,
-            "its HANDSHAKE omits an address after the connection has closed",
+            "its HANDSHAKE omits a peer whose connection has closed",
             needs: [5, 16],
             hint: "Remove the address from the list in the close event of its connection.",
             NodeCheck.omitsClosedAddress
@@ -81,7 +82,7 @@ extension Rule {
         Rule(
             10,
             .course,
-            "each of three nodes names all three",
+            "with three nodes, each node's HANDSHAKE names all three",
             .mesh,
             needs: [3, 4, 5, 6, 7, 16],
             hint: "Dial back whoever sends you a HANDSHAKE, and keep all connections, not only the latest.",
@@ -109,7 +110,7 @@ extension Rule {
         Rule(
             13,
             .links,
-            "its HANDSHAKE omits an address after the connection has broken",
+            "its HANDSHAKE omits a peer whose connection has broken",
             needs: [5, 8, 16],
             hint: "A peer that crashes says no goodbye. Clean up however a connection ends.",
             NodeCheck.omitsLostAddress
@@ -171,7 +172,7 @@ extension Rule {
         Rule(
             20,
             .messages,
-            "does not pass on a TRANSACTION that it has",
+            "does not pass on a TRANSACTION that it already knows",
             needs: [5, 17, 19],
             hint: "Return before you pass on a known transaction. Otherwise two nodes send it to each other for "
                 + "ever.",

@@ -132,8 +132,8 @@ package struct ArgumentParser {
 package struct ParsedArguments: Equatable, Sendable {
     package var operands: [String] = []
     private var values: [String: [String]] = [:]
-    /// The name of an option that was given twice, with different values.
-    package private(set) var contradicted: String?
+    /// An option that was given twice, with different values.
+    package private(set) var contradicted: CommandOption?
     /// The options that were typed with a typographic dash, in their plain spelling.
     package fileprivate(set) var respelled: [String] = []
 
@@ -143,7 +143,7 @@ package struct ParsedArguments: Equatable, Sendable {
     mutating func set(_ option: CommandOption, to value: String) {
         let earlier = self[option]
         values[option.name, default: []].append(value)
-        if option.value != nil, let earlier, earlier != value { contradicted = option.name }
+        if option.value != nil, let earlier, earlier != value { contradicted = option }
     }
 
     /// Whether there is no option besides these.

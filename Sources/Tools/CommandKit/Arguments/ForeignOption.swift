@@ -87,7 +87,8 @@ package struct ForeignOption: Sendable {
         .init(
             ["-s", "--signal"],
             after: ["kill"],
-            "`kill` always sends SIGKILL, and `stop` sends the signal that stop.signal sets in cluster.yaml"
+            "`kill` always sends SIGKILL. To end a node with another signal, "
+                + "set the key `stop.signal` in cluster.yaml, and use the command `stop`"
         ),
         .init(["-a", "--all"], after: ["status"], "leave it out: stopped nodes are listed, too"),
         .init(

@@ -5,7 +5,8 @@ import Posix
 extension Invocation {
     /// Throws if the verb would pass over a part of the command line, and so might hit something that the user did not mean.
     package func refuseIgnoredParts() throws(Failure) {
-        if let name = arguments.contradicted {
+        if let option = arguments.contradicted {
+            let name = option.name + (option.letter.map { " (or -\($0))" } ?? "")
             throw .usage("--\(name) was given twice, with different values; nothing was changed", of: verb)
         }
         guard let typed = arguments[.file] else { return }

@@ -22,7 +22,8 @@ extension Invocation {
         guard project.isOwn else {
             return console.note("\(unused) is in a parent folder, but is not used, because it belongs to another user")
         }
-        let way = verb.name == "up" ? "delete the nodes here with `\(command(in: nil)) down`, then type" : "type"
+        let removal = "first delete the separate cluster in the current folder with `\(command(in: nil)) down`"
+        let way = verb.name == "up" ? "\(removal), then type" : "type"
         let isFixture = verb.options.contains { $0.name == "fixture" && arguments.has($0) }
         let remedy = isFixture ? "pass that folder as `directory`" : "\(way): \(command(words, in: project))"
         console.note("\(unused) is in a parent folder, and is not used. To use it, \(remedy)")

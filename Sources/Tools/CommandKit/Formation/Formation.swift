@@ -180,8 +180,10 @@ package struct Formation {
         }
         let waiting = status.nodes.filter { !$0.waitsFor.isEmpty }.map(\.name)
         if !waiting.isEmpty {
+            let awaited = status.nodes.flatMap(\.waitsFor).distinct
             reports.append(
                 "\(NodeName.text(of: waiting)) cannot start yet, because a role that has to start earlier is not ready"
+                    + (awaited.isEmpty ? "" : " (waiting for \(NodeName.text(of: awaited)))")
             )
         }
         let late = status.nodes.filter { $0.state == .starting && $0.waitsFor.isEmpty && failures[$0.name] == nil }

@@ -70,7 +70,7 @@ package struct Shortfall {
         let progress = status.progress
         let loops = status.mesh.crashLoops.count
         if loops > 0 { return "\(ReadableText.count(loops, "node")) \(loops == 1 ? "keeps" : "keep") crashing" }
-        let links = "\(status.mesh.links) of \(ReadableText.count(status.mesh.linksExpected, "link"))"
+        let links = "\(status.mesh.links) of \(ReadableText.count(status.mesh.linksExpected, "link")) connected"
         if status.mesh.links < status.mesh.linksExpected { return links }
         if progress.ready < progress.nodes || progress.ready == 0 {
             return "\(progress.ready) of \(ReadableText.count(status.nodes.count { !$0.isDone }, "node")) ready"

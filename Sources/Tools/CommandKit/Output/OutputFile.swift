@@ -94,7 +94,7 @@ package struct OutputFile {
         }
         if NamedPaths(of: plan, in: layout).contains(target) { return "named in the cluster's configuration" }
         return NameHint(name).isProgram || name == ".env" || File.beginsLikeProgram(target)
-            ? "a file of a program" : nil
+            ? "probably part of a program (its code, executable or settings)" : nil
     }
 
     /// Returns whether the folder is in a node's folder, judged by its marker files. A hand-made node-1 may lack them.

@@ -49,7 +49,8 @@ package struct StatusTable {
         guard let first = guarded.first, let pid = first.guardedPID else { return nil }
         return
             "the supervisor is tracing \(labels.text(of: guarded.map(\.name))) (see `signal_guard`). "
-            + "If you want to attach a debugger, start it through `exec`:\n"
+            + "A debugger cannot attach to a process that is being traced. "
+            + "If you start the debugger through `exec`, the supervisor makes way for it:\n"
             + "supervisor exec \(labels.label(of: first.name)) gdb -p \(pid)"
     }
 

@@ -243,7 +243,8 @@ package struct Profile: FaultProfile {
     /// Returns why a fault of a written story cannot happen; nil if it may.
     package func obstacle(to fault: Fault) -> String? {
         if let name = fault.command, commands[name] == nil {
-            let known = commands.isEmpty ? "" : "; it defines only \(ReadableText.list(commands.keys.sorted()))"
+            let names = commands.keys.sorted().map { "`\($0)`" }
+            let known = names.isEmpty ? "" : "; it defines only \(ReadableText.list(names))"
             return "`commands` in hunt.yaml does not define `\(name)`\(known)"
         }
         if fault.kind == .wipe, !candidates(for: fault.titles.first).contains(where: cast.canWipe),

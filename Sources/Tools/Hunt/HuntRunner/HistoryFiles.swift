@@ -12,7 +12,7 @@ struct HistoryFiles {
     static let keep = CommandOption(
         "keep",
         value: "PROMISE",
-        "for `hunt judge`: the promise to check (default: the one in the file, or else register)"
+        "for `hunt judge`: the promise to check (default: the one in the file, or else `register`)"
     )
     private static let defaultPromise = "register"
     private static let example =

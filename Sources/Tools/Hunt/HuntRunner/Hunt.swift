@@ -48,16 +48,17 @@ extension Verb {
             `hunt again` replays saved stories. `hunt judge` checks recorded histories of reads and writes. The exit
             code is 1 if a promise is broken, and 7 if the hunt cannot tell.
 
-            A program that speaks the gossip protocol (HANDSHAKE and TRANSACTION) needs no setup. For any other program,
-            hunt.yaml says how to write, how to read and what to check, as in `write: {http: "PUT /kv/{value}"}`, `read:
-            {http: GET /kv}` and `keep: acknowledged`.
+            A program needs no setup if it speaks the gossip protocol of the built-in node (the messages HANDSHAKE and
+            TRANSACTION). For any other program, hunt.yaml says how to write, how to read and what to check, as in
+            `write: {http: "PUT /kv/{value}"}`, `read: {http: GET /kv}` and `keep: acknowledged`.
 
             The default faults, which you can select as `usual`, are \(ReadableText.list(Fault.Kind.usual.map(\.name))).
 
             Other faults are used only if you list them in --faults or in hunt.yaml. They are \(ReadableText.list(Fault.Kind.allCases.filter { !$0.isUsual }.map(\.name))).
 
-            The faults duplicate and reorder affect only UDP datagrams. The fault power loses data that was not synced
-            to disk. The fault race delivers the messages of one type in a chosen order.
+            The faults `duplicate` and `reorder` affect only UDP datagrams. The fault `power` simulates a power cut,
+            which loses data that was not synced to disk. The fault `race` delivers the messages of one type in a chosen
+            order.
             """,
         examples: [
             ("hunt", "search for two minutes"),
@@ -83,7 +84,8 @@ final class Hunt {
     static let faults = CommandOption(
         "faults",
         value: "KINDS",
-        "the kinds of fault to use, such as kill,cut or usual,power (default: as in hunt.yaml, or else usual)"
+        "the kinds of fault to use, such as `kill,cut` or `usual,power` "
+            + "(default: those in hunt.yaml, or else the group `usual`)"
     )
     static let nodes = CommandOption(
         "nodes",
@@ -93,7 +95,8 @@ final class Hunt {
     static let from = CommandOption(
         "from",
         value: "COMMAND",
-        "start the nodes with this old program, and upgrade them during the run; write 'ROLE: COMMAND' for one role"
+        "start the nodes with this old version of your program, and upgrade them during the run; "
+            + "to upgrade only the nodes of one role, write 'ROLE: COMMAND'"
     )
     static let keepGoing = CommandOption("keep-going", "keep searching after the first bug, and group similar failures")
     static let times = CommandOption(
@@ -185,7 +188,8 @@ final class Hunt {
             }
         guard let option = others.first(where: arguments.has) else { return }
         let owner = option.name == HistoryFiles.keep.name ? "judge" : "again"
-        throw .usage("--\(option.name) is \(word == nil ? "only" : "not") for `hunt \(word ?? owner)`", of: verb)
+        let problem = word == nil ? "is only for" : "cannot be used with"
+        throw .usage("--\(option.name) \(problem) `hunt \(word ?? owner)`", of: verb)
     }
 
     /// - Parameter concluded: called with the results, unless the hunt fails before it has any.

@@ -37,8 +37,8 @@ extension HuntSetup {
         guard version.roles?.isEmpty != true else {
             throw Failure(
                 .configuration,
-                "no node would run the old version, because the old command replaces only `worker.command`, "
-                    + "and each role has a command of its own",
+                "no node would run the old version, because the command that you gave for that version "
+                    + "replaces only `worker.command`, and each role has a command of its own",
                 advice:
                     "Name the role, as in --from '\(cluster.largestRole.name ?? ""): ../old', or with `from_role` in hunt.yaml"
             )
@@ -46,8 +46,8 @@ extension HuntSetup {
         let key = name.map { "roles.\($0).command" } ?? "worker.command"
         throw Failure(
             .configuration,
-            "no node would run the old version, because the old command replaces only `\(key)`, "
-                + "and each node has its own command in `overrides`",
+            "no node would run the old version, because the command that you gave for that version "
+                + "replaces only `\(key)`, and each node has its own command in `overrides`",
             advice:
                 "In cluster.yaml, move the command of the nodes that you want to upgrade from `overrides` to `\(key)`"
         )

@@ -189,7 +189,7 @@ struct HuntSetup {
         let subject =
             cluster.roles.count > 1
             ? "\(cluster.name) (\(roles))"
-            : program.isBuiltIn ? "the built-in node" : command.count > 50 ? cluster.name : command
+            : program.isBuiltIn ? "the built-in program" : command.count > 50 ? cluster.name : command
         return
             "hunting in \(ReadableText.count(cluster.foundingMembers.count, "node")) of \(subject), with seed \(seed)\n"
             + "the promise: \(plan.keep.promise)"

@@ -364,7 +364,10 @@ package struct Coverage: Sendable {
     /// Returns a sentence for each promise that some lives could not check, unless ``doubts(_:)`` will name it.
     package func notesOnUnchecked(isBroken: Bool) -> [String] {
         unchecked.sorted(on: \.key).map(\.value).filter { $0.lives < checkedLives || isBroken }
-            .map { "\($0.name) was not checked in \($0.lives) of \(ReadableText.lives(checkedLives)): \($0.reason)" }
+            .map {
+                "the promise `\($0.name)` was not checked in \($0.lives) of \(ReadableText.lives(checkedLives)): "
+                    + $0.reason
+            }
             + (isBroken ? sparedFiles.map { "in a power cut, \($0)" } : [])
     }
 

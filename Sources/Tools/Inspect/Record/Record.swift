@@ -99,12 +99,14 @@ package enum Record {
                 throw error
             }
             run = SavedRun(since: start)
-            run.note("No messages, because they are gone with the daemon")
+            run.note("The recording has no messages, because they are kept only while the daemon is running")
             for event in try reporting(RecentEvents.left(at: layout.eventsPath))?.events(after: 0) ?? [] {
                 run.add(event)
             }
             status = left
-            invocation.console.note("no daemon is running in \(layout.directory); saving what the last one has left")
+            invocation.console.note(
+                "no daemon is running in \(layout.directory); saving the events and logs that remain from the last run"
+            )
         }
         try run.addHistory(of: reporting(LogFollower(layout, nodes: nil)), last: linesPerNode, since: start)
         return (run, status)

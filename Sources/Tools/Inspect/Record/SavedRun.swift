@@ -24,7 +24,9 @@ package struct SavedRun {
         static let formerNodes = 100_000
     }
 
-    static let unwatched = "No messages, because nobody watched them; `supervisor record --follow` does"
+    static let unwatched =
+        "The recording has no messages: built-in nodes report them only while somebody watches, and nobody watched. "
+        + "To record messages, use `supervisor record --follow`"
 
     /// When the recording begins, as RFC 3339; nil to begin with the oldest event.
     private let start: String?

@@ -42,7 +42,7 @@ struct ConfigErrorTests {
             ("worker: {command: []}", "1:19", "names no program"),
             ("worker: {command: ['', a]}", "1:19", "names no program"),
             ("overrides: {node-4: {command: {}}}", "1:31", "overrides.node-4.command is a mapping; expected a list"),
-            ("overrides: {node-4: {command: []}}", "1:31", "overrides.node-4.command names no program"),
+            ("overrides: {node-4: {command: []}}", "1:31", "`overrides.node-4.command` names no program"),
             ("worker: {command: [a, null]}", "1:23", "worker.command[1] has no value"),
             ("worker: {command: [null]}", "1:20", "worker.command[0] has no value"),
             ("worker: {command: [a, \"b\\0\"]}", "1:23", "without null characters"),

@@ -44,7 +44,7 @@ import Testing
 
     @Test func aForgottenCommandGetsAWarning() throws {
         #expect(
-            try plan("roles: {a: {command: [p]}, b: {}}").warnings.map { $0.contains("b has no command") } == [true]
+            try plan("roles: {a: {command: [p]}, b: {}}").warnings.map { $0.contains("`b` has no command") } == [true]
         )
         #expect(try plan("roles: {a: {command: [p]}, b: {command: [node-worker]}}").warnings.isEmpty)
     }

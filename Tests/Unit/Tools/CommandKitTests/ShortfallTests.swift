@@ -41,7 +41,7 @@ import Testing
 
     @Test func aTimeoutCountsTheLinksOnlyIfSomeAreMissing() {
         var status = cluster([node(1, .starting), node(2), node(3)], isFormed: false)
-        #expect(Shortfall(status).timeout().message.contains("not formed; 0 of 1 link\n"))
+        #expect(Shortfall(status).timeout().message.contains("not formed; 0 of 1 link connected\n"))
         status.mesh.links = 1
         #expect(Shortfall(status).timeout().message.contains("not formed; 2 of 3 nodes ready\n  node-1 is starting"))
         status.nodes[0].state = .ready

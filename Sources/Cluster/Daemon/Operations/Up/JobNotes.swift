@@ -46,7 +46,7 @@ struct JobNotes {
         guard job.isDone, hasDataBack, !job.wanted.runsOnRequest else { return nil }
         return Advice.start([job]).offered(
             "the job \(job.role ?? "") has already run, so `up` does not repeat it. "
-                + "If its results are missing from the kept data, type"
+                + "If the data that was kept lacks the job's results, start the job by hand"
         )
     }
 }

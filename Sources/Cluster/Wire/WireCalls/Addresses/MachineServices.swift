@@ -92,7 +92,7 @@ struct MachineServices {
             let remark =
                 "the nodes use \(port) of this machine, where \(name) listens. "
                 + "That server is outside the temporary cluster. "
-                + "Any changes that they make there are permanent"
+                + "Any changes that the nodes make on that server are permanent"
             return Access(isAllowed: true, remark: remark)
         }
         let remark =

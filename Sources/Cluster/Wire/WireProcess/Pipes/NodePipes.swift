@@ -142,7 +142,8 @@ final class NodePipes {
         if threads.contains(where: { $0.state == "T" }) { asked.at = wire.loop.now }
         let waited = wire.loop.now - asked.at
         if !asked.hasSpoken, isOnlyReading {
-            accuse(of: .silence(after: request, ": it has read it, and waits for more input, but nothing has come out"))
+            let evidence = ": the node has read the request and is waiting for more input, but no reply has arrived"
+            accuse(of: .silence(after: request, evidence))
         } else if waited >= MaelstromLimits.greetingTime {
             accuse(of: .silence(after: request, " within \(ReadableText.span(MaelstromLimits.greetingTime))"))
         } else if isAsleep, waited >= Self.warningTime, !exchange(&hasWarned, with: true) {

@@ -23,7 +23,8 @@ package struct OneSenderChecker: Checker {
             firsts[value] = first
             if first.from == message.from { continue }
             let text =
-                "\(first.from) and \(message.from) both send the message \(type) with the same `\(member)`, \(value)"
+                "\(first.from) and \(message.from) both send the message \(type) with `\(member)` set to \(value), "
+                + "although only one node may send it with that value"
             var breach = Breach(of: name, .safety, text)
             breach.messages = [first, message]
             return .broken(breach)

@@ -45,7 +45,8 @@ extension History {
         for group in Self.groups(of: calls, between: borders, except: singles) {
             let first = calls[group.lowerBound]
             let open = calls[..<group.lowerBound].last { $0.overlaps(first) && (!hasKeys || $0.key == first.key) }
-            let client = open.map { "while \(subject(of: $0, writes)) is still open, another client" } ?? "a client"
+            let client =
+                open.map { "while \(subject(of: $0, writes)) is still in progress, another client" } ?? "a client"
             let occasion = healed.map { first.began > $0 } == true ? "after the story, " : ""
             let text =
                 "\(occasion)\(client) \(deed(of: calls[group], writes))"
@@ -64,7 +65,7 @@ extension History {
         let open = calls.filter { !$0.isRead && $0.outcome != .refused && $0.began < start && start < $0.ended }
         if open.contains(where: \.isOfBurst) { return "during the burst, " }
         guard fault.active.fault.fileCall != nil, let write = open.first else { return "" }
-        return "while \(subject(of: write, writes)) is still open, "
+        return "while \(subject(of: write, writes)) is still in progress, "
     }
 
     /// Adds a node's role where a sentence first names it, as in "node-1 (tracker) is killed", if there are several roles.

@@ -102,7 +102,7 @@ package struct Anomaly: Error, Equatable, Sendable {
             keptLevel.map {
                 "the history satisfies \(mayKeepMore ? "at least" : "only") the weaker level `\($0.rawValue)`"
             }
-            ?? "this breaks even read-committed"
+            ?? "the history does not even satisfy the weakest level, `read-committed`"
         let text = name.common + (name.formal.map { " (\($0))" } ?? "") + ": \(summary)"
         var breach = Breach(
             of: level.rawValue,

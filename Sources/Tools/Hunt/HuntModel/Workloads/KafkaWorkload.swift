@@ -206,7 +206,7 @@ struct LogChecker: Checker {
     private static let minMissedCommits = 10
 
     let name = "kafka"
-    let promise = "no message of a log is lost, duplicated, skipped or out of order"
+    let promise = "no message that a client appends to a Kafka-style log is lost, duplicated, skipped or out of order"
     let needs = CheckerNeeds(distinctValues: true, readsDuringFaults: true)
 
     func verdict(on observation: Observation) -> Verdict {
@@ -360,7 +360,8 @@ struct LogChecker: Checker {
             let (key, commit, listing) = log.dueListings.last
         else { return nil }
         let text =
-            "no node ever lists a committed offset above 0, although \(commit.node) had acknowledged one for key \(key)"
+            "no node ever lists a committed offset above 0, "
+            + "although \(commit.node) had acknowledged a `commit_offsets` request for key \(key)"
         return breach(text, [commit, listing], leniency: "Maelstrom never checks committed offsets")
     }
 

@@ -28,7 +28,8 @@ extension Mishap {
 final class TestNodeMonitor: EventSource {
     static let daemonHasExited = Failure(
         .unknown,
-        "the daemon of the test has exited; nothing is known about the program"
+        "the supervisor's background process (the daemon) exited during the test, "
+            + "so the test cannot tell whether your program is correct"
     )
     private static let logInterval: Duration = .milliseconds(50)
 
@@ -105,7 +106,7 @@ final class TestNodeMonitor: EventSource {
             return Mishap(
                 node: node,
                 text: "\(node) has ended by itself",
-                advice: "A node has to read its standard input in a loop, until that ends"
+                advice: "A node has to read its standard input in a loop, and keep running until the input is closed"
             )
         }
         return Mishap(node: node, text: "\(node) has crashed: \(reason)", advice: status?.lastExit?.explanation?.advice)

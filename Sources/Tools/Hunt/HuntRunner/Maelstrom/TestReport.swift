@@ -83,8 +83,8 @@ struct TestReport {
     // MARK: The proof
 
     private var remarks: [String] {
-        [advice, settling, staleness, leniency.map { "This rule is ours. \($0)" }].compactMap(\.self)
-            .map(ReadableText.harmless)
+        [advice, settling, staleness, leniency.map { "Here the supervisor is stricter than Maelstrom. \($0)" }]
+            .compactMap(\.self).map(ReadableText.harmless)
     }
 
     private var proof: [String] {
@@ -201,7 +201,8 @@ struct TestReport {
     private var messages: String? {
         guard result.ending.messages > 0 else { return "none between the nodes" }
         return result.messagesPerRequest.map {
-            "\(ReadableText.decimal($0, places: 1)) a request (\(result.ending.messages) without a client at either end)"
+            "\(ReadableText.decimal($0, places: 1)) per request "
+                + "(\(result.ending.messages) in total, not counting messages to or from clients)"
         }
     }
 
@@ -229,7 +230,8 @@ struct TestReport {
 
     private var agreement: String? {
         isValid == true && !result.ending.hasReadStaleState && result.ending.settling >= .milliseconds(100)
-            ? "\(ReadableText.span(result.ending.settling)) after the last request, by repeated reads (Maelstrom reads once, after 10 s)"
+            ? "reached \(ReadableText.span(result.ending.settling)) after the last request "
+                + "(the supervisor reads until the nodes agree; Maelstrom reads only once, after 10 s)"
             : nil
     }
 

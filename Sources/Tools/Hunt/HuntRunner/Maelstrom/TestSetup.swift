@@ -183,7 +183,7 @@ struct TestSetup {
         let named = words(of: Self.nemesis)
         if let word = named.first(where: { Nemesis.Kind(rawValue: $0) == nil }) {
             throw .usage(
-                "--nemesis takes some of \(Nemesis.Kind.names.joined(separator: ",")), not \"\(word)\"",
+                "--nemesis takes one or more of \(Nemesis.Kind.names.joined(separator: ",")), not \"\(word)\"",
                 of: verb
             )
         }
@@ -220,11 +220,12 @@ struct TestSetup {
         let levels = IsolationLevel.allCases.filter { $0 <= plan.workload.maxIsolation }.map(\.rawValue)
         let advice =
             "Add --consistency-models \(levels.joined(separator: " or "))"
-            + (plan.workload == .listAppend ? "" : "\nStronger levels are checked with -w txn-list-append")
+            + (plan.workload == .listAppend ? "" : "\nTo check a stronger model, use -w txn-list-append")
         if named.isEmpty, plan.isolation < .strictSerializable {
             throw Failure(
                 .usage,
-                "strict-serializable, which Maelstrom checks by default, is not checked here",
+                "Maelstrom's default consistency model is strict-serializable, "
+                    + "but the supervisor cannot check that model for this workload",
                 advice: advice
             )
         }

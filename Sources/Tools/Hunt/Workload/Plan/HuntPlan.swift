@@ -79,9 +79,10 @@ package struct HuntPlan {
     /// Tells how the names and values of a story appear in messages; nil if they are the same there.
     package func legend(_ labels: NodeLabels) -> String? {
         let firstNode = labels.label(of: NodeName.name(of: 1))
-        let parts = [nameInMessages.map { "\(firstNode) is called \($0)" }, traits.legend].compactMap(\.self)
+        let alias = nameInMessages.map { "\(firstNode) is called \($0) in the messages" }
+        let parts = [alias, traits.legend].compactMap(\.self)
         guard !parts.isEmpty else { return nil }
-        return "the nodes' messages use other names than this report: " + parts.joined(separator: "; ")
+        return "this report and the nodes' messages use different names: " + parts.joined(separator: "; ")
     }
 
     /// Returns a note on the usual faults that this plan skips, and on how to add them.

@@ -191,7 +191,10 @@ import Testing
         #expect(checker.verdict(on: seen) == .kept)
         seen.messages.append(append(from: "node-3", term: 2))
         let breach = checker.verdict(on: seen).breach
-        #expect(breach?.text == "node-2 and node-3 both send the message APPEND with the same `data.term`, 2")
+        #expect(
+            breach?.text == "node-2 and node-3 both send the message APPEND with `data.term` set to 2, "
+                + "although only one node may send it with that value"
+        )
         #expect(breach?.messages == seen.messages.suffix(2))
     }
 }

@@ -41,7 +41,10 @@ import Testing
         #expect(coverage.doubts(nil).map(\.reason) == ["acknowledged could not be checked: no read"])
         coverage.count([.kept], of: [AcknowledgedChecker()])
         #expect(coverage.doubts(nil).isEmpty)
-        #expect(coverage.notesOnUnchecked(isBroken: false) == ["acknowledged was not checked in 1 of 2 runs: no read"])
+        #expect(
+            coverage.notesOnUnchecked(isBroken: false)
+                == ["the promise `acknowledged` was not checked in 1 of 2 runs: no read"]
+        )
     }
 
     @Test func livesWithoutRemovalsDoNotMakeUpForExcuses() {

@@ -48,9 +48,9 @@ import Testing
         #expect(
             history(calls, initial: "v0").sentences(writes: .replace).map(\.text) == [
                 "a client writes v1 to node-1, which acknowledges it",
-                "while the write of v1 is still open, another client writes v2 to node-1, which acknowledges it",
+                "while the write of v1 is still in progress, another client writes v2 to node-1, which acknowledges it",
                 "a client tries to change the initial value to v3 at node-1, which finds another value",
-                "while the write of v3 is still open, another client reads v2 at node-2",
+                "while the write of v3 is still in progress, another client reads v2 at node-2",
             ]
         )
     }

@@ -71,7 +71,7 @@ struct HuntPlanTests {
         cluster.maelstrom = MaelstromPlan(workload)
         #expect(
             HuntPlan.usual(for: cluster).legend(NodeLabels())
-                == "the nodes' messages use other names than this report: node-1 is called n0"
+                == "this report and the nodes' messages use different names: node-1 is called n0 in the messages"
                 + ending
         )
     }
@@ -84,7 +84,8 @@ struct HuntPlanTests {
         #expect(plan.keep.name == "acknowledged" && plan.keys == 1 && !plan.traits.canCompare)
         #expect(plan.faults?.contains(.kill) == false && plan.fairFaults?.kinds == plan.faults)
         #expect(
-            plan.legend(NodeLabels()) == "the nodes' messages use other names than this report: node-1 is called n0"
+            plan.legend(NodeLabels())
+                == "this report and the nodes' messages use different names: node-1 is called n0 in the messages"
         )
     }
 

@@ -75,7 +75,8 @@ package struct TestEnding: Sendable {
         {
             wasOverloaded = true
             verdict = .unknown(
-                "the nodes were still at work \(Int(settling.seconds)) s after the last request; by then, \(breach.text)"
+                "the nodes were still at work \(Int(settling.seconds)) s after the last request, "
+                    + "so the following problem may only be a delay: \(breach.text)"
             )
         }
     }

@@ -91,8 +91,9 @@ package struct TestRecord: Sendable {
             where member.key == "in_reply_to" || trip.success != nil && member.key != "id" {
                 guard let (text, integer) = member.value.misspeltInteger else { continue }
                 let sentence =
-                    "\(call.node) has answered \(trip.request["type"]?.string ?? "") with \(text) in \(member.key), "
-                    + "which Maelstrom does not take for \(integer); write whole numbers without a fraction or an exponent"
+                    "\(call.node) has answered \(trip.request["type"]?.string ?? "") with \(text) in \(member.key). "
+                    + "Maelstrom treats \(text) and \(integer) as different values, "
+                    + "so write whole numbers without a decimal point or an exponent"
                 misspeltNumber = Breach(of: Self.numbers, .safety, sentence, witnesses: [call])
                 return true
             }
@@ -112,7 +113,9 @@ package struct TestRecord: Sendable {
     package func unavailability(below availability: Double) -> Breach? {
         let types = tallies.sorted(on: \.key)
         if let (type, tally) = types.first(where: { $0.value.useful == 0 }), let call = tally.failure {
-            let text = "no \(type) has succeeded, of \(tally.requests) (\(call.node): \(call.answer.text))"
+            let text =
+                "no `\(type)` request has succeeded in \(ReadableText.count(tally.requests, "attempt")) "
+                + "(\(call.node): \(call.answer.text))"
             return Breach(of: Self.availability, .safety, text, witnesses: [call])
         }
         if let breach = failingFollowUp { return breach }
@@ -131,9 +134,11 @@ package struct TestRecord: Sendable {
         guard let call = followed.first, let type = call.answer.roundTrips[1].request["type"]?.string,
             followed.allSatisfy({ $0.answer.roundTrips[1].success == nil })
         else { return nil }
-        let text = "no \(type) has succeeded, of \(followed.count) (\(call.node): \(call.answer.text))"
+        let text =
+            "no `\(type)` request has succeeded in \(ReadableText.count(followed.count, "attempt")) "
+            + "(\(call.node): \(call.answer.text))"
         var breach = Breach(of: Self.availability, .safety, text, witnesses: [call])
-        breach.leniency = "Maelstrom counts that only against the request before it"
+        breach.leniency = "Maelstrom does not count `\(type)` separately, but as part of the preceding request"
         return breach
     }
 

@@ -185,7 +185,7 @@ enum Export {
     private static func namespace(_ invocation: Invocation) throws(Failure) -> String? {
         guard let name = invocation.arguments[namespace] else { return nil }
         guard (1...63).contains(name.utf8.count), isHostName(name), !name.contains(".") else {
-            throw .usage("--namespace takes letters a-z, digits and '-', not \"\(name)\"", of: invocation.verb)
+            throw .usage("--namespace takes lowercase letters, digits and '-', not \"\(name)\"", of: invocation.verb)
         }
         return name
     }

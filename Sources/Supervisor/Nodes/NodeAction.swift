@@ -188,7 +188,8 @@ struct NodeAction: Sendable {
             let now = Self.byName(status)
             return accepted.map { name in
                 if startsNodes, status.mesh.blocked > 0, let node = now[name], !node.waitsFor.isEmpty {
-                    return (name, .failed(node.stateText))
+                    let reason = node.reason.map { ": \($0)" } ?? ""
+                    return (name, .failed("\(name) cannot start yet\(reason)"))
                 }
                 return (name, now[name].map { outcome(before[name], $0) } ?? .failed("\(name) was removed"))
             }

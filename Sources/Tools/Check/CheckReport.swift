@@ -37,7 +37,7 @@ struct CheckReport {
         let details = broken.map { Self.details($0, style) }
         // While the node does not run, a list of all that was not checked would only hide the reason.
         if broken.contains(where: { $0.rule.number == 2 }) {
-            let closing = "\(subject): the other rules cannot be checked until the node passes rule 2"
+            let closing = "The other rules cannot be checked until your program (\(subject)) passes rule 2"
             return (details + [closing]).joined(separator: "\n\n")
         }
         return (sections(style) + details + [summary]).joined(separator: "\n\n")

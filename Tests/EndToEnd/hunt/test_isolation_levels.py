@@ -48,8 +48,8 @@ def test_a_crash_that_takes_committed_transactions_is_found(lists):
 
 
 @pytest.mark.parametrize(("steps", "fails", "reason"), [
-    (["random 7"], "len(set(kinds)) > 1", "both a read and an append, but no such transaction was acknowledged. The answer to the first attempt was: too long"),
-    (["random 7"], "kinds.count('r') > 1", "two reads, but no such transaction was acknowledged. The answer to the first attempt was: too long"),
+    (["random 7"], "len(set(kinds)) > 1", "both a read and an append. The first such transaction ended with `too long`"),
+    (["random 7"], "kinds.count('r') > 1", "two reads. The first such transaction ended with `too long`"),
     (["read k1 append k2", "append k1 read k2"], "kinds == ['append', 'r']", '"append k1, read k2" was never acknowledged (too long)'),
 ])
 def test_transactions_that_never_commit_leave_no_verdict(lists, steps, fails, reason):
@@ -66,7 +66,7 @@ def test_a_story_without_a_verdict_is_not_hidden_by_others(lists):
     result = store.run(*AGAIN, "--junit", "result.xml", code=UNKNOWN)
     assert [line[0] for line in result.stdout.splitlines() if "no promise broken" in line] == ["✓", "?", "✓"]
     assert "(in hunt/2.story)" in result.stderr
-    assert (result.stdout + result.stderr).count("could not be checked") == 1
+    assert (result.stdout + result.stderr).count("could not check") == 1
     assert [name for name, (outcome, _) in store.junit().items() if outcome == "error"] == ["hunt/2.story"]
 
 

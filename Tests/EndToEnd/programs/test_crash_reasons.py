@@ -123,7 +123,7 @@ def test_a_program_that_is_not_in_the_folder_is_explained(new_cluster: MakeClust
 
 def test_an_end_with_code_0_is_no_crash(own_program: MakeCluster) -> None:
     said = python(own_program, "print('hello')", "restart: {limit: {count: 1, within: 30s}}\n").run("up", 2).stderr
-    assert "ended by itself, and does not listen" in said and "A node has to start a server" in said
+    assert "ended by itself without listening on its port" in said and "A node has to start a server" in said
     assert "node-1 | hello" in said and "crash" not in said
 
 

@@ -52,7 +52,7 @@ package struct NodeRole: Hashable, Sendable {
 
 /// The rule for the names of roles. A name stands where commands and stories take nodes.
 package enum RoleName {
-    static let expectation = "up to 32 letters a-z, digits, '-' and '_', beginning with a letter"
+    static let expectation = "up to 32 lowercase letters, digits, '-' and '_', beginning with a letter"
     static let pattern = "[a-z][a-z0-9_-]{0,31}"
     package static let adviceOnSharedHosts =
         "that is the name of a role, which works as a host name only with `hosts: separate`. "

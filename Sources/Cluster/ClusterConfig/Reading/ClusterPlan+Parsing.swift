@@ -424,7 +424,8 @@ extension MeshPolicy {
 extension ConfigValueKind<String> {
     fileprivate static var clusterName: Self {
         let schema = ConfigSchema.Scalar.string(pattern: "[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
-        return string("1 to 63 letters a-z, digits and '-', with no '-' at either end", schema: schema) { text in
+        let expectation = "1 to 63 lowercase letters, digits and '-', with no '-' at either end"
+        return string(expectation, schema: schema) { text in
             let isAllowed = text.utf8.allSatisfy { byte in
                 (UInt8(ascii: "a")...UInt8(ascii: "z")).contains(byte)
                     || (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(byte) || byte == UInt8(ascii: "-")

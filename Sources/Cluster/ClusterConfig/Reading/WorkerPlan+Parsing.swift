@@ -223,7 +223,7 @@ extension ConfigSection {
 
 /// The rule for names of ports and lists. Placeholders contain them, and environment variables those of ports.
 private enum PlaceholderName {
-    static let expectation = "letters a-z, digits and '_', beginning with a letter"
+    static let expectation = "a name made of lowercase letters, digits and '_', beginning with a letter"
     private static let maxLength = 32
     static var pattern: String { "[a-z][a-z0-9_]{0,\(maxLength - 1)}" }
 

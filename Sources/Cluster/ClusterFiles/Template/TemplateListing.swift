@@ -191,9 +191,9 @@ package struct TemplateListing: Equatable, Sendable {
         return APIError(
             .configuration,
             "`template` copies more than \(limit) for each node, and most of that is in `\(largest)`\n"
-                + "If the nodes do not need it, exclude it by adding \"!\(largest)\" to `template`. "
-                + "If they only read it, add both that entry and \"\(largest):\(largest):link\", "
-                + "which gives each node a link instead of a copy"
+                + "If the nodes do not need it, add \"!\(largest)\" to `template`, which stops the copying\n"
+                + "If they only read it, give each node a link instead of a copy. "
+                + "To do so, add two entries to `template`: \"!\(largest)\" and \"\(largest):\(largest):link\""
         )
     }
 

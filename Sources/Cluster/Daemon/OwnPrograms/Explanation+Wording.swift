@@ -33,7 +33,7 @@ extension LastExit.Explanation {
     /// Explains an exit with code 0 of a program that was never ready.
     static func finished(beforeServing port: Int) -> Self {
         Self(
-            "ended by itself, and does not listen on its PORT \(port)",
+            "ended by itself without listening on its port (PORT=\(port))",
             advice: "A node has to start a server and keep running in the foreground"
         )
     }

@@ -91,8 +91,8 @@ final class WireSupervisor {
             isTakingOver = true
         } else if plan.observesConnections, let record, WireRecovery.hasUnfilteredNodes(in: record, layout) {
             obstacle =
-                "the nodes were started with settings that do not let the supervisor intercept their traffic; "
-                + "start the nodes again with: supervisor down --keep && supervisor up"
+                "the nodes were started with settings that do not let the supervisor intercept their traffic\n"
+                + "Start the nodes again with: supervisor down --keep && supervisor up"
         } else if isWanted, mayStart {
             startProcess()
         }

@@ -102,7 +102,7 @@ extension Rule {
         Rule(
             12,
             .links,
-            "makes one connection to an address, however often it is named",
+            "connects to each address only once, even if peers keep naming that address",
             needs: [5],
             hint: "Remember an address when you begin to dial it, not when the connection opens.",
             NodeCheck.dialsOnce

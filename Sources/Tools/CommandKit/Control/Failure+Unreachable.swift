@@ -27,7 +27,7 @@ extension Failure {
         return Failure(
             .failed,
             "the cluster in \(layout.directory) belongs to another user: it was started by root",
-            advice: "This command stops the cluster, and makes you the owner of its files again: "
+            advice: "To stop the cluster and become the owner of its files again: "
                 + "sudo \(program) -C \(ReadableText.forShell(layout.directory)) down --keep"
         )
     }

@@ -280,7 +280,7 @@ final class Hunt {
             guard report.interruption == nil, case let doubts = report.doubts, !doubts.isEmpty else { return }
             throw Failure(
                 .unknown,
-                "it is unknown whether the promise holds, because \(doubts.map(\.reason).joined(separator: "; "))",
+                "it is unknown whether the promise holds, because \(doubts.map(\.text).joined(separator: "; "))",
                 advice: doubts.compactMap(\.advice).first
             )
         }

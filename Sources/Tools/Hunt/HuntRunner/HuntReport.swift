@@ -89,7 +89,10 @@ struct HuntReport {
     var isBroken: Bool { stories.contains { $0.evidence != nil } }
     /// Why "not broken" would say too much.
     var doubts: [Coverage.Doubt] {
-        stories.flatMap { entry in entry.doubts.map { Coverage.Doubt($0.reason + origin(entry)) } } + commonDoubts
+        let doubtsOfStories = stories.flatMap { entry in
+            entry.doubts.map { Coverage.Doubt($0.reason + origin(entry), text: $0.text + origin(entry)) }
+        }
+        return doubtsOfStories + commonDoubts
     }
 
     /// The doubts that concern all stories.

@@ -9,12 +9,15 @@ import JSON
 package struct Coverage: Sendable {
     /// A reason why the verdict is unknown.
     package struct Doubt: Equatable, Sendable {
+        /// The reason as it stands in JSON and JUnit files, where scripts may depend on its first words.
         package let reason: String
+        /// The reason as it is printed for people.
+        package let text: String
         /// What the user can do about it.
         package let advice: String?
 
-        package init(_ reason: String, advice: String? = nil) {
-            (self.reason, self.advice) = (reason, advice)
+        package init(_ reason: String, text: String? = nil, advice: String? = nil) {
+            (self.reason, self.text, self.advice) = (reason, text ?? reason, advice)
         }
     }
 
@@ -160,7 +163,12 @@ package struct Coverage: Sendable {
     package func doubts(_ profile: Profile?) -> [Doubt] {
         let never =
             unchecked.sorted(on: \.key).map(\.value).filter { $0.lives == checkedLives }
-            .map { Doubt("\($0.name) could not be checked: \($0.reason)") }
+            .map {
+                Doubt(
+                    "\($0.name) could not be checked: \($0.reason)",
+                    text: "the hunt could not check `\($0.name)`: \($0.reason)"
+                )
+            }
             + [interrupted, spared].compactMap(\.self)
         guard let profile else { return never }
         if profile.isFaultless {

@@ -30,11 +30,11 @@ struct ConfigErrorTests {
             ("base_port: 0", "1:12", "from 1 to 65534"),
             ("base_port: 65535", "1:12", "from 1 to 65534"),
             ("base_port: 65533", "1:12", "65533 + 3 = 65536; base_port + nodes must not exceed 65535"),
-            ("name: ''", "1:7", "1 to 63 letters a-z"),
+            ("name: ''", "1:7", "1 to 63 lowercase letters"),
             ("name: \"a\\e[2J\\nb\"", "1:7", "name is 'a\\u{1B}[2J\\nb'; expected 1"),
-            ("name: -a", "1:7", "1 to 63 letters a-z"),
-            ("name: Mesh", "1:7", "1 to 63 letters a-z"),
-            ("name: 12", "1:7", "1 to 63 letters a-z"),
+            ("name: -a", "1:7", "1 to 63 lowercase letters"),
+            ("name: Mesh", "1:7", "1 to 63 lowercase letters"),
+            ("name: 12", "1:7", "1 to 63 lowercase letters"),
             ("template: ..", "1:11", "the path of a folder"),
             ("template: ./", "1:11", "the path of a folder"),
             ("template: \"a\\0b\"", "1:11", "the path of a folder"),
@@ -46,7 +46,7 @@ struct ConfigErrorTests {
             ("worker: {command: [a, null]}", "1:23", "worker.command[1] has no value"),
             ("worker: {command: [null]}", "1:20", "worker.command[0] has no value"),
             ("worker: {command: [a, \"b\\0\"]}", "1:23", "without null characters"),
-            ("worker: {ports: [Client]}", "1:18", "letters a-z, digits and '_', beginning with a letter"),
+            ("worker: {ports: [Client]}", "1:18", "lowercase letters, digits and '_', beginning with a letter"),
             ("worker: {ports: [a, a]}", "1:17", "worker.ports has a name twice"),
             (
                 "base_port: 64000\nworker: {ports: [a, b]}", "2:17",
@@ -146,7 +146,7 @@ struct ConfigErrorTests {
                 "cluster.yaml:2:8: nodes is 'many'; expected a whole number from 1 to 1000",
                 "cluster.yaml:4:18: restart.limit.count is '0'; expected a whole number from 1 to 1000",
                 "cluster.yaml:4:21: unknown key 'wihtin' in restart.limit; did you mean within?",
-                "cluster.yaml:5:7: name is 'A'; expected 1 to 63 letters a-z, digits and '-', with no '-' at either end",
+                "cluster.yaml:5:7: name is 'A'; expected 1 to 63 lowercase letters, digits and '-', with no '-' at either end",
             ]
         )
     }

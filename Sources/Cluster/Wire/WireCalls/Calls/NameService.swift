@@ -135,8 +135,9 @@ package struct NameService {
         guard book.loopback.hosts != nil, let asker else { return }
         for name in book.aliases.names(of: asker) where Self.shadowedNames.contains(name) {
             let text =
-                "/etc/hosts has the name \(name), so that name resolves to the address in /etc/hosts and not to the "
-                + "node. Use the placeholder {{host}} instead of the name"
+                "the name \(name) does not lead to your node, because /etc/hosts gives it another address. "
+                + "Where cluster.yaml or the template gives the node its own name, write {{host}} instead. "
+                + "To let other nodes reach it by name, remove \(name) from /etc/hosts"
             book.remark(text, on: [asker], limitsFaults: false)
         }
     }

@@ -36,10 +36,9 @@ extension ListOrders {
         for kind in Self.neededKinds {
             let failed = failures(where: kind.includes)
             guard let first = failed.first, first.isOfBurst || failed.count >= Self.minFailures else { continue }
-            let reason = first.answer.text.isEmpty ? "" : ". The answer to the first attempt was: \(first.answer.text)"
-            return
-                "the check needs an acknowledged transaction with \(kind.steps), "
-                + "but no such transaction was acknowledged\(reason)"
+            let answer = first.answer.text
+            let reason = answer.isEmpty ? "" : ". The first such transaction ended with `\(answer)`"
+            return "your program acknowledged no transaction with \(kind.steps)\(reason)"
         }
         return nil
     }

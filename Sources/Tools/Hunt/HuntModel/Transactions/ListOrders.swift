@@ -131,8 +131,8 @@ struct ListOrders {
             let index = try source(of: value, at: place, in: read)
             if let known {
                 let problem =
-                    "with the value \(value) at position \(place + 1), "
-                    + "but another read had the value \(known) at that position"
+                    "whose \(place == 0 ? "first element" : "element number \(place + 1)") is \(value), "
+                    + "but in another read of the same list, that element is \(known)"
                 throw anomaly(.contradiction, read, problem, after: lists[list].longestReader)
             }
             lists[list].order.append(index)

@@ -82,7 +82,9 @@ package final class Exchange {
 
     /// Finishes without an answer from the node.
     func fail(_ reason: String, isTooLarge: Bool = false) {
-        var answer = NodeAnswer(isSent ? .unknown : .refused, reason + (remark.map { "; \($0)" } ?? ""))
+        // An answer that is too large has been cut off, so a remark about its form would mislead.
+        let text = reason + (isTooLarge ? "" : remark.map { "; \($0)" } ?? "")
+        var answer = NodeAnswer(isSent ? .unknown : .refused, text)
         answer.isTooLarge = isTooLarge
         answer.isFromNode = remark != nil
         answer.unmatchedKey = unmatchedKey

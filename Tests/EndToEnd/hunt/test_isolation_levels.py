@@ -18,7 +18,7 @@ def test_a_server_keeps_its_own_level(lists, level):
 
 def test_a_lost_update_is_named_and_judged_again(lists):
     story = lists("read-committed", keep="serializable").finding(*LOST_UPDATE, nodes=1)
-    assert re.fullmatch(r"lost update \(G-single\): .* satisfies only the weaker level `read-committed`", story["steps"][-1])
+    assert re.fullmatch(r"lost update \(G-single\): .* satisfies only the weaker level read-committed", story["steps"][-1])
     assert story["steps"][0] == "a client repeats a transaction at node-1: read k1, append k1"
 
 

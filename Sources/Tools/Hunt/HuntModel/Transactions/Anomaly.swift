@@ -100,9 +100,9 @@ package struct Anomaly: Error, Equatable, Sendable {
     func breach(of level: IsolationLevel) -> Breach {
         let kept =
             keptLevel.map {
-                "the history satisfies \(mayKeepMore ? "at least" : "only") the weaker level `\($0.rawValue)`"
+                "the history satisfies \(mayKeepMore ? "at least" : "only") the weaker level \($0.rawValue)"
             }
-            ?? "the history does not even satisfy the weakest level, `read-committed`"
+            ?? "the history does not even satisfy the weakest level, read-committed"
         let text = name.common + (name.formal.map { " (\($0))" } ?? "") + ": \(summary)"
         var breach = Breach(
             of: level.rawValue,

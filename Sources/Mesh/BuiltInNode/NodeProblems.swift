@@ -25,7 +25,7 @@ struct NodeProblems {
         for path in leftovers.rescues {
             sentences.append(
                 "may be missing transactions, because it exited while it was restoring its transactions.json. "
-                    + "They are saved in another file. Send them again with this command, "
+                    + "The transactions are saved in another file. Send them again with this command, "
                     + "and then delete that file:\n" + "supervisor send - < \(ReadableText.forShell(path))"
             )
         }

@@ -213,7 +213,9 @@ struct ChangeNotes {
         guard canRestartOneByOne(servers, paused: paused) else { return warning }
         let rolling = Advice.restart(servers, of: comparison.nodes.count, updating: true, labels: labels)
         return "\(warning)\n"
-            + rolling.offered("Restarting them one at a time lowers that risk, but does not remove it. To do so")
+            + rolling.offered(
+                "A rolling restart is safer, although it can still lose data. To restart the nodes one at a time"
+            )
     }
 
     /// Names the nodes beyond a count, and those whose role is gone. `up` removes none of them.

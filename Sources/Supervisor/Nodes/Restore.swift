@@ -47,8 +47,10 @@ enum Restore {
         for name in names { try reporting(pools.restore(name)) }
         try NodeReport(names, "restored transactions.json of").show(invocation)
         invocation.console.note(
-            "the replaced files, with any transactions stored since the loop began, are kept until the next `down` as "
-                + "\(layout.stateFolder)/node-N.after-loop.json (N is the node's number)"
+            "each node's previous transactions.json has been saved as "
+                + "\(layout.stateFolder)/node-N.after-loop.json, where N is the node's number. "
+                + "That file includes any transactions that the node stored after the loop began. "
+                + "The next `supervisor down` deletes it"
         )
         try perform(.start)
     }

@@ -16,7 +16,7 @@ package struct KeptPool: Equatable, Sendable {
 
     package var text: String {
         "\(node) could not hand over all its transactions, because \(reason)\n"
-            + "So that none is lost, the transactions of \(node) were saved in a file, which is kept until `down`\n"
+            + "The supervisor has saved the transactions of \(node) in a file. `supervisor down` deletes that file\n"
             + "Send them to the cluster with: \(command)"
     }
 }

@@ -106,7 +106,8 @@ struct RoleRenames {
         var way =
             "If \(name) is \(old) under a new name, keep its data by renaming it in two steps. "
             + "First give \(name) the same `command` that \(old) had, and type `supervisor up --update`. "
-            + "Then change `command`. Rename only one role at a time. If the role uses {{role}}, "
+            + "Second, give the role its new `command`, and type `supervisor up --update` again. "
+            + "Rename only one role at a time. If the role uses {{role}}, "
             + "the supervisor cannot recognise the rename, even in two steps"
         let earlier = members[0].lastStart.settings
         if let pattern = earlier.worker.hostName, new.worker.command == earlier.worker.command,

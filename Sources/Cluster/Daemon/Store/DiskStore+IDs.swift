@@ -70,8 +70,8 @@ extension DiskStore: IDStore {
         return
             ". Perhaps the hook needs \(ReadableText.few(paths)). The hook prints the node's id, so template files "
             + "that use {{id}} (even through a list or a variable) are written only after the hook has finished. "
-            + "If the hook needs such a file, put a second copy into the template under another name, "
-            + "and remove the placeholders for ids from that copy"
+            + "If the hook has to read one of these files, make a copy of the file in the template, "
+            + "under another name. Remove the placeholders for ids from the copy, and let the hook read the copy"
     }
 
     func complete(_ pending: [StoredNode], among known: [NodeSettings], isFirst: Bool) throws(APIError) -> [(

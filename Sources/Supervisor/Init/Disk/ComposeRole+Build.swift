@@ -75,7 +75,8 @@ extension ComposeRole {
         }
         claims.builds[build] = service.name
         var advice =
-            "the supervisor builds no images. Run the build steps of your \(dockerfileName) on this machine, "
+            "the supervisor does not build container images. "
+            + "Run the build steps of your \(dockerfileName) on this machine, "
             + "and check that `command` starts the program"
         let bases = dockerfile.allBases.filter { $0 != "scratch" }.map { $0.contains(":") ? $0 : "\($0):latest" }
         if !bases.isEmpty { advice += ". The image is based on \(ReadableText.list(bases))" }

@@ -116,7 +116,7 @@ extension ComposeRole {
         if mount.isInNodeFolder {
             addGap(
                 mount.entry,
-                "this folder of yours will not be used, because names such as node-1 are reserved for the "
+                "the node will not use this folder, because names such as node-1 are reserved for the "
                     + "folders that the supervisor creates. The node will start without your files. "
                     + "It will keep its data in its own folder, which `down --volumes` deletes. If that is fine, "
                     + "change nothing. To use your files, rename the folder that has the reserved name, "

@@ -12,7 +12,8 @@ struct HistoryFiles {
     static let keep = CommandOption(
         "keep",
         value: "PROMISE",
-        "for `hunt judge`: the promise to check (default: the one in the file, or else `register`)"
+        "the promise that `hunt judge` checks "
+            + "(default: the promise that the history file names, or `register` if it names none)"
     )
     private static let defaultPromise = "register"
     private static let example =

@@ -167,8 +167,8 @@ package final class SocketCalls {
     private func remarkOnUnwatchedSocket() {
         guard let node else { return }
         book.remark(
-            "network faults may miss some UDP traffic of \(name). The supervisor watches only certain file "
-                + "descriptor numbers, and this node has a UDP socket with another number. "
+            "network faults may miss some UDP traffic of \(name). The node has a UDP socket whose "
+                + "file descriptor is outside the range that the supervisor intercepts. "
                 + "The supervisor does not see what the node sends on that socket with `write`, `send` or `sendmsg`",
             on: [node]
         )

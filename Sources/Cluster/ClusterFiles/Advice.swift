@@ -29,21 +29,18 @@ extension NodeStatus: AdvisedNode {
 extension Comparison.Node: AdvisedNode {}
 
 /// A command that a message tells the user to type. It prints itself together with what it deletes and which jobs it runs.
-///
-/// Pass `labels` if the sentence is only for people. Without them, the command calls each node `node-N`, as the daemon
-/// and JSON do.
 package struct Advice {
-    private static let lossOfMemory = "may lose data that is only in memory"
+    private static let lossOfMemory: Sentence = "may lose data that is only in memory"
 
-    private let command: String
-    private var consequences: [String] = []
+    private let command: Sentence
+    private var consequences: [Sentence] = []
 
     /// Returns a line such as `Remove it (this deletes the data of node-3): supervisor remove node-3`.
-    package func offered(_ purpose: String) -> String {
+    package func offered(_ purpose: Sentence) -> Sentence {
         if consequences.isEmpty { return "\(purpose): \(command)" }
         // "Try again with (this runs…):" would not read well.
-        let lead = purpose.hasSuffix(" with") ? purpose.dropLast(" with".count) : purpose[...]
-        return "\(lead) (this \(ReadableText.list(consequences))): \(command)"
+        let lead = purpose.transformed { $0.hasSuffix(" with") ? String($0.dropLast(" with".count)) : $0 }
+        return "\(lead) (this \(Sentence.list(consequences))): \(command)"
     }
 
     /// Appends a command that deletes nothing.
@@ -53,18 +50,17 @@ package struct Advice {
     package static func start(
         _ nodes: [any AdvisedNode],
         of count: Int? = nil,
-        updating: Bool = false,
-        labels: NodeLabels = NodeLabels()
+        updating: Bool = false
     ) -> Advice {
         Advice(
-            command: "supervisor start \(operands(nodes, of: count, labels))" + (updating ? " --update" : ""),
+            command: "supervisor start \(operands(nodes, of: count))" + (updating ? " --update" : ""),
             consequences: effect("runs", onJobsIn: nodes)
         )
     }
 
     package static func stop(_ nodes: [any AdvisedNode]) -> Advice {
         Advice(
-            command: "supervisor stop \(operands(nodes, NodeLabels()))",
+            command: "supervisor stop \(operands(nodes))",
             consequences: effect("interrupts", onJobsIn: nodes)
         )
     }
@@ -76,14 +72,13 @@ package struct Advice {
     package static func restart(
         _ nodes: [any AdvisedNode],
         of count: Int? = nil,
-        updating: Bool = false,
-        labels: NodeLabels = NodeLabels()
+        updating: Bool = false
     ) -> Advice {
         let peers = peers(among: nodes)
         let options = (updating ? " --update" : "") + (peers.isEmpty ? "" : " --rolling")
         let loss = peers.allSatisfy(\.comesWithSupervisor) ? [] : [lossOfMemory]
         return Advice(
-            command: "supervisor restart \(operands(nodes, of: count, labels))\(options)",
+            command: "supervisor restart \(operands(nodes, of: count))\(options)",
             consequences: effect("runs", onJobsIn: nodes) + loss
         )
     }
@@ -91,14 +86,12 @@ package struct Advice {
     /// Restarts all nodes of a cluster but its jobs.
     package static func restartServers(
         among all: [any AdvisedNode],
-        updating: Bool = false,
-        labels: NodeLabels = NodeLabels()
+        updating: Bool = false
     ) -> Advice {
         restart(
             all.allSatisfy(\.isJob) ? all : all.filter { !$0.isJob },
             of: all.count,
-            updating: updating,
-            labels: labels
+            updating: updating
         )
     }
 
@@ -131,13 +124,12 @@ package struct Advice {
     package static func remove(
         _ nodes: [any AdvisedNode],
         keepingFolders: Bool = false,
-        isForced: Bool = false,
-        labels: NodeLabels = NodeLabels()
+        isForced: Bool = false
     ) -> Advice {
         let needsForce = isForced || !keepingFolders && nodes.contains(where: \.keepsData)
-        let command = "supervisor remove \(operands(nodes, labels))" + (needsForce ? " --force" : "")
+        let command: Sentence = "supervisor remove \(operands(nodes))" + (needsForce ? " --force" : "")
         if keepingFolders { return Advice(command: command + " --keep") }
-        let loss = "deletes the data in \(labels.text(of: nodes.map(\.name)))"
+        let loss: Sentence = "deletes the data in \(nodes: nodes.map(\.name))"
         // The store, not the job's own folder, decides whether a job with `job: once` runs again.
         let repeated = nodes.filter { $0.jobKind != .once } + nodes.flatMap(\.laterJobs)
         let unexpected = repeated.filter { $0.jobKind != .always }
@@ -149,11 +141,11 @@ package struct Advice {
 
     /// Removes built-in nodes while others stay. Each node hands its transactions to another node. If it cannot, for
     /// example during a partition, the daemon keeps its pool file and `remove` says how to send that file again.
-    package static func removeAfterHandover(_ nodes: [any AdvisedNode], labels: NodeLabels) -> Advice {
-        var advice = remove(nodes, labels: labels)
+    package static func removeAfterHandover(_ nodes: [any AdvisedNode]) -> Advice {
+        var advice = remove(nodes)
         let folders = nodes.count == 1 ? "folder" : "folders"
         advice.consequences[0] =
-            "deletes the \(folders) of \(labels.text(of: nodes.map(\.name))), but saves all transactions first"
+            "deletes the \(folders) of \(nodes: nodes.map(\.name)), but saves all transactions first"
         return advice
     }
 
@@ -170,11 +162,11 @@ package struct Advice {
         )
     }
 
-    private static func operands(_ nodes: [any AdvisedNode], of count: Int? = nil, _ labels: NodeLabels) -> String {
-        nodes.count == count && !nodes.contains(where: \.isJob) ? "all" : labels.operands(for: nodes.map(\.name))
+    private static func operands(_ nodes: [any AdvisedNode], of count: Int? = nil) -> Sentence {
+        nodes.count == count && !nodes.contains(where: \.isJob) ? "all" : "\(operands: nodes.map(\.name))"
     }
 
-    private static func effect(_ verb: String, onJobsIn nodes: [any AdvisedNode]) -> [String] {
+    private static func effect(_ verb: String, onJobsIn nodes: [any AdvisedNode]) -> [Sentence] {
         let jobs = nodes.filter(\.isJob).compactMap(\.role).distinct
         let names = ReadableText.list(jobs.map { "`\($0)`" })
         return jobs.isEmpty ? [] : ["\(verb) the \(jobs.count == 1 ? "job" : "jobs") \(names)"]

@@ -49,11 +49,11 @@ package struct APIError: Error, Equatable, Sendable, CustomStringConvertible {
     /// Nil if the code says enough, and in the errors of a daemon before 0.27.0.
     package var reason: Reason?
     /// For users: what went wrong, where, and what to do.
-    package var message: String
+    package var message: Sentence
     /// With ``Code/notStored``: the node has received the transaction and has not answered, so it may have stored it.
     package var mayBeStored: Bool
 
-    package init(_ code: Code, _ message: String, reason: Reason? = nil, mayBeStored: Bool = false) {
+    package init(_ code: Code, _ message: Sentence, reason: Reason? = nil, mayBeStored: Bool = false) {
         self.code = code
         self.reason = reason
         self.message = message
@@ -65,11 +65,11 @@ package struct APIError: Error, Equatable, Sendable, CustomStringConvertible {
         APIError(.nodeNotFound, "there is no \(Int(name) == nil ? "" : "node-")\(name) in this cluster")
     }
 
-    package static let noClient =
+    package static let noClient: Sentence =
         "this cluster has no client; give it one with: supervisor run --client-faults -- COMMAND\n"
         + "In pytest, write: client_faults=True"
 
-    package var description: String { message }
+    package var description: String { message.plain }
 }
 
 extension APIError: APIDocument {
@@ -89,7 +89,8 @@ extension APIError: APIDocument {
 
         mutating func declareFields(_ fields: inout FieldCoder) {
             fields.required("code", &error.code, .errorCode)
-            fields.required("message", &error.message, .text)
+            fields.required("message", &error.message, .sentence)
+            fields.optional("labelled_message", &error.message.labelledText, .text)
             fields.optional("reason", &error.reason, .wordIfKnown(), default: nil)
             fields.optional("may_be_stored", &error.mayBeStored, .flag, default: false)
         }
@@ -105,11 +106,13 @@ extension FieldFormat<APIError.Code> {
 /// Returns the result of `work`, or throws its error as an ``APIError`` with the message "`problem`: error".
 package func withAPIError<Value>(
     _ code: APIError.Code,
-    _ problem: @autoclosure () -> String,
+    _ problem: @autoclosure () -> Sentence,
     _ work: () throws -> Value
 ) throws(APIError) -> Value {
     do {
         return try work()
+    } catch let error as APIError {
+        throw APIError(code, "\(problem()): \(error.message)")
     } catch {
         throw APIError(code, "\(problem()): \(error)")
     }

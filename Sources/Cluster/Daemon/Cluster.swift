@@ -12,6 +12,8 @@ final class Cluster {
         case registry(NodeRegistry.Event, Node)
         case node(Node.Event, Node)
         case network(NetworkEvent)
+        /// Work that has waited for the earlier events.
+        case work(() -> Void)
     }
 
     /// How long a client that wants to read messages waits for nodes that do not answer.
@@ -66,9 +68,13 @@ final class Cluster {
             loopback: parts.network.book.loopback,
             events: parts.events,
             platform: platform,
+            gate: gate,
             mayStart: gate.isOpen,
             allNodes: { [unowned self] in nodes.all },
-            report: { [unowned self] in queue.post(.node($1, $0)) }
+            labels: { [unowned self] in nodes.labels },
+            roleChanged: { [unowned self] in nodes.aliasesChanged() },
+            report: { [unowned self] in queue.post(.node($1, $0)) },
+            afterReportedEvents: { [unowned self] in queue.post(.work($0)) }
         )
         nodes.report = { [unowned self] in queue.post(.registry($1, $0)) }
         parts.applied.changed = { [unowned self] in planChanged(from: $0) }
@@ -185,7 +191,7 @@ final class Cluster {
         // The sentence says "converged" only of programs that speak the protocol of the built-in node.
         var told = progress
         if parts.network.hasSeenOtherProtocol, !parts.network.hasSeenWebSocket { told.mesh.isConverged = nil }
-        parts.events.record(.mesh, message: told.sentence, mesh: progress)
+        parts.events.record(.mesh, message: Sentence(told.sentence), mesh: progress)
     }
 
     private func planChanged(from old: ClusterPlan) {
@@ -209,6 +215,7 @@ final class Cluster {
         case .registry(let event, let node): handle(event, of: node)
         case .node(let event, let node): handle(event, of: node)
         case .network(let event): handle(event)
+        case .work(let work): work()
         }
     }
 
@@ -235,7 +242,6 @@ final class Cluster {
 
     private func handle(_ event: Node.Event, of node: Node) {
         switch event {
-        case .wantsProcess(let id): gate.admit(node, id)
         case .launched:
             nodes.hasRunNodes = true
             nodes.pendingSteps.launched(node.number)
@@ -297,8 +303,8 @@ final class Cluster {
             if !parts.messages.isFedOnDemand { DaemonLog.noting { try batch.withUnsafeBytes(parts.messages.append) } }
         case .answered: parts.waiters.hasChanged = true
         case .warning(let text, let node):
-            parts.events.record(.warning, node: node, message: node.map { "\($0): \(text)" } ?? text)
-        case .hint(let text, let node): parts.events.record(.nodeState, node: node, message: "\(node): \(text)")
+            parts.events.record(.warning, node: node, message: node.map { "\(node: $0): \(text)" } ?? text)
+        case .hint(let text, let node): parts.events.record(.nodeState, node: node, message: "\(node: node): \(text)")
         case .lostCalls(let names):
             CutOffNodes(activity: parts.activity, events: parts.events, executor: executor)
                 .restart(names.compactMap { nodes[$0] }, hasHadUp: up.hasHadRequest)

@@ -43,10 +43,15 @@ package enum DaemonProcess {
             _ = consume lock
             return 0
         } catch {
-            report.failed(error)
+            report.failed(error.labelled(with: recordedLabels(in: layout)))
             DaemonLog.write("cannot start: \(error)")
             return error.code == .configuration ? 4 : 1
         }
+    }
+
+    /// Returns the labels of the nodes in the state file. If that cannot be read, messages call each node `node-N`.
+    private static func recordedLabels(in layout: Layout) -> NodeLabels {
+        NodeLabels((try? StateFile.load(layout))?.aliases ?? [:])
     }
 
     /// Makes the cluster's directory the working directory, so that the daemon finds it again after a move.
@@ -119,7 +124,7 @@ struct StartReport: ~Copyable {
     }
 
     consuming func failed(_ error: APIError) {
-        write("error \(error.code.rawValue) \(error.message)\n")
+        write("error \(error.code.rawValue) \(error.message.labelledText ?? error.message.plain)\n")
     }
 
     private func write(_ text: String) {

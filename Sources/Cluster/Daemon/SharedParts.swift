@@ -1,5 +1,6 @@
 import ClusterConfig
 import ClusterFiles
+import ControlAPI
 import DaemonNetwork
 import EventLoop
 import WireCalls
@@ -36,7 +37,7 @@ struct SharedParts {
         self.loop = loop
         self.copy = copy
         let cursors = LastCursors(in: layout)
-        events = EventLog(layout.eventsPath, after: cursors.event)
+        events = EventLog(layout.eventsPath, after: cursors.event) { [nodes] in nodes.labels }
         messages = MessageLog(loop, after: cursors.message)
         messages.isFedOnDemand = !plan.observesLinks
         activity = ClusterActivity(mayStart ? .running : .onlyStopping)

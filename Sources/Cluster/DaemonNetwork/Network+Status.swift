@@ -13,14 +13,14 @@ extension Network {
     /// Whether nodes have spoken anything but WebSocket and HTTP, the two protocols that carry transactions.
     package var hasSeenOtherProtocol: Bool { links.hasSeenOtherProtocol }
     /// What the traffic shows of programs that do not dial again.
-    package var notesOnLostLinks: [String] { links.notes }
+    package var notesOnLostLinks: [Sentence] { links.notes }
 
     package func onDemandPeers(of node: String) -> Set<String> { links.onDemandPeers(of: node) }
 
     /// Fills in the wire, the nodes' sockets, and what faults do not reach.
     package func describe(in status: inout ClusterStatus) {
         let remarks = book.remarks
-        status.unreached = intercepted.notes + notesOnOldWire + remarks.filter(\.limitsFaults).map(\.text)
+        status.unreached = intercepted.notes + notesOnOldWire + remarks.filter(\.limitsFaults).map(\.sentence)
         if let noteOnOutsideServers { status.unreached.append(noteOnOutsideServers) }
         status.hasClient = hasClient
         status.hasSharedSocket = book.hasSharedSocket
@@ -29,7 +29,7 @@ extension Network {
                 \.text
             )
         }
-        status.caveats = remarks.filter { !$0.limitsFaults }.map(\.text) + links.overflows + status.interruptions
+        status.caveats = remarks.filter { !$0.limitsFaults }.map(\.sentence) + links.overflows + status.interruptions
         // MachineServices has named the servers of this machine.
         let remote =
             book.loopback.confinedTo == nil ? [] : book.outsideServers.map(\.address).filter { !$0.isOfThisMachine }
@@ -38,7 +38,7 @@ extension Network {
                 "the nodes have connected to \($0), which is outside the temporary cluster. "
                     + "Any changes that they make there are permanent"
             }
-        ).sorted()
+        ).sorted().map { Sentence($0) }
         if let obstacle = wire.obstacle {
             status.notes.append(
                 "the supervisor cannot show the nodes' messages or inject network faults, because \(obstacle)"
@@ -64,18 +64,19 @@ extension Network {
     }
 
     /// The warning about servers outside the cluster; nil while no fault or network setting affects the links.
-    private var noteOnOutsideServers: String? {
+    private var noteOnOutsideServers: Sentence? {
         guard !faults.isEmpty || book.places.values.contains(where: \.delaysMessages) else { return nil }
         let uses = book.outsideServers
         if uses.isEmpty { return nil }
-        let nodes = NodeName.text(of: Set(uses.map(\.node)).map(NodeName.name))
+        let nodes = Set(uses.map(\.node)).map(NodeName.name)
         let servers = ReadableText.few(Set(uses.map { "\($0.address)" }).sorted())
         return
-            "\(nodes) talked to \(servers) outside the cluster. Simulated distances and partitions do not apply to "
+            "\(nodes: nodes) talked to \(servers) outside the cluster. "
+            + "Simulated distances and partitions do not apply to "
             + "that traffic. To make them apply, run the program at the other end as a node of this cluster"
     }
 
-    private var notesOnOldWire: [String] {
+    private var notesOnOldWire: [Sentence] {
         if hasWire, wire.process.revision < .congestionWindows,
             book.places.values.contains(where: { $0.downlinkBytesPerSecond != nil })
         {
@@ -92,7 +93,7 @@ extension Network {
     }
 
     /// Names the programs that are called private, and that other nodes can reach.
-    private var notesOnUnguarded: [String] {
+    private var notesOnUnguarded: [Sentence] {
         if hasWire, wire.process.revision >= .places { return [] }
         let names = endpoints.all.filter { !$0.settings.place.canBeDialled && $0.settings.driver == .observed }.map(
             \.name
@@ -104,7 +105,8 @@ extension Network {
                 + "\(WireSupervisor.renewal)"
             : "while the supervisor is not observing the nodes' connections"
         return [
-            "other nodes can still reach \(ReadableText.few(names)), because `public: false` is not enforced \(reason)"
+            "other nodes can still reach \(Sentence.few(names.map(Sentence.node))), "
+                + "because `public: false` is not enforced \(reason)"
         ]
     }
 }

@@ -100,7 +100,7 @@ extension Network {
             for id in book.crossings.keys { connector.guarded.closed(id) }
             report(.wireExited)
         case .crashed:
-            let text =
+            let text: Sentence =
                 "the wire process has exited; connections between nodes were closed, and bytes count from 0 again"
             report(.warning(text, node: nil))
         }

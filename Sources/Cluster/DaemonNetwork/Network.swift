@@ -155,9 +155,9 @@ package final class Network {
     private func remarkIf32Bit(_ node: Endpoint) {
         guard let pid = node.pid, ProcessTree.members(under: pid).contains(where: ProcessTree.is32Bit) else { return }
         let text =
-            "\(node.name) runs a 32-bit program, so the supervisor does not see its traffic, "
+            " runs a 32-bit program, so the supervisor does not see its traffic, "
             + "and network faults do not affect it"
-        book.remark(text, on: [node.settings.number])
+        book.remark([.node(node.name), .text(text)], on: [node.settings.number])
     }
 
     // MARK: Processes

@@ -10,8 +10,8 @@ package enum NetworkEvent {
     /// The wire process has answered a request for a sync or for counts.
     case answered
     /// A problem for the user, of one node or of all.
-    case warning(String, node: String?)
-    case hint(String, node: String)
+    case warning(Sentence, node: String?)
+    case hint(Sentence, node: String)
     /// Nobody can answer the node's intercepted calls any more, so it needs a new process.
     case lostCalls(nodes: [String])
     case listening(node: String)

@@ -88,11 +88,11 @@ struct ChangeNotes {
     var otherVariables: [String] {
         groups(of: nil, by: \.variables).map { nodes, items in
             let have = nodes.count == 1 ? "has" : "have"
-            let restart = Advice.restart(nodes, of: comparison.nodes.count, updating: true, labels: labels)
+            let restart = Advice.restart(nodes, of: comparison.nodes.count, updating: true)
             return
                 "\(text(of: nodes)) still \(have) the environment variables of an earlier shell. "
                 + "In your current shell, \(Self.differences(in: items))\n"
-                + restart.offered("To use the variables of this shell")
+                + restart.offered("To use the variables of this shell").text(with: labels)
         }
     }
 
@@ -146,8 +146,8 @@ struct ChangeNotes {
         let lists = ReadableText.few(nodes.flatMap(\.oldLists).distinct.map { "`\($0)`" })
         let problem =
             "\(text(of: nodes)) still \(nodes.count == 1 ? "has" : "have") the old list of nodes in \(lists)"
-        let purpose = "If your program does not discover other nodes by itself, update the list with"
-        return ["\(problem)\n" + Advice.restart(nodes, updating: true, labels: labels).offered(purpose)]
+        let purpose: Sentence = "If your program does not discover other nodes by itself, update the list with"
+        return ["\(problem)\n" + Advice.restart(nodes, updating: true).offered(purpose).text(with: labels)]
     }
 
     /// Prints ``oldLists`` after a command has added or removed nodes.
@@ -158,8 +158,8 @@ struct ChangeNotes {
             ChangeNotes(comparison, console).oldLists.forEach(console.note)
         } catch {
             // The nodes have been added or removed, so a daemon that no longer answers must not fail the command.
-            console.noteFinishedText(
-                "cannot tell whether the running nodes still have the old list of nodes: \(error.message)"
+            console.note(
+                sentence: "cannot tell whether the running nodes still have the old list of nodes: \(error.message)"
             )
         }
     }
@@ -167,15 +167,14 @@ struct ChangeNotes {
     /// What the files say and the cluster does not do, with the command that applies it.
     func unapplied(paused: [String] = []) -> [String] {
         if let problem = comparison.problem {
-            return ["your changes have not been applied: \(TextFallback.labelling(problem, with: labels))"]
+            return ["your changes have not been applied: \(problem.text(with: labels))"]
         }
         let behind = groups(of: nil, by: \.outOfDate)
         guard !behind.isEmpty else {
             let keys = ReadableText.few(comparison.settings)
             let advice = Advice.update(outOfDate: [], resuming: !paused.isEmpty)
-            return keys.isEmpty
-                ? []
-                : [advice.offered("\(comparison.file) has changes to \(keys) that are not applied yet. To apply them")]
+            let purpose: Sentence = "\(comparison.file) has changes to \(keys) that are not applied yet. To apply them"
+            return keys.isEmpty ? [] : [advice.offered(purpose).text(with: labels)]
         }
         let lines = behind.map { nodes, items in
             let (are, them) = nodes.count == 1 ? ("is", "it") : ("are", "them")
@@ -183,7 +182,7 @@ struct ChangeNotes {
             let advice = Advice.update(outOfDate: comparison.nodes.filter { !$0.outOfDate.isEmpty }, resuming: isPaused)
             return
                 "\(text(of: nodes)) \(are) out of date because of changes to \(Self.list(ofChanges: items))"
-                + advice.offered(". To restart \(them)")
+                + advice.offered(". To restart \(them)").text(with: labels)
         }
         return lines
             + [noteOnRestartingAtOnce(paused: paused) ?? adviceOnSparingJobs(paused: paused)].compactMap(\.self)
@@ -196,7 +195,7 @@ struct ChangeNotes {
         guard !servers.isEmpty, servers.count < behind.count, canRestartOneByOne(servers, paused: paused) else {
             return nil
         }
-        return Advice.restart(servers, updating: true, labels: labels).offered("To restart only the servers")
+        return Advice.restart(servers, updating: true).offered("To restart only the servers").text(with: labels)
     }
 
     /// Nodes get new ports or a new role only together, and a paused node would hold up the others.
@@ -211,11 +210,11 @@ struct ChangeNotes {
         let warning =
             "`up --update` restarts several nodes of the same role at once, so data that is only in memory may be lost"
         guard canRestartOneByOne(servers, paused: paused) else { return warning }
-        let rolling = Advice.restart(servers, of: comparison.nodes.count, updating: true, labels: labels)
+        let rolling = Advice.restart(servers, of: comparison.nodes.count, updating: true)
         return "\(warning)\n"
             + rolling.offered(
                 "A rolling restart is safer, although it can still lose data. To restart the nodes one at a time"
-            )
+            ).text(with: labels)
     }
 
     /// Names the nodes beyond a count, and those whose role is gone. `up` removes none of them.
@@ -226,21 +225,20 @@ struct ChangeNotes {
             guard let configured = role == nil ? comparison.configuredNodes : ofRole else {
                 return
                     "\(comparison.file) no longer has the role \(role ?? "") (\(NodeName.text(of: nodes.map(\.name)))), "
-                    + Advice.remove(nodes, labels: labels).offered(
+                    + Advice.remove(nodes).offered(
                         "but `up` never removes nodes\nPut the role back into the file, or remove its \(nodes.count == 1 ? "node" : "nodes")"
-                    )
+                    ).text(with: labels)
             }
             let wanted = count ?? configured
             guard nodes.count > wanted, !nodes[0].isJob, count == nil || roles.count == 1 else { return nil }
             let source = count == nil ? "but \(comparison.file) asks for" : "not"
             let extra = Array(nodes.dropFirst(wanted))
             let handsOver = role == nil && wanted > 0 && nodes.allSatisfy(\.comesWithSupervisor)
-            let removal =
-                handsOver ? Advice.removeAfterHandover(extra, labels: labels) : Advice.remove(extra, labels: labels)
+            let removal = handsOver ? Advice.removeAfterHandover(extra) : Advice.remove(extra)
             return
                 "the \(role.map { "role \($0)" } ?? "cluster") has \(ReadableText.count(nodes.count, "node")), \(source) \(wanted); "
                 + "`up` never removes nodes\n"
-                + removal.offered("To remove the extra \(extra.count == 1 ? "node" : "nodes")")
+                + removal.offered("To remove the extra \(extra.count == 1 ? "node" : "nodes")").text(with: labels)
         }
     }
 

@@ -87,12 +87,13 @@ struct UnexplainedEdits {
         let groups = nodes.filter(\.isJob).map { [$0] } + [nodes.filter { !$0.isJob }]
         let labels = console.labels
         let advice = groups.filter { !$0.isEmpty }.map {
-            Advice.restart($0, of: comparison.nodes.count, labels: labels)
+            Advice.restart($0, of: comparison.nodes.count)
                 .offered(
                     $0[0].isJob
-                        ? "\nOr apply the change to \(labels.label(of: $0[0].name)) now"
+                        ? "\nOr apply the change to \(node: $0[0].name) now"
                         : "\nOr apply the change now with a restart"
                 )
+                .text(with: labels)
         }
         let names = others.keys.map { ReadableText.harmless(layout.name(of: $0)) }.sorted()
         let (have, them) = names.count == 1 ? ("has", "it") : ("have", "them")

@@ -159,7 +159,7 @@ final class WatchMode {
         var standing = UnexplainedEdits(comparison: after, layout: layout, console: console).notes(about: times)
         standing += news.keptFiles(of: nil) + news.unapplied(paused: try client.status().pausedNodes)
         if state.pending.contains(layout.path(of: after.file)) { standing += news.surplus(over: nil) }
-        added.notes.forEach(console.noteFinishedText)
+        added.notes.forEach(console.note(sentence:))
         for note in notes + standing.filter({ !standingNotes.contains($0) }) { console.note(note) }
         standingNotes = standing
         return added.names

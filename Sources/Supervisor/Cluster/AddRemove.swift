@@ -72,7 +72,7 @@ enum Add {
                 environment: CurrentProcess.environment()
             )
         )
-        added.notes.forEach(invocation.console.noteFinishedText)
+        added.notes.forEach(invocation.console.note(sentence:))
         for path in added.skipped {
             invocation.console.note("skipped \(path): \(FolderOrigin(of: path).text)")
         }

@@ -50,7 +50,7 @@ enum Config {
             do throws(APIError) {
                 _ = try TemplateFolder.load(node.template, layout).render(node.values(among: nodes))
             } catch {
-                if !problems.contains(error.message) { problems.append(error.message) }
+                if !problems.contains(error.message.plain) { problems.append(error.message.plain) }
             }
         }
     }

@@ -46,22 +46,24 @@ struct CrashNotes {
     /// - Parameter nodes: the status of the nodes, for the advice on one that was given up.
     private func note(on event: ClusterEvent, besides explained: Set<String>, _ nodes: [NodeStatus]) -> String? {
         let labels = roles.read()
-        let message = TextFallback.message(of: event, with: labels)
+        let message = event.message.text(with: labels)
         if event.kind == .hookFailed { return ReadableText.harmless(message) }
         guard event.kind == .nodeState, let node = event.node else { return nil }
         switch event.code ?? TextFallback.code(of: event) {
         case .gaveUp:
             guard let status = nodes.first(where: { $0.name == node }) else { return message }
-            return message + Advice.start([status], labels: labels).offered("\nStart it again with")
+            return message + Advice.start([status]).offered("\nStart it again with").text(with: labels)
         case .folderDeleted: return message
         case .goingDown, nil: break
         }
         guard !explained.contains(node), let reason = event.crash else { return nil }
         let exit = event.exit ?? TextFallback.exit(in: event)
         let verb = exit?.code == 0 ? "exited" : "crashed"
-        let details = TextFallback.labelling(String(TextFallback.messageWithoutNode(of: event)), with: labels)
+        // The message begins with the node's label at the time of the crash, which need not be the present one.
+        let beginsWithNode = event.message.plain.hasPrefix("\(node): ")
+        let details = (beginsWithNode ? message[...].cut(at: ": ")?.after : nil) ?? message[...]
         let line = "\(labels.label(of: node)) \(verb): \(details)"
         // The line already has the exit status.
-        return exit?.isExplained == false ? line : "\(line)\n    \(reason)"
+        return exit?.isExplained == false ? line : "\(line)\n    \(reason.plain)"
     }
 }

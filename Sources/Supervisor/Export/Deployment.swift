@@ -2,6 +2,7 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import CommandKit
+import ControlAPI
 import Supervision
 
 /// A cluster as it runs elsewhere: what the manifests of Kubernetes, Compose and systemd have in common.
@@ -19,7 +20,10 @@ struct Deployment: Sendable {
             nodes = Self.addingDialledNames(to: nodes, in: plan)
             notes = try exporter.notes.distinct + exporter.omissions(of: nodes)
         } catch {
-            throw Failure(.configuration, plan.node(min(nodes.count + 1, plan.nodes)).template.describe(error))
+            throw Failure(
+                .configuration,
+                Sentence(plan.node(min(nodes.count + 1, plan.nodes)).template.describe(error))
+            )
         }
         self.plan = plan
         self.nodes = nodes

@@ -1,6 +1,7 @@
 import Basics
 import ClusterConfig
 import CommandKit
+import ControlAPI
 import Supervision
 
 /// What runs the nodes in place of the supervisor.
@@ -40,7 +41,7 @@ enum NodeSetting: String, CaseIterable {
         case omitted(because: String)
         /// The engine does something similar, which this sentence describes.
         case noted(String)
-        case refused(String, advice: String? = nil)
+        case refused(Sentence, advice: Sentence? = nil)
     }
 
     /// - Parameter hasShell: whether a shell starts the node's program.

@@ -43,7 +43,7 @@ struct FaultChange {
                 case .tooFewGroups, .emptyGroup, .inTwoGroups, .linkToItself:
                     throw .usage("\(error)", of: invocation.verb)
                 case .keptApart:
-                    throw Failure(.failed, finishedText: "\(error)", advice: "Clear all faults with: supervisor heal")
+                    throw Failure(.failed, error.message, advice: "Clear all faults with: supervisor heal")
                 }
             }
             do throws(Failure) {
@@ -58,7 +58,7 @@ struct FaultChange {
     }
 
     /// Returns what the new faults do not reach. The status names servers outside the cluster only once there is a fault.
-    func limits(after before: ClusterStatus) throws(Failure) -> [String] {
+    func limits(after before: ClusterStatus) throws(Failure) -> [Sentence] {
         guard before.wirePID != nil, before.mesh.faults.isEmpty else { return before.unreached }
         let after = try client.status()
         return after.unreached.isEmpty && !after.mesh.faults.nodes.contains(NodeName.client)
@@ -66,16 +66,16 @@ struct FaultChange {
     }
 
     /// Prints the new faults as JSON, or the lines for people. Then warns of the traffic that they do not reach.
-    func show(_ faults: Faults, _ lines: [String], unreached: [String] = []) throws(Failure) {
+    func show(_ faults: Faults, _ lines: [String], unreached: [Sentence] = []) throws(Failure) {
         if invocation.wantsJSON { try invocation.console.print(faults.json) }
         for line in invocation.wantsJSON ? [] : lines { invocation.console.note(line) }
-        for warning in unreached { invocation.console.noteFinishedText("warning: \(warning)") }
+        for warning in unreached { invocation.console.note(sentence: "warning: \(warning)") }
     }
 }
 
 extension ClusterStatus {
     /// What a fault does not reach. Nodes without any link may talk in a way that the wire cannot see.
-    var limitsOfFaults: [String] {
+    var limitsOfFaults: [Sentence] {
         let isSilent = wirePID != nil && sample == nil && members.allSatisfy { $0.state == .ready && $0.peers == nil }
         guard isSilent, unreached.isEmpty, mesh.faults.isEmpty else { return unreached }
         return ["no TCP or UDP between the nodes has been seen so far; faults affect only TCP and UDP"]

@@ -119,7 +119,7 @@ enum Link {
     }
 
     /// Returns a warning if none of the nodes has a socket for datagrams.
-    private static func withoutDatagrams(_ ends: LinkEnds, _ status: ClusterStatus) -> [String] {
+    private static func withoutDatagrams(_ ends: LinkEnds, _ status: ClusterStatus) -> [Sentence] {
         let names = Set(ends.pairs(in: status).flatMap { [$0.0, $0.1] })
         let sockets = status.nodes.filter { names.contains($0.name) }.flatMap { $0.listens ?? [] }
         if sockets.contains(where: { $0.transport == "udp" }) { return [] }

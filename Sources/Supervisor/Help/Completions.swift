@@ -9,7 +9,8 @@ extension Verb {
         operandCount: 1...1,
         details: """
             Prints a script that lets your shell complete commands, options, node names, states and file names. Add the
-            script to your shell's startup file, as in the examples.
+            script to your shell's startup file, as in the examples. If you have never started fish, first create its
+            folder with `mkdir -p ~/.config/fish/completions`.
             """,
         examples: [
             ("completions bash >> ~/.bashrc", "install it for bash"),

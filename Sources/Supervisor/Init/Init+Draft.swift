@@ -55,7 +55,7 @@ extension Init {
         let written = try write(
             [("cluster.yaml", Array(draft.text.utf8))],
             layout,
-            or: advice + ReadableText.forShell(file)
+            or: "\(advice)\(ReadableText.forShell(file))"
         )
         let console = invocation.console
         for folder in draft.missingFolders { try reporting(Directory.createParents(of: "\(folder)/.")) }

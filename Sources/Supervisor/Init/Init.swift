@@ -2,6 +2,7 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import CommandKit
+import ControlAPI
 import JSON
 import Posix
 
@@ -104,7 +105,7 @@ enum Init {
     static func write(
         _ files: [(path: String, contents: [UInt8])],
         _ layout: Layout,
-        or advice: String =
+        or advice: Sentence =
             "Start a cluster with: supervisor up 3\nOr write to another directory with: supervisor -C DIR init"
     ) throws(Failure) -> [String] {
         // `--file` may have named another configuration.

@@ -54,7 +54,7 @@ enum Lesson {
         do {
             try UI.show(url, layout)
         } catch {
-            console.note("\(error.message)\nOpen the address above yourself.")
+            console.note(sentence: "\(error.message)\nOpen the address above yourself.")
         }
     }
 }

@@ -74,17 +74,15 @@ enum Attach {
     private static func input(of name: String, _ client: ControlClient) throws(Failure) -> FileDescriptor {
         let status = try client.status()
         guard let node = status.nodes.first(where: { $0.name == name }) else { throw .noNodes([name]) }
-        let labels = NodeLabels(status)
-        let advice = "Write `worker: {stdin: true}` into cluster.yaml, then: supervisor up --update"
+        let advice: Sentence = "Write `worker: {stdin: true}` into cluster.yaml, then: supervisor up --update"
         guard let pid = node.pid else {
-            let state = TextFallback.labelling(node.stateText, with: labels)
-            throw Failure(.failed, state, advice: Advice.start([node], labels: labels).offered("Start it with"))
+            throw Failure(.failed, node.stateText, advice: Advice.start([node]).offered("Start it with"))
         }
         let path = "/proc/\(pid)/fd/0"
         guard try reporting(Directory.linkTarget(path)).hasPrefix("pipe:") else {
             throw Failure(
                 .failed,
-                "you cannot type into \(labels.label(of: name)), because its standard input is not open for typing",
+                "you cannot type into \(node: name), because its standard input is not open for typing",
                 advice: advice
             )
         }

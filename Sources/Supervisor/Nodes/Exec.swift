@@ -97,8 +97,8 @@ enum Exec {
                 do throws(Failure) {
                     try ControlClient(invocation).request(APICall(.releaseGuard, ["thread": Int(thread)]))
                 } catch {
-                    invocation.console.noteFinishedText(
-                        "cannot end the signal guard for the debugger: \(error.message)"
+                    invocation.console.note(
+                        sentence: "cannot end the signal guard for the debugger: \(error.message)"
                     )
                 }
             }

@@ -12,7 +12,7 @@ struct NodeAction: Sendable {
     enum Outcome {
         case waiting
         case done
-        case failed(String)
+        case failed(Sentence)
         /// The node was stopped or paused before it was ready.
         case halted(NodeStatus)
     }
@@ -168,7 +168,7 @@ struct NodeAction: Sendable {
         for (name, client) in requests {
             try report.note(name) { () throws(Failure) in
                 do throws(Failure) {
-                    try client.answer(lacking: "\(name) is not \(participle)")
+                    try client.answer(lacking: "\(node: name) is not \(participle)")
                 } catch {
                     // Ignore a timeout here: `wait` then reports the node's state, which tells the user more.
                     if error.exitCode != .timedOut { throw error }
@@ -188,10 +188,10 @@ struct NodeAction: Sendable {
             let now = Self.byName(status)
             return accepted.map { name in
                 if startsNodes, status.mesh.blocked > 0, let node = now[name], !node.waitsFor.isEmpty {
-                    let reason = node.reason.map { ": \($0)" } ?? ""
-                    return (name, .failed("\(name) cannot start yet\(reason)"))
+                    let reason: Sentence = node.reason.map { ": \($0)" } ?? ""
+                    return (name, .failed("\(node: name) cannot start yet\(reason)"))
                 }
-                return (name, now[name].map { outcome(before[name], $0) } ?? .failed("\(name) was removed"))
+                return (name, now[name].map { outcome(before[name], $0) } ?? .failed("\(node: name) was removed"))
             }
         }
         let (_, status) = try watch.look(until: deadline) { status in
@@ -201,14 +201,15 @@ struct NodeAction: Sendable {
         let nodes = Self.byName(status)
         for (name, outcome) in outcomes(status) {
             let isWaiting = nodes[name]?.waitsFor.isEmpty == false
-            let advice = "Find out why with: supervisor \(isWaiting ? "status" : "logs \(name)")"
+            let command: Sentence = isWaiting ? "status" : "logs \(node: name)"
+            let advice: Sentence = "Find out why with: supervisor \(command)"
             switch outcome {
             case .done: continue
-            case .failed(let reason): report.fail(name, Failure(.failed, finishedText: reason, advice: advice))
+            case .failed(let reason): report.fail(name, Failure(.failed, reason, advice: advice))
             case .halted(let node): report.fail(name, node.haltFailure)
             case .waiting:
-                let state = nodes[name]?.stateText ?? "\(name) is gone"
-                report.fail(name, Failure(.timedOut, finishedText: "timed out: \(state)", advice: advice))
+                let state: Sentence = nodes[name]?.stateText ?? "\(node: name) is gone"
+                report.fail(name, Failure(.timedOut, "timed out: \(state)", advice: advice))
             }
         }
     }

@@ -84,12 +84,15 @@ struct NodeReport {
             console.note(successes(console.labels))
         }
         for note in notes { console.note(note) }
-        for pool in keptPools { console.noteFinishedText(pool.text) }
+        for pool in keptPools { console.note(sentence: pool.text) }
         guard let first = failures.first?.failure else { return }
         if done.isEmpty, failures.allSatisfy({ $0.failure == first }) { throw first }
-        let lines = failures.map { node, failure in TextFallback.naming(node, in: failure.message) }
+        let lines = failures.map { node, failure -> Sentence in
+            // Most messages name their node already.
+            failure.message.plain.contains(node) ? failure.message : "\(node: node): \(failure.message)"
+        }
         let code = done.isEmpty ? first.exitCode : .someOnly
-        throw Failure(code, finishedText: lines.joined(separator: "\n"), advice: first.advice)
+        throw Failure(code, lines.joined(separator: "\n"), advice: first.advice)
     }
 
     private func successes(_ labels: NodeLabels) -> String {
@@ -111,7 +114,7 @@ struct NodeReport {
 
     private var json: JSONValue {
         let failed = failures.map { failure -> JSONValue in
-            ["node": .string(failure.node), "message": .string(failure.failure.message)]
+            ["node": .string(failure.node), "message": .string(failure.failure.message.plain)]
         }
         let named = Set(done + failures.map(\.node))
         let updated = status?.nodes.filter { named.contains($0.name) }.flatMap(\.updated)

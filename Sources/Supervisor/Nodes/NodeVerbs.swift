@@ -1,6 +1,7 @@
 import Basics
 import ClusterFiles
 import CommandKit
+import ControlAPI
 
 extension Verb {
     static let start = Verb(
@@ -145,7 +146,7 @@ enum Restart {
             // With one node down already, restarting the next could cut the mesh.
             if !all.failures.isEmpty { break }
             let (isFormed, status) = try StatusWaiter(client).look(until: deadline) { Shortfall($0).isAsFormedAsCanBe }
-            if !isFormed { throw Shortfall(status).timeout(after: "the restart of \(name)") }
+            if !isFormed { throw Shortfall(status).timeout(after: "the restart of \(node: name)") }
             invocation.console.note("restarted \(invocation.console.labels.label(of: name))")
         }
         try all.compare(client, invocation.console)

@@ -101,7 +101,7 @@ final class CrashSearch {
                 let event = try? ClusterEvent(parsing: line), let node = event.node, let reason = event.crash
             else { return nil }
             known.insert(Array(line))
-            return Crash(node: node, reason: quote(reason), isReport: false)
+            return Crash(node: node, reason: quote(reason.plain), isReport: false)
         }
     }
 

@@ -2,6 +2,7 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import CommandKit
+import ControlAPI
 import Copies
 import Inspect
 import Posix
@@ -86,7 +87,7 @@ struct FailedRun {
             _ = try RunFile("\(folder)/run.html", beside: original, replaces: false).write(page.get())
             return "The logs and the page run.html are in \(folder)"
         } catch {
-            return "The logs are in \(folder), but the page cannot be saved: \(error.message)"
+            return "The logs are in \(folder), but the page cannot be saved: \(error.message.plain)"
         }
     }
 

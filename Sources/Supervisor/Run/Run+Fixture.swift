@@ -46,7 +46,7 @@ extension Run {
             do {
                 reply(try answer((try? JSONValue(parsing: line)) ?? nil, copy))
             } catch {
-                reply(["error": .string(error.message)])
+                reply(["error": .string(error.message.plain)])
             }
         }
     }
@@ -59,7 +59,7 @@ extension Run {
             return ["at": .string(name), "socket": .string(TestCalls.service(at: name)), "filter": .array(filter)]
         case ("refusal", _):
             let refusal = network.refusal(because: request?["because"]?.string ?? "")
-            return ["text": .optional(refusal.map { "\($0.message)\n\($0.advice ?? "")" }, JSONValue.string)]
+            return ["text": .optional(refusal?.text.plain, JSONValue.string)]
         case (let ask?, _) where ask == "review" || ask == "finish":
             let (hasFailed, name) = (request?["failed"]?.bool == true, request?["name"]?.string)
             let findings =

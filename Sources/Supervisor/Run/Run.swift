@@ -117,7 +117,7 @@ struct Run {
         }
     }
 
-    private static func advice(onMissing request: SpawnRequest, _ invocation: Invocation) -> String? {
+    private static func advice(onMissing request: SpawnRequest, _ invocation: Invocation) -> Sentence? {
         let rest = request.arguments.map { " " + ReadableText.forShell($0) }.joined()
         // In Compose, `run web` runs a command in a service.
         if (try? invocation.layout().loadPlan())?.roleNames.contains(request.command) == true {
@@ -129,11 +129,11 @@ struct Run {
                 ? "To set a variable, write: supervisor run -- env \(request.command)\(rest)" : nil
         }
         let needsShell = request.command.contains { "|&;<>$*()`=".contains($0) }
-        return "The command and its arguments are separate words: supervisor run -- "
-            + (needsShell ? "sh -c \(ReadableText.forShell(request.command + rest))" : request.command + rest)
+        let words = needsShell ? "sh -c \(ReadableText.forShell(request.command + rest))" : request.command + rest
+        return "The command and its arguments are separate words: supervisor run -- \(words)"
     }
 
-    private static func report(_ error: SpawnError, _ console: Console, advice: String? = nil) {
+    private static func report(_ error: SpawnError, _ console: Console, advice: Sentence? = nil) {
         console.report(Failure(.failed, "cannot run the command: \(error)", advice: advice))
     }
 
@@ -183,7 +183,8 @@ struct Run {
         if hasFailed, let note = network.noteOnAddresses(status) { invocation.console.note(note) }
         let problems = findings.crashes + (hasFailed ? ["\(request.command) exited with \(outcome.code)"] : [])
         if !problems.isEmpty {
-            invocation.console.report(Failure(.failed, problems.joined(separator: "\n"), advice: findings.evidence))
+            let message = Sentence(problems.joined(separator: "\n"))
+            invocation.console.report(Failure(.failed, message, advice: findings.evidence.map { Sentence($0) }))
         }
         if findings.fails, outcome.code == 0 { outcome.code = ExitCode.failed.rawValue }
         return outcome
@@ -202,15 +203,15 @@ struct Run {
             let advice = [isStarting ? mesh.noteOnPorts : nil, findings.evidence].compactMap(\.self)
             return Failure(
                 error.exitCode == .someOnly ? .failed : error.exitCode,
-                "the command has not run: \(error.message)",
-                advice: advice.joined(separator: "\n")
+                "the command has not run: \(error.message.plain)",
+                advice: Sentence(advice.joined(separator: "\n"))
             )
         }
         if mesh.enclosure.hasClient, !status.hasClient || status.wirePID == nil {
             throw Failure(
                 .failed,
                 "the command has not run, because the daemon cannot carry its traffic",
-                advice: status.notes.first
+                advice: status.notes.first.map { Sentence($0.plain) }
             )
         }
         review.begin()

@@ -65,7 +65,7 @@ final class RunReview {
             findings.notes += coverage.deliver()
         }
         if hasFailed || stops, let refusal = mesh.refusedWrite(besidesLogs: ""), hasFailed || refusal.path != nil {
-            findings.notes.append(mesh.note(on: refusal))
+            findings.notes.append(mesh.note(on: refusal).plain)
         }
         findings.notes += crashes.takeDoubts()
         findings.crashes = CrashSearch.Crash.sentences(found, roles.read())
@@ -80,7 +80,7 @@ final class RunReview {
         let waiter = DaemonWaiter(mesh.layout, invocation.console, until: MonotonicClock.now() + FailedRun.timeout)
         // The test may have taken the cluster down.
         guard let status = try? ControlClient(mesh.layout, waiter).status() else { return [] }
-        return status.caveats + status.unreached + [status.lateness?.complaint].compactMap(\.self)
+        return (status.caveats + status.unreached).map(\.plain) + [status.lateness?.complaint].compactMap(\.self)
     }
 
     private func stopNodes() throws(Failure) {

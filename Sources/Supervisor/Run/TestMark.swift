@@ -1,5 +1,6 @@
 import ClusterFiles
 import CommandKit
+import ControlAPI
 import Hashing
 import Posix
 

@@ -165,7 +165,7 @@ final class TestNetwork {
                 try ControlClient(layout, waiter).request(APICall(.releaseGuard, ["thread": Int(thread)]))
                 return nil
             } catch {
-                return error.message
+                return error.message.plain
             }
         }
     }

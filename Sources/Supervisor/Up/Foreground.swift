@@ -1,6 +1,7 @@
 import Basics
 import ClusterFiles
 import CommandKit
+import ControlAPI
 import Inspect
 import Posix
 import Supervision
@@ -21,7 +22,7 @@ struct Foreground {
     /// The nodes whose error was shown, and whose output only repeats it.
     private var muted: Set<String> = []
     /// What was last said about nodes that cannot start.
-    private var blocked: [String] = []
+    private var blocked: [Sentence] = []
 
     private static let maxHold: Duration = .seconds(3)
     private static let exitTimeout: Duration = .seconds(10)
@@ -168,7 +169,7 @@ struct Foreground {
         let (progress, mesh) = (cluster.status.progress, cluster.status.mesh)
         let waiting = cluster.status.nodes.filter { mesh.blocked > 0 && !$0.waitsFor.isEmpty }.map(\.stateText)
         if exchange(&blocked, with: waiting) != waiting {
-            for note in waiting { invocation.console.noteFinishedText(note) }
+            for note in waiting { invocation.console.note(sentence: note) }
         }
         guard progress.nodes > 0, progress.isSettled(failed: 0), mesh.isAsFormedAsCanBe else { return }
         startedAt = nil

@@ -24,7 +24,7 @@ struct RepeatedUp {
     /// Checks that a running cluster can follow the command, and runs the hook `build`.
     ///
     /// - Returns: how the cluster's settings differ from cluster.yaml; nil if the daemon is too old to tell.
-    func compareSettingsAndBuild(_ running: ClusterStatus, _ plan: ClusterPlan?) throws(Failure) -> Comparison? {
+    func compareSettingsThenRunBuild(_ running: ClusterStatus, _ plan: ClusterPlan?) throws(Failure) -> Comparison? {
         if let count = up.count { try refuseToShrink(running.nodes, to: count, plan) }
         var comparison: Comparison?
         // The daemon's answer has the hook, because only the daemon may have the variables that cluster.yaml needs. Under
@@ -57,9 +57,7 @@ struct RepeatedUp {
         let handsOver = all.allSatisfy {
             $0.role == nil && $0.state == .ready && plan?.node($0.number).isBuiltIn == true
         }
-        let removal =
-            handsOver
-            ? Advice.removeAfterHandover(extra, labels: console.labels) : Advice.remove(extra, labels: console.labels)
+        let removal = handsOver ? Advice.removeAfterHandover(extra) : Advice.remove(extra)
         throw Failure(
             .failed,
             "\(owner) already has \(ReadableText.count(nodes.count, "node")), and `up` never removes nodes",
@@ -75,7 +73,7 @@ struct RepeatedUp {
         let problem = "the running cluster was started with \(runningFile), not with \(file)"
         let advice =
             "To switch to \(file), type: supervisor down --keep && supervisor up --file \(ReadableText.forShell(file))"
-        if up.mode == .update { throw Failure(.failed, problem, advice: advice) }
+        if up.mode == .update { throw Failure(.failed, Sentence(problem), advice: Sentence(advice)) }
         console.note("\(problem)\n\(advice)")
     }
 
@@ -85,8 +83,8 @@ struct RepeatedUp {
     func finish(_ starting: Up.StartingNodes) throws(Failure) {
         let report = try reportChanges(of: starting)
         defer {
-            // An update has named the old lists of peers already.
-            if daemon.followsChanges, !isUpdateWithoutWatch, report.hasStartedNodes {
+            // Warn of nodes whose lists of peers are out of date. An update has done that in `reportChanges`.
+            if daemon.canApplyChanges, !isUpdateWithoutWatch, report.hasStartedNodes {
                 ChangeNotes.reportOldLists(client, console)
             }
         }

@@ -70,7 +70,7 @@ struct Up {
         let timeBeforeBuild: Timestamp
 
         /// Whether the daemon was running before this command, and is new enough to apply changes.
-        var followsChanges: Bool { comparison != nil }
+        var canApplyChanges: Bool { comparison != nil }
     }
 
     /// The nodes that the daemon has begun to start.
@@ -150,7 +150,7 @@ struct Up {
         }
         var daemon = Daemon(client: client, isNew: running == nil, hadNodes: hadNodes, timeBeforeBuild: timeBeforeBuild)
         if let running {
-            daemon.comparison = try RepeatedUp(up: self, daemon: daemon).compareSettingsAndBuild(running, plan)
+            daemon.comparison = try RepeatedUp(up: self, daemon: daemon).compareSettingsThenRunBuild(running, plan)
         } else if let plan {
             try noteNewDaemon(for: plan)
         }
@@ -171,7 +171,7 @@ struct Up {
         if plan.hooks.build != nil { try reporting(BuildResult.record(nil, in: layout)) }
         invocation.noteUnused(by: plan, in: layout)
         if (try? FileInfo(at: layout.configFile)) == nil {
-            Init.suggestDraft(in: layout, console) { Advice.down().then($1).offered($0) }
+            Init.suggestDraft(in: layout, console) { Advice.down().then($1).offered(Sentence($0)).plain }
         }
         if plan.original != nil {
             console.note(
@@ -209,7 +209,7 @@ struct Up {
     func requestNodes(_ amount: AddNodes.Amount, from daemon: Daemon) throws(Failure) -> StartingNodes {
         let formation = try Formation(daemon.client, console)
         // A new daemon has inherited this command's variables already, and a very old one cannot take any.
-        let shell = daemon.followsChanges ? CurrentProcess.environment() : nil
+        let shell = daemon.canApplyChanges ? CurrentProcess.environment() : nil
         let answer = try daemon.client.addNodes(AddNodes(amount, environment: shell), mode)
         for name in answer.takenBack {
             let label = console.labels.label(of: name)
@@ -217,7 +217,7 @@ struct Up {
                 "\(label) starts with the data that was kept in its folder" + TakeBack.warning(in: daemon.client.layout)
             )
         }
-        answer.notes.forEach(console.noteFinishedText)
+        answer.notes.forEach(console.note(sentence:))
         return StartingNodes(amount: amount, answer: answer, formation: formation)
     }
 

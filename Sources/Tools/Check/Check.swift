@@ -2,6 +2,7 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import CommandKit
+import ControlAPI
 import Copies
 import JSON
 import Posix
@@ -112,7 +113,7 @@ enum Check {
             )
         }
         if let advice = OriginalNode.advice(in: layout) {
-            throw Failure(.configuration, "cannot tell how to run the program in node-1", advice: advice)
+            throw Failure(.configuration, "cannot tell how to run the program in node-1", advice: Sentence(advice))
         }
         let command = plan.worker.command
         let subject = command == ClusterPlan().worker.command ? "the built-in node" : command.joined(separator: " ")
@@ -166,7 +167,7 @@ enum Check {
             let client = try ControlClient(mesh.layout, DaemonWaiter(invocation, mesh.layout, interruption))
             let check = MeshCheck(mesh: mesh, client: client, deadline: invocation.deadline, report: report)
             result = .success(try check.run(rules))
-            for caveat in try client.status().caveats { invocation.console.note(caveat) }
+            for caveat in try client.status().caveats { invocation.console.note(caveat.plain) }
         } catch {
             result = .failure(error)
         }
@@ -174,7 +175,7 @@ enum Check {
         let refusal = mesh.refusedWrite(besidesLogs: "")
         if isBroken, let failure = refusal.flatMap(mesh.failure) {
             result = .failure(failure)
-        } else if let note = refusal.map(mesh.note) ?? (isBroken ? mesh.noteOnLinks : nil) {
+        } else if let note = refusal.map(mesh.note)?.plain ?? (isBroken ? mesh.noteOnLinks : nil) {
             invocation.console.note(note)
         }
         // There may be no daemon any more: it exits by itself if it cannot create its first nodes.

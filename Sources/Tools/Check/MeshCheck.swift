@@ -66,7 +66,10 @@ struct MeshCheck {
             arguments: mesh.plan.worker.command,
             restart: { () throws(CheckError) in
                 try controlling { () throws(Failure) in
-                    _ = try client.request(APICall(.restart, on: names[0]), lacking: "\(names[0]) has not restarted")
+                    _ = try client.request(
+                        APICall(.restart, on: names[0]),
+                        lacking: "\(node: names[0]) has not restarted"
+                    )
                 }
             },
             condition: { () throws(CheckError) in
@@ -76,7 +79,7 @@ struct MeshCheck {
                     crashCount: node?.restarts ?? 0,
                     lastExit: node?.lastExit?.cause.text,
                     isReady: node?.state == .ready,
-                    reason: node?.reason,
+                    reason: node?.reason?.plain,
                     exitAdvice: node?.lastExit?.explanation?.advice
                 )
             },
@@ -85,7 +88,7 @@ struct MeshCheck {
         control.repeatedCrash = { () throws(CheckError) in
             let nodes = try controlling { () throws(Failure) in try client.status().nodes }
             let crashing = nodes.first { $0.restarts >= NodeCheck.maxCrashes && $0.lastExit?.explanation != nil }
-            guard let crashing, let summary = crashing.lastExit?.explanation?.summary else { return nil }
+            guard let crashing, let summary = crashing.lastExit?.explanation?.summary.plain else { return nil }
             return
                 "\(crashing.name) keeps exiting: \(summary.replacing(mesh.workingPath(of: mesh.node(crashing.number)), with: "."))"
         }
@@ -145,7 +148,7 @@ private func controlling<Result>(_ body: () throws(Failure) -> Result) throws(Ch
     do {
         return try body()
     } catch {
-        throw error.exitCode == .interrupted ? CheckError.interrupted : .control(error.message)
+        throw error.exitCode == .interrupted ? CheckError.interrupted : .control(error.message.plain)
     }
 }
 
@@ -155,7 +158,7 @@ extension Failure {
         case .interrupted: self = .interrupted
         case .timedOut: self.init(.timedOut, "timed out before all rules were checked")
         case .system(let error): self.init(error)
-        case .control(let message): self.init(.failed, message)
+        case .control(let message): self.init(.failed, Sentence(message))
         case .impossible(let reason): self.init(.failed, "cannot check the node: \(reason)")
         case .broken(let finding): self.init(.failed, "the node does not behave as expected: \(finding.expected)")
         }

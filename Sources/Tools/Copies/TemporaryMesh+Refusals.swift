@@ -109,15 +109,15 @@ extension TemporaryMesh {
 
     /// Returns the failure to report instead of any verdict: the program did not run as it does in the user's cluster.
     package func failure(of refusal: RefusedWrite) -> Failure? {
-        refusal.isCertain ? Failure(.configuration, text(of: refusal), advice: advice(on: refusal.path)) : nil
+        refusal.isCertain ? Failure(.configuration, text(of: refusal), advice: Sentence(advice(on: refusal.path))) : nil
     }
 
     /// Returns the note on a refusal that has not stopped the program, or that may be another error.
-    package func note(on refusal: RefusedWrite) -> String { "\(text(of: refusal))\n\(advice(on: refusal.path))" }
+    package func note(on refusal: RefusedWrite) -> Sentence { "\(text(of: refusal))\n\(advice(on: refusal.path))" }
 
-    private func text(of refusal: RefusedWrite) -> String {
+    private func text(of refusal: RefusedWrite) -> Sentence {
         let deed = refusal.isCertain ? "tried" : "may have tried"
-        return "\(refusal.writer) \(deed) to write \(refusal.path ?? "one of your files"), "
+        return "\(node: refusal.writer) \(deed) to write \(refusal.path ?? "one of your files"), "
             + "but your original files are read-only in a temporary cluster:\n    \(refusal.line)"
     }
 

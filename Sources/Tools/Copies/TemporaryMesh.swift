@@ -327,7 +327,7 @@ package struct TemporaryMesh {
             // Without the user's files, the folders have no original whose modes could protect them.
             if contents.originals.isEmpty { try File.setMode(of: layout.directory, to: 0o700) }
         } catch {
-            let advice = error.isDiskFull ? "Make room, or name a folder on another disk in TMPDIR" : nil
+            let advice: Sentence? = error.isDiskFull ? "Make room, or name a folder on another disk in TMPDIR" : nil
             throw Failure(.failed, "cannot copy \(user.directory): \(error)", advice: advice)
         }
     }

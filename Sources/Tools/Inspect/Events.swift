@@ -84,9 +84,12 @@ enum Events {
     private static func text(_ event: ClusterEvent, _ labels: NodeLabels, _ console: Console) -> String {
         let style = console.style
         let tone: Style.Tone? = [.warning, .hookFailed].contains(event.kind) || event.state == .failed ? .bad : nil
-        let label = TextFallback.beginsWithNode(event) ? nil : event.node.map { labels.label(of: $0, at: event.time) }
+        let beginsWithNode = event.node.map(event.message.plain.hasPrefix) ?? false
+        let label = beginsWithNode ? nil : event.node.map { labels.label(of: $0, at: event.time) }
         let node = label.map { style(.strong, $0) + "  " } ?? ""
-        let sentence = TextFallback.message(of: event, with: labels)
+        // The label of a removed node may belong to another node by now.
+        let isAboutRemovedNode = event.node.map { labels.wasRemoved($0, after: event.time) } ?? false
+        let sentence = isAboutRemovedNode ? event.message.plain : event.message.text(with: labels)
         let message = console.isScreen ? ReadableText.harmless(sentence) : sentence
         return style(.faint, event.time) + "  " + node + style(tone, message)
     }

@@ -2,6 +2,7 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import CommandKit
+import ControlAPI
 import Posix
 
 // `logs` reads the nodes' files itself, so it works without a daemon. LogFollower, in ClusterFiles, merges and follows

@@ -122,8 +122,8 @@ enum Status {
         try console.print(text(status, client.layout, invocation))
         if let version = status.supervisor?.version, version != Version.current {
             console.note(
-                "the running daemon is version \(version), but this command is version \(Version.current)\n"
-                    + "\(Failure.replaceDaemon)"
+                sentence: "the running daemon is version \(version), but this command is version \(Version.current)\n"
+                    + Failure.replaceDaemon
             )
         }
     }
@@ -171,7 +171,7 @@ enum Status {
         guard let diagnosis = CrashDiagnosis(status, in: layout),
             diagnosis.nodes.contains(where: table.selection.contains)
         else { return table.text }
-        let lines = "\n\n\(TextFallback.labelling(diagnosis.text, with: NodeLabels(status)))"
+        let lines = "\n\n\(diagnosis.text.text(with: NodeLabels(status)))"
         if let lineLimit {
             let rest = lineLimit - lines.count { $0 == "\n" }
             // In a small window, show only the table.

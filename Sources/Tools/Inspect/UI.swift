@@ -27,7 +27,7 @@ package enum UI {
         let url = try url(of: address, client.layout)
         if !invocation.wantsJSON {
             try invocation.console.print(url)
-            if let note = address.note { invocation.console.noteFinishedText(note) }
+            if let note = address.note { invocation.console.note(note) }
             if invocation.console.isPrivate { advise(on: address, client.layout, invocation.console) }
         }
         if invocation.arguments.has(open) { try show(url, client.layout) }
@@ -45,7 +45,7 @@ package enum UI {
             }
             throw Failure(
                 .failed,
-                finishedText: "this cluster has no page: \(address.note ?? "")",
+                "this cluster has no page: \(address.note ?? "")",
                 advice:
                     "Set `ui` in \(layout.configName), then: supervisor up --update"
             )
@@ -62,7 +62,7 @@ package enum UI {
         }
         advise(on: address, client.layout, console)
         let note = address.note.map { " (\($0))" } ?? ""
-        if let url = address.url { console.noteFinishedText("watch it: \(url)\(note)") }
+        if let url = address.url { console.note("watch it: \(url)\(note)") }
     }
 
     /// Says what keeps the user from the page, or what does not keep others from it.

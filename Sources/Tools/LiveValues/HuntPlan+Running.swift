@@ -7,7 +7,7 @@ import Workload
 extension Failure {
     /// The same failure, with advice for a program that takes no transactions.
     package var advisingToDescribe: Failure {
-        let example = """
+        let example: Sentence = """
             If your program does not use transactions, tell the supervisor how to store and fetch a value.
             To do that, add `write` and `read` to hunt.yaml, such as:
               write: {http: "PUT /values/{value}"}

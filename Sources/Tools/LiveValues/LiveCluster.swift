@@ -111,8 +111,8 @@ package final class LiveCluster {
     }
 
     /// Returns the request of a call and its answer, a line each.
-    package func evidence(_ call: Call) -> String {
-        "request: \(client.text(of: call))\n\(call.node): \(call.answer.text)"
+    package func evidence(_ call: Call) -> Sentence {
+        "request: \(client.text(of: call))\n\(node: call.node): \(call.answer.sentence)"
     }
 
     package func advice(on call: Call) -> String {
@@ -169,7 +169,7 @@ extension ClusterStatus {
         let ready = chosen.filter { $0.state == .ready }
         guard ready.isEmpty else { return ready.map(\.number) }
         let labels = NodeLabels(self)
-        let problem =
+        let problem: Sentence =
             chosen.count == 1
             ? "\(labels.label(of: chosen[0].name)) \(chosen[0].state.predicate)" : "no node is ready"
         throw Failure(.failed, problem, advice: "Check the nodes with: supervisor status")

@@ -2,6 +2,7 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import CommandKit
+import ControlAPI
 import EventLoop
 import Glibc
 import HuntModel
@@ -109,9 +110,9 @@ package final class ValuePoller {
         let line = mayBeRefusal ? call.answer.matchingLine("no") : nil
         return Failure(
             .failed,
-            finishedText: "\(problem)\n\(cluster.evidence(call))",
+            "\(problem)\n\(cluster.evidence(call))",
             advice: line.map { "If this is a refusal, add `\($0)` to write in hunt.yaml; the next node is then tried" }
-                ?? cluster.advice(on: call)
+                ?? Sentence(cluster.advice(on: call))
         )
     }
 

@@ -156,9 +156,7 @@ struct SendValue {
         try show(value, id: id, lacking: lacking.map(NodeName.name))
         guard let first = lacking.first else { return }
         let labels = invocation.console.labels
-        let evidence =
-            value.awaited[first]?.lastRead.map { "\n" + TextFallback.labelling(cluster.evidence($0), with: labels) }
-            ?? ""
+        let evidence: Sentence = value.awaited[first]?.lastRead.map { "\n\(cluster.evidence($0))" } ?? ""
         throw Failure(
             .timedOut,
             "timed out: no read has shown the value on \(labels.few(lacking.map(NodeName.name)))\(evidence)",

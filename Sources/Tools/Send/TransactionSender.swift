@@ -82,7 +82,7 @@ struct TransactionSender {
                 reader.append(piece ?? [], isLast: hasEnded)
             case .failure(let error):
                 try sendBatch()
-                let problem =
+                let problem: Sentence =
                     "\(error.description(in: "standard input")); only what precedes the first mistake was sent"
                 throw Failure(storedCount == 0 ? .failed : .someOnly, problem)
             }
@@ -141,9 +141,9 @@ struct TransactionSender {
         }
     }
 
-    private mutating func refused(_ number: Int, _ reason: String) {
+    private mutating func refused(_ number: Int, _ reason: Sentence) {
         failureCount += 1
-        invocation.console.report(Failure(.failed, finishedText: "\(unit) \(number): \(reason)"))
+        invocation.console.report(Failure(.failed, "\(unit) \(number): \(reason)"))
     }
 
     private mutating func stored(_ receipts: [Receipt]) throws(Failure) {
@@ -181,7 +181,7 @@ struct TransactionSender {
         let code: ExitCode = storedCount == 0 ? .failed : .someOnly
         if areRequests { throw Failure(code, "\(failureCount) of \(all) failed") }
         let refusedCount = failureCount - uncertainCount
-        var lines: [String] = []
+        var lines: [Sentence] = []
         if refusedCount > 0 {
             lines.append("\(refusedCount) of \(all) \(refusedCount == 1 ? "was" : "were") not stored")
         }
@@ -190,7 +190,7 @@ struct TransactionSender {
                 "\(uncertainCount) of \(all) may or may not be stored, because a node exited before it answered"
             )
         }
-        let advice = "Send the same input again; the built-in node does not store a transaction twice"
+        let advice: Sentence = "Send the same input again; the built-in node does not store a transaction twice"
         throw Failure(code, lines.joined(separator: "\n"), advice: uncertainCount > 0 ? advice : nil)
     }
 }

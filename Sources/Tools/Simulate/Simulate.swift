@@ -128,7 +128,7 @@ enum Simulate {
             }
         } catch {
             let failure = Failure(.failed, "seed \(seed): \(error)", advice: "Repeat the run with: \(command)")
-            _ = try file?.write(SimulatedRun(run, failure: failure.message).document(command: command))
+            _ = try file?.write(SimulatedRun(run, failure: failure.message.plain).document(command: command))
             throw failure
         }
         if isLast { _ = try file?.write(SimulatedRun(run, failure: nil).document(command: command)) }

@@ -21,7 +21,7 @@ struct Agreement {
         hasValues = reads.contains { $0.found != nil }
         differences = reads.filter { !$0.isAcknowledged && !$0.answer.isMissingKey }
             .map {
-                "cannot read from \(labels.label(of: $0.node)): \(TextFallback.labelling($0.answer.text, with: labels))"
+                "cannot read from \(labels.label(of: $0.node)): \($0.answer.sentence.text(with: labels))"
             }
         let byKey = Dictionary(grouping: reads.filter { $0.isAcknowledged || $0.answer.isMissingKey }, by: \.key)
         for (key, reads) in byKey.sorted(on: \.key) {

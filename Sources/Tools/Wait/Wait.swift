@@ -86,13 +86,13 @@ enum Wait {
         }
         guard isDone else { throw condition.timeout(in: status) }
         if condition.needsMesh, status.progress.isLinkless {
-            invocation.console.note(Shortfall(status).noLinks.message)
+            invocation.console.note(sentence: Shortfall(status).noLinks.message)
         }
         if condition.needsMesh, let note = status.noteOnIdleNodes(NodeLabels(status)) {
             invocation.console.note(note)
         }
         if condition.needsConverged {
-            for pool in status.otherPools { invocation.console.noteFinishedText(pool.note) }
+            for pool in status.otherPools { invocation.console.note(sentence: pool.note) }
         }
         if condition.needsConverged, !status.hasPools {
             invocation.console.note(
@@ -152,9 +152,9 @@ enum Wait {
         if missing.count > maxLines { missing[maxLines...] = ["and \(missing.count - maxLines) more"] }
         throw Failure(
             .timedOut,
-            (["timed out: the mesh has not converged"] + missing).joined(separator: "\n  "),
+            Sentence((["timed out: the mesh has not converged"] + missing).joined(separator: "\n  ")),
             advice: status.mesh.faults.isEmpty
-                ? advice
+                ? Sentence(advice)
                 : "Clear the faults with: supervisor heal"
         )
     }
@@ -243,9 +243,7 @@ struct WaitCondition: Equatable, Sendable {
         let mismatches = mismatches(in: status)
         if !mismatches.isEmpty { return mismatches }
         let labels = NodeLabels(status)
-        let lines = Shortfall(status).lines(includingPools: needsConverged).map {
-            TextFallback.labelling($0, with: labels)
-        }
+        let lines = Shortfall(status).lines(includingPools: needsConverged).map { $0.text(with: labels) }
         return lines.isEmpty ? [status.progress.linksText] : lines
     }
 
@@ -254,7 +252,7 @@ struct WaitCondition: Equatable, Sendable {
         if mismatches.isEmpty { return Shortfall(status).timeout(includingPools: needsConverged) }
         return Failure(
             .timedOut,
-            "timed out: " + mismatches.joined(separator: "; "),
+            "timed out: \(mismatches.joined(separator: "; "))",
             advice: "Check the nodes with: supervisor status"
         )
     }

@@ -307,7 +307,7 @@ function replicas(verdict = {}) {
     mesh: { faults: { partition: [], down: [], links: [] }, ...verdict },
   }, 0);
   const send = (from, to, time, type, text) => reports.message({ from: `node-${from}`, to: `node-${to}`, time: new Date(time).toISOString(), type, text });
-  return { mesh, film, send };
+  return { mesh, film, reports, send };
 }
 
 test('peers of different roles do not stand in a column', () => {
@@ -327,6 +327,20 @@ test('sentences of the daemon get labels, but paths and amounts stay', () => {
     ['see nodes/node-2 and node-2.log, or restart node-2.', 'see nodes/node-2 and node-2.log, or restart seed.'],
   ]) assert.equal(mesh.labelled(text), shown);
   assert.equal(chain().labelled('set: partitioned 2 | 1,3'), 'set: partitioned 2 | 1,3');
+});
+
+test('a labelled sentence of the daemon is shown as it is, and only one without labels is searched', () => {
+  const { mesh, reports } = replicas(), time = new Date(10).toISOString();
+  const event = { event: 'warning', time, node: 'node-1', message: 'node-1: waits for node-2, which says "node-3"' };
+  reports.event({ ...event, labelled_message: 'gateway: waits for seed, which says "node-3"' });
+  reports.event(event);
+  reports.message({ from: 'node-1', to: 'node-2', time, datagram: true, text: '', reason: 'node-2 is private' });
+  assert.deepEqual(mesh.log.map((line) => mesh.textOf(line)),
+    ['waits for seed, which says "node-3"', 'waits for seed, which says "peer-1"', 'missed a datagram from gateway: seed is private']);
+
+  const node = { name: 'node-1', role: 'gateway', state: 'failed', reason: 'gave up', last_exit: { summary: 'no node-2', labelled_summary: 'no node-2' } };
+  reports.status({ nodes: [node, { name: 'node-2', role: 'seed', state: 'ready' }], mesh: { faults: { partition: [], down: [], links: [] } } }, 20);
+  assert.equal(mesh.reasonOf(mesh.factsAt('node-1', 20)), 'gave up. Last exit: no node-2');
 });
 
 test('the filter takes labels with dashes', () => {

@@ -62,7 +62,7 @@ def load(page: Tab, url: str, device: tuple[int, int, float] = DESKTOP) -> None:
 def show(found: Path, page: Tab, tmp_path: Path) -> Callable[..., None]:
     """Opens the page with another life in it. Times are milliseconds."""
 
-    def show(promise, text="it is broken", values=(), *, nodes=3, messages=(), logs=(), cited=(), labels=(), device=DESKTOP, **members):
+    def show(promise, text="it is broken", values=(), *, nodes=3, messages=(), logs=(), cited=(), labels=(), labelled=None, device=DESKTOP, **members):
         breach = {"promise": promise, "text": text, "values": values, "messages": cited}
         history = {"keep": promise, "habits": [], "earlier": ["v0"], "initial": "v0", "healed": None, "breach": breach}
         history |= {"calls": [], "after": [], "faults": [], "crashes": []} | members
@@ -77,6 +77,8 @@ def show(found: Path, page: Tab, tmp_path: Path) -> Callable[..., None]:
         }
         for node, label in zip(run["status"]["nodes"], labels):
             node["label"] = label
+        if labelled:
+            run["finding"]["labelled_headline"] = run["steps"][-1]["labelled_text"] = labelled
         file = tmp_path / "other.html"
         file.write_text(RUN.sub(lambda _: json.dumps(run).replace("<", "\\u003c"), found.read_text()))
         load(page, file.as_uri(), device)
@@ -284,7 +286,8 @@ class TestMembersAndVersions:
 
 def test_the_sentences_call_a_node_what_its_lane_is_called(show, page: Tab) -> None:
     roles = {"node-1": "db", "node-2": "web", "node-3": "web"}
-    show("answers", "node-3 (web) and node-1 (db) lack node-3.txt", labels=["db", "web-1", "web-2"], roles=roles)
+    text, labelled = "node-3 (web) and node-1 (db) lack node-3.txt", "web-2 and db lack node-3.txt"
+    show("answers", text, labels=["db", "web-1", "web-2"], labelled=labelled, roles=roles)
     assert texts(page, "#heads b") == ["db", "web-1", "web-2"]
     assert page.text("h1") == "web-2 and db lack node-3.txt"
     assert "web-2 and db lack node-3.txt" in texts(page, "#steps li")[-1]

@@ -144,7 +144,7 @@ import Testing
             _ = try arguments.count(in: 1...1_000, of: .up)
         } throws: { error in
             guard let failure = error as? Failure else { return false }
-            return failure.exitCode == .usage && failure.message.hasSuffix("not \"\(text)\"")
+            return failure.exitCode == .usage && failure.message.plain.hasSuffix("not \"\(text)\"")
         }
     }
 

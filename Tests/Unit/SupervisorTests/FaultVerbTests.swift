@@ -147,7 +147,7 @@ import Testing
     @Test func whatExcludesEachOtherIsNamed() throws {
         let failure = #expect(throws: Failure.self) { try order("--down --delay 5ms --loss 1%") }
         let expected = "--down cannot be combined with --delay and --loss, because --down blocks all traffic"
-        #expect(failure?.message == expected)
+        #expect(failure?.message.plain == expected)
         #expect(try order("--down --silent") == .takeDown(silently: true))
         #expect(try order("") == .show)
     }

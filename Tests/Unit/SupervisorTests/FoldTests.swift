@@ -1,6 +1,7 @@
 import Basics
 import ClusterConfig
 import ClusterFiles
+import ControlAPI
 import TestSupport
 import Testing
 

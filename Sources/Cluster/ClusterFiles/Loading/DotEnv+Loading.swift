@@ -1,5 +1,6 @@
 import Basics
 import ClusterConfig
+import ControlAPI
 import Posix
 
 extension DotEnv {

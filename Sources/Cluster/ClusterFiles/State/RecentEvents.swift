@@ -51,7 +51,7 @@ package struct RecentEvents {
 
     /// Returns the warning for a client that resumes after an id which nobody has given out here. It then gets all that is kept.
     package static func warning(ofUnknown cursor: Int) -> ClusterEvent {
-        let message =
+        let message: Sentence =
             "the id \(cursor) is from an earlier cluster or daemon, whose later entries are no longer available; "
             + "all present ones follow"
         return ClusterEvent(cursor: 0, time: "\(Timestamp.now())", kind: .warning, message: message)
@@ -65,7 +65,7 @@ package struct RecentEvents {
     /// Returns no warning for cursor 0, which asks for all available events.
     private func gap(after cursor: Int, before next: Int?) -> [ClusterEvent] {
         guard let next, cursor > 0, cursor < next - 1 else { return [] }
-        let lost = "events \(cursor + 1) to \(next - 1) are no longer available"
+        let lost: Sentence = "events \(cursor + 1) to \(next - 1) are no longer available"
         return [ClusterEvent(cursor: next - 1, time: "\(Timestamp.now())", kind: .warning, message: lost)]
     }
 }

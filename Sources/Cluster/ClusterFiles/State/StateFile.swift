@@ -69,7 +69,7 @@ package enum StateFolder {
         } catch {
             throw APIError(.internalError, "\(error)")
         }
-        if let problem { throw APIError(.internalError, problem) }
+        if let problem { throw APIError(.internalError, Sentence(problem)) }
         // The file usually exists. On a full disk, `down` has to work without it.
         try? File.create("\(layout.stateFolder)/\(ignoreFile)", with: Array("*\n".utf8))
     }

@@ -183,7 +183,7 @@ package struct TemplateFolder: Sendable {
                     )
                 }
         } catch {
-            throw APIError(.configuration, plan.describe(error))
+            throw APIError(.configuration, Sentence(plan.describe(error)))
         }
     }
 
@@ -209,7 +209,7 @@ package struct TemplateFolder: Sendable {
                 sources: sources
             )
         } catch {
-            throw APIError(.configuration, plan.describe(error))
+            throw APIError(.configuration, Sentence(plan.describe(error)))
         }
     }
 }

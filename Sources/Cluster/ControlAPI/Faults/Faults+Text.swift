@@ -18,20 +18,24 @@ extension Faults {
     }
 
     /// A line for each fault: `partitioned 1,2 | 3`, `1 – 2: down`, `1 → 3: delayed by 50 ms, 10 % lost`.
-    package var lines: [String] {
-        let groups = partitionLine(naming: Self.short).map { [$0] } ?? []
-        let cut = down.sorted().map { "\(Self.short($0.first)) – \(Self.short($0.second)): \(downText($0))" }
+    package var lines: [Sentence] {
+        let groups = partition.isEmpty ? [] : [Sentence { partitionLine(naming: $0.shortName) ?? "" }]
+        let cut = down.sorted().map { Self.line($0.first, "–", $0.second, downText($0)) }
         return groups + cut + impairmentLines
     }
 
     private func downText(_ pair: NodePair) -> String { silentlyDown.contains(pair) ? "silently down" : "down" }
 
-    private var impairmentLines: [String] {
+    private var impairmentLines: [Sentence] {
         impaired.compactMap { from, to, impairment in
             let isSameBack = self.impairment(from: to, to: from) == impairment
             if isSameBack, NodePair.isBefore(to, from) { return nil }
-            return "\(Self.short(from)) \(isSameBack ? "–" : "→") \(Self.short(to)): \(impairment.text)"
+            return Self.line(from, isSameBack ? "–" : "→", to, impairment.text)
         }
+    }
+
+    private static func line(_ one: String, _ sign: String, _ other: String, _ fault: String) -> Sentence {
+        Sentence { "\($0.shortName(of: one)) \(sign) \($0.shortName(of: other)): \(fault)" }
     }
 
     /// Returns the node's number.

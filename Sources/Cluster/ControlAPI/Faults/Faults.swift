@@ -251,14 +251,16 @@ package enum FaultError: Error, Equatable, Sendable, CustomStringConvertible {
     /// One link cannot be healed, because the partition separates its nodes.
     case keptApart(String, String, partition: String)
 
-    package var description: String {
+    package var description: String { message.plain }
+
+    package var message: Sentence {
         switch self {
         case .tooFewGroups: "a partition needs at least two groups"
         case .emptyGroup: "a group of the partition is empty"
-        case .inTwoGroups(let node): "\(node) is in two groups of the partition"
-        case .linkToItself(let node): "\(node) has no link to itself"
+        case .inTwoGroups(let node): "\(node: node) is in two groups of the partition"
+        case .linkToItself(let node): "\(node: node) has no link to itself"
         case .keptApart(let one, let other, let partition):
-            "\(one) and \(other) are separated by the partition \(partition), which can only be healed as a whole"
+            "\(node: one) and \(node: other) are separated by the partition \(partition), which can only be healed as a whole"
         }
     }
 }

@@ -49,7 +49,7 @@ package struct Comparison: Equatable, Sendable {
     /// The configuration file, as `up` was given it.
     package var file: String
     /// Why the files cannot be applied; nil if they can.
-    package var problem: String?
+    package var problem: Sentence?
     /// The keys of the file that are not in force in the whole cluster.
     package var settings: [String] = []
     /// The value of `nodes` in the file.
@@ -92,7 +92,8 @@ extension Comparison: APIDocument {
 
     package mutating func declareFields(_ fields: inout FieldCoder) {
         fields.required("file", &file, .text)
-        fields.nullable("problem", &problem, .text)
+        fields.nullable("problem", &problem, .sentence)
+        fields.optional("labelled_problem", &problem.labelledText, .text)
         fields.required("settings", &settings, .texts)
         fields.required("configured_nodes", &configuredNodes, .count)
         fields.required("template", &template, .text)

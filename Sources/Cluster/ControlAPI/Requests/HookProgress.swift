@@ -5,9 +5,9 @@ package struct HookProgress: Equatable, Sendable {
     package private(set) var hasStarted: Bool
     package private(set) var isHookRunning: Bool
     /// The failure of a hook since the previous request. The daemon now runs that hook again.
-    package private(set) var failure: String?
+    package private(set) var failure: Sentence?
 
-    package init(isComplete: Bool, hasStarted: Bool, isHookRunning: Bool, failure: String?) {
+    package init(isComplete: Bool, hasStarted: Bool, isHookRunning: Bool, failure: Sentence?) {
         self.isComplete = isComplete
         self.hasStarted = hasStarted
         self.isHookRunning = isHookRunning
@@ -24,6 +24,7 @@ extension HookProgress: APIDocument {
         fields.required("complete", &isComplete, .flag)
         fields.required("started", &hasStarted, .flag)
         fields.required("hook_running", &isHookRunning, .flag)
-        fields.nullable("failure", &failure, .text)
+        fields.nullable("failure", &failure, .sentence)
+        fields.optional("labelled_failure", &failure.labelledText, .text)
     }
 }

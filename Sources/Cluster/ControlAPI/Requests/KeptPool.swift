@@ -2,21 +2,21 @@
 package struct KeptPool: Equatable, Sendable {
     package private(set) var node: String
     /// Why the node could not hand its transactions over, such as `it was stopped`.
-    package private(set) var reason: String
+    package private(set) var reason: Sentence
     package private(set) var path: String
     /// The shell command that sends the transactions to the mesh again.
     package private(set) var command: String
 
-    package init(node: String, reason: String, path: String, command: String) {
+    package init(node: String, reason: Sentence, path: String, command: String) {
         self.node = node
         self.reason = reason
         self.path = path
         self.command = command
     }
 
-    package var text: String {
-        "\(node) could not hand over all its transactions, because \(reason)\n"
-            + "The supervisor has saved the transactions of \(node) in a file. `supervisor down` deletes that file\n"
+    package var text: Sentence {
+        "\(node: node) could not hand over all its transactions, because \(reason)\n"
+            + "The supervisor has saved the transactions of \(node: node) in a file. `supervisor down` deletes that file\n"
             + "Send them to the cluster with: \(command)"
     }
 }
@@ -26,7 +26,8 @@ extension KeptPool: APIDocument {
 
     package mutating func declareFields(_ fields: inout FieldCoder) {
         fields.required("node", &node, .text)
-        fields.required("reason", &reason, .text)
+        fields.required("reason", &reason, .sentence)
+        fields.optional("labelled_reason", &reason.labelledText, .text)
         fields.required("path", &path, .text)
         fields.required("command", &command, .text)
     }

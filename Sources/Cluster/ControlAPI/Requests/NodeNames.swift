@@ -9,7 +9,7 @@ package struct NodeNames: Equatable, Sendable {
     package var restarted: [String]
     package var keptPools: [KeptPool]
     /// Sentences for the user: which jobs run and why, and which nodes wait for them.
-    package var notes: [String] = []
+    package var notes: [Sentence] = []
     /// The roles with `job: once` that do not run, because their stores may have data.
     package var skippedJobs: [String] = []
 
@@ -35,7 +35,8 @@ extension NodeNames: APIDocument {
         fields.required("nodes", &names, .texts)
         fields.defaulted("skipped", &skipped, .texts, default: [])
         fields.optional("taken_back", &takenBack, .texts, default: [])
-        fields.optional("notes", &notes, .texts, default: [])
+        fields.optional("notes", &notes, .sentences, default: [])
+        fields.optional("labelled_notes", &notes.labelledTexts, .texts)
         fields.optional("skipped_jobs", &skippedJobs, .texts, default: [])
         fields.optional("restarted", &restarted, .texts, default: [])
         fields.optional("kept_pools", &keptPools, .objects(named: "KeptPool"), default: [])

@@ -6,7 +6,7 @@ package struct PowerCutResult: Equatable, Sendable {
     package var nodes: [String]
     package var losses: [FileLoss] = []
     /// A sentence for each file or node that has lost nothing only because the supervisor could not follow it.
-    package var notes: [String] = []
+    package var notes: [Sentence] = []
 
     package init(nodes: [String]) {
         self.nodes = nodes
@@ -19,7 +19,8 @@ extension PowerCutResult: APIDocument {
     package mutating func declareFields(_ fields: inout FieldCoder) {
         fields.required("nodes", &nodes, .texts)
         fields.required("lost", &losses, .objects())
-        fields.required("notes", &notes, .texts)
+        fields.required("notes", &notes, .sentences)
+        fields.optional("labelled_notes", &notes.labelledTexts, .texts)
     }
 }
 
@@ -30,9 +31,9 @@ package struct FileUse: Equatable, Sendable {
     /// Whether a node has opened a file for synchronous writes.
     package private(set) var hasSynchronousFiles: Bool
     /// A sentence for each file that the nodes have added to, and that lies where no power cut reaches.
-    package private(set) var notes: [String]
+    package private(set) var notes: [Sentence]
 
-    package init(hasChanges: Bool, hasSynchronousFiles: Bool, notes: [String]) {
+    package init(hasChanges: Bool, hasSynchronousFiles: Bool, notes: [Sentence]) {
         self.hasChanges = hasChanges
         self.hasSynchronousFiles = hasSynchronousFiles
         self.notes = notes
@@ -49,7 +50,8 @@ extension FileUse: APIDocument {
     package mutating func declareFields(_ fields: inout FieldCoder) {
         fields.required("changed", &hasChanges, .flag)
         fields.required("synchronous", &hasSynchronousFiles, .flag)
-        fields.required("notes", &notes, .texts)
+        fields.required("notes", &notes, .sentences)
+        fields.optional("labelled_notes", &notes.labelledTexts, .texts)
     }
 }
 

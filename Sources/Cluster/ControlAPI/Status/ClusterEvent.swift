@@ -34,7 +34,7 @@ package struct ClusterEvent: Equatable, Sendable {
     }
 
     /// The message of the event that begins a shutdown. Commands before 0.27.0 recognise the event by these words.
-    package static let shutdownMessage = "the cluster is going down"
+    package static let shutdownMessage: Sentence = "the cluster is going down"
 
     /// The number of the event, for `Last-Event-ID` and `--since`.
     package var cursor: Int
@@ -45,7 +45,7 @@ package struct ClusterEvent: Equatable, Sendable {
     package var code: Code?
     /// The node concerned.
     package var node: String?
-    package var message: String
+    package var message: Sentence
     package var state: NodeState?
     /// Whether the node is a job that has succeeded.
     package var isDone = false
@@ -55,7 +55,7 @@ package struct ClusterEvent: Equatable, Sendable {
     package var partition: [[String]]?
     /// Why the node's process has exited although nobody asked it to: the program's own reason, or else its exit status.
     /// Exactly one event has it for each such exit.
-    package var crash: String?
+    package var crash: Sentence?
     /// How the node's process has exited, if nobody had asked it to stop. Nil in the events of a daemon before 0.27.0.
     package var exit: Exit?
     /// How the node has broken the protocol that cluster.yaml names, and what to do. Only with ``Kind/warning``.
@@ -92,12 +92,12 @@ package struct ClusterEvent: Equatable, Sendable {
         kind: Kind,
         code: Code? = nil,
         node: String? = nil,
-        message: String,
+        message: Sentence,
         state: NodeState? = nil,
         isDone: Bool = false,
         mesh: MeshProgress? = nil,
         partition: [[String]]? = nil,
-        crash: String? = nil,
+        crash: Sentence? = nil,
         exit: Exit? = nil,
         mistake: Mistake? = nil,
         wave: Wave? = nil
@@ -131,17 +131,20 @@ extension ClusterEvent: APIDocument {
         fields.required("cursor", &cursor, .largeCount)
         fields.required("time", &time, .time)
         fields.required("event", &kind, .word(expected: "a known event"))
-        fields.required("message", &message, .text)
+        fields.required("message", &message, .sentence)
+        fields.optional("labelled_message", &message.labelledText, .text)
         fields.optional("code", &code, .wordIfKnown(), default: nil)
         fields.optional("node", &node, .text)
         fields.optional("state", &state, .stateIfKnown, default: nil)
         fields.optional("mesh", &mesh, .object(named: "MeshProgress"))
         fields.optional("partition", &partition, .textLists)
         fields.optional("done", &isDone, .flag, default: false)
-        fields.optional("crash", &crash, .text)
+        fields.optional("crash", &crash, .sentence)
+        fields.optional("labelled_crash", &crash.labelledText, .text)
         fields.optional("exit", &exit, .object())
         fields.optional("wave", &wave, .object(named: "Wave"))
         fields.optional("mistake", &mistake, .object())
+        if fields.isReading, message.labelledText == nil { message = TextFallback.message(of: self) }
     }
 }
 

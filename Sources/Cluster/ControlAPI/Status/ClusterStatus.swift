@@ -41,13 +41,13 @@ package struct ClusterStatus: Equatable, Sendable {
     /// In the order of cluster.yaml, including those without nodes. Empty if no daemon runs.
     package var roles: [Role] = []
     /// What the supervisor cannot do for this cluster, why, and what to change; a sentence each.
-    package var notes: [String] = []
+    package var notes: [Sentence] = []
     /// Those of the notes that name traffic between nodes which faults do not reach.
-    package var unreached: [String] = []
+    package var unreached: [Sentence] = []
     /// Those that name something else that the programs meet only under the supervisor.
-    package var caveats: [String] = []
+    package var caveats: [Sentence] = []
     /// The entries of ``caveats`` which warn that the supervisor may have let a signal interrupt a node's system call.
-    package var interruptions: [String] = []
+    package var interruptions: [Sentence] = []
     /// Whether the nodes of a temporary copy use a Unix socket outside of it, which other copies would use too.
     package var hasSharedSocket = false
     /// Where else transactions are, besides the ready nodes. ``notes`` has a sentence for each place.
@@ -92,10 +92,14 @@ extension ClusterStatus: APIDocument {
         fields.nullable("supervisor", &supervisor, .object(named: "Supervisor"))
         fields.required("mesh", &mesh, .object(named: "Mesh"))
         fields.required("nodes", &nodes, .objects(named: "Node"))
-        fields.required("notes", &notes, .texts, fallback: [])
-        fields.required("unreached", &unreached, .texts, fallback: [])
-        fields.required("caveats", &caveats, .texts, fallback: [])
-        fields.required("interruptions", &interruptions, .texts, fallback: [])
+        fields.required("notes", &notes, .sentences, fallback: [])
+        fields.optional("labelled_notes", &notes.labelledTexts, .texts)
+        fields.required("unreached", &unreached, .sentences, fallback: [])
+        fields.optional("labelled_unreached", &unreached.labelledTexts, .texts)
+        fields.required("caveats", &caveats, .sentences, fallback: [])
+        fields.optional("labelled_caveats", &caveats.labelledTexts, .texts)
+        fields.required("interruptions", &interruptions, .sentences, fallback: [])
+        fields.optional("labelled_interruptions", &interruptions.labelledTexts, .texts)
         fields.required("unapplied_configuration", &unappliedConfiguration, .fileNameOrNull, fallback: nil)
         // For an older daemon, assume that the nodes have pools unless they need a sample request.
         fields.required("has_pools", &hasPools, .flag, fallback: fields.reader?.json("sample") == nil)

@@ -14,11 +14,11 @@ package struct LastExit: Equatable, Sendable {
     /// Why a program of the user's own has ended, for people.
     package struct Explanation: Hashable, Sendable {
         /// One line, such as `Error: Cannot find module 'ws' (index.js:2)`.
-        package let summary: String
+        package let summary: Sentence
         /// What to do about it.
         package let advice: String?
 
-        package init(_ summary: String, advice: String?) {
+        package init(_ summary: Sentence, advice: String?) {
             self.summary = summary
             self.advice = advice
         }
@@ -79,7 +79,8 @@ extension LastExit: APIDocument {
     private mutating func declareExplanation(_ fields: inout FieldCoder) {
         var summary = explanation?.summary
         var advice = explanation?.advice
-        fields.optional("summary", &summary, .text)
+        fields.optional("summary", &summary, .sentence)
+        fields.optional("labelled_summary", &summary.labelledText, .text)
         // Advice belongs to a summary, so the reader ignores it without one.
         if fields.isReading && summary == nil { return }
         fields.optional("advice", &advice, .text)

@@ -65,7 +65,7 @@ package struct NodeStatus: Equatable, Sendable {
     package var restarts: Int
     package var lastExit: LastExit?
     /// Why the node has failed, is not ready yet or cannot be reached; nil if all is well, or if the reason is unknown.
-    package var reason: String?
+    package var reason: Sentence?
     /// The nodes of earlier roles for which this one waits before it starts.
     package var waitsFor: [String] = []
     /// Whether the start is overdue for no known cause, so that ``reason`` names nothing to fix.
@@ -102,7 +102,7 @@ package struct NodeStatus: Equatable, Sendable {
     }
 
     /// `node-2 (web)`, or only the name in a cluster without roles.
-    package var nameWithRole: String { name + (role.map { " (\($0))" } ?? "") }
+    package var nameWithRole: Sentence { .node(name, role: role) }
     package var canBeDialled: Bool { isPublic && nat == nil }
     package var speaksWebSocket: Bool { address?.hasPrefix("http://") != true }
 }
@@ -129,7 +129,8 @@ extension NodeStatus: APIDocument {
         fields.required("stored_nothing", &hasStoredNothing, .flag, fallback: false)
         fields.nullable("guarded_pid", &guardedPID, .count)
         fields.nullable("last_exit", &lastExit, .object(named: "LastExit"))
-        fields.nullable("reason", &reason, .text)
+        fields.nullable("reason", &reason, .sentence)
+        fields.optional("labelled_reason", &reason.labelledText, .text)
         fields.required("updated", &updated, .texts, fallback: [])
         fields.required("outdated", &outdated, .texts, fallback: [])
         fields.required("out_of_date", &outOfDate, .texts, fallback: [])

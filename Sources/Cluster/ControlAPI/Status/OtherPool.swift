@@ -17,9 +17,9 @@ package struct OtherPool: Equatable, Sendable {
     /// The path of a kept file.
     package private(set) var path: String?
     /// What this means and what to do, for people.
-    package private(set) var note: String
+    package private(set) var note: Sentence
 
-    package init(_ place: Place, of node: String, transactions: Int? = nil, path: String? = nil, note: String) {
+    package init(_ place: Place, of node: String, transactions: Int? = nil, path: String? = nil, note: Sentence) {
         self.place = place
         self.node = node
         self.transactions = transactions
@@ -34,7 +34,8 @@ extension OtherPool: APIDocument {
     package mutating func declareFields(_ fields: inout FieldCoder) {
         fields.required("place", &place, .word())
         fields.required("node", &node, .text)
-        fields.required("note", &note, .text)
+        fields.required("note", &note, .sentence)
+        fields.optional("labelled_note", &note.labelledText, .text)
         fields.optional("transactions", &transactions, .count)
         fields.optional("path", &path, .text)
     }

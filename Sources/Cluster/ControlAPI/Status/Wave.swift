@@ -33,9 +33,10 @@ package struct Wave: Equatable, Sendable {
         self.sentMilliseconds = sentMilliseconds
     }
 
-    package var sentence: String {
-        let news = seen.isEmpty ? "written to \(origin)" : "seen on \(ReadableText.few(seen.map(\.node)))"
-        return ReadableText.onOneLine("\(value): \(news)")
+    package var sentence: Sentence {
+        let news: Sentence =
+            seen.isEmpty ? "written to \(node: origin)" : "seen on \(Sentence.few(seen.map { .node($0.node) }))"
+        return (Sentence(value) + ": " + news).transformed { ReadableText.onOneLine($0) }
     }
 }
 

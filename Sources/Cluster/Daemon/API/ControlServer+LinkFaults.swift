@@ -22,7 +22,7 @@ extension ControlServer {
         if let job = parts.nodes.all.first(where: { $0.wanted.isJob && named.contains($0.name) }) {
             throw APIError(
                 .conflict,
-                "\(job.wanted.nameWithRole) is a job, and faults cannot be applied to jobs; leave it out"
+                "\(job.wanted.mention) is a job, and faults cannot be applied to jobs; leave it out"
             )
         }
         if !wanted.isEmpty { try network.require(for: "faults") }
@@ -49,16 +49,16 @@ extension ControlServer {
         guard node.settings.place.nat != nil else {
             throw APIError(
                 .conflict,
-                "cannot rebind \(node.name): it is not behind a NAT. "
+                "cannot rebind \(node: node.name): it is not behind a NAT. "
                     + "To put it behind one, add this to cluster.yaml: "
                     + "overrides: {\(node.name): {nat: port-restricted}}"
             )
         }
         try network.require(for: "NATs")
         network.book.record(.rebound(node: node.number))
-        parts.events.record(.faults, node: node.name, message: "\(node.name): its NAT has forgotten all mappings")
+        parts.events.record(.faults, node: node.name, message: "\(node: node.name): its NAT has forgotten all mappings")
         let sync = parts.syncs.request()
-        parts.waiters.once({ [network] in network.hasSynced(sync) }) { reply(.success(node.status().json)) }
+        parts.waiters.once({ [network] in network.hasSynced(sync) }) { reply(.success(node.statusJSON)) }
     }
 
     /// Has the wire hold a message, and answers when it does.

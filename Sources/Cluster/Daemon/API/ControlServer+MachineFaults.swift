@@ -15,7 +15,7 @@ extension ControlServer {
             throw APIError(.badRequest, "seconds is \"\(text)\"; expected a whole number from \(-limit) to \(limit)")
         }
         if seconds != 0 { try requireMember(node) }
-        let answer = { reply(.success(node.status().json)) }
+        let answer = { reply(.success(node.statusJSON)) }
         // The next process begins with the right time.
         if seconds == 0, node.lifecycle.process == nil { return answer() }
         let change = try ClockChange(of: node, in: network, to: Int32(seconds)) { error in
@@ -34,7 +34,7 @@ extension ControlServer {
         // Each parameter leaves the other fault alone. A request without any ends the delay.
         let delayed = (fails == nil ? delay ?? .zero : delay).flatMap { disk?.setDelay($0) } ?? 0
         let failed = fails.flatMap { disk?.setFailing($0) } ?? 0
-        reply(.success(node.status().json.adding("delayed", .integer(delayed)).adding("failed", .integer(failed))))
+        reply(.success(node.statusJSON.adding("delayed", .integer(delayed)).adding("failed", .integer(failed))))
     }
 
     /// Builds a file trap from the query parameters of a request.
@@ -85,9 +85,10 @@ extension ControlServer {
         let nodes = parts.nodes.all.filter { node in named.contains { $0 === node } }
         for node in nodes { try requireMember(node) }
         // A copy contains the working directories, and all of it is followed.
-        let notes = nodes.filter { parts.copy == nil && $0.settings.worksOutsideCluster(in: parts.layout) }.map {
-            "the `directory` of \($0.name) lies outside the cluster's directory, where files keep everything"
-        }
+        let notes: [Sentence] = nodes.filter { parts.copy == nil && $0.settings.worksOutsideCluster(in: parts.layout) }
+            .map {
+                "the `directory` of \(node: $0.name) lies outside the cluster's directory, where files keep everything"
+            }
         let downtime = try request.seconds("for")
         let cut = PowerCut(
             layout: parts.layout,
@@ -108,7 +109,7 @@ extension ControlServer {
                 outcome.map { result -> JSONValue in
                     var result = result
                     result.notes += notes
-                    return result.json
+                    return reply.json(of: result)
                 }
             )
         }
@@ -119,14 +120,14 @@ extension ControlServer {
         let path = request.head.query("file").map { $0.hasPrefix("/") ? $0 : "\(parts.layout.directory)/\($0)" }
         cache.synchronised(path, among: names)
         for job in parts.nodes.all where job.isDone && path == nil { cache.release(job: job.name) }
-        reply(.success(cache.use.json(addedTo: NodeNames(names).json)))
+        reply(.success(cache.use.labelled(with: parts.nodes.labels).json(addedTo: NodeNames(names).json)))
     }
 
     func requireMember(_ node: Node) throws(APIError) {
         guard node.wanted.isJob else { return }
         throw APIError(
             .conflict,
-            "\(node.wanted.nameWithRole) is a job, and faults cannot be applied to jobs; leave it out"
+            "\(node.wanted.mention) is a job, and faults cannot be applied to jobs; leave it out"
         )
     }
 

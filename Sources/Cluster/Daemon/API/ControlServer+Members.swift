@@ -16,16 +16,18 @@ extension ControlServer {
 
     func advanceHooks(of node: Node, joining: Bool, _ reply: Reply) throws(APIError) {
         try requireCopy()
-        reply(.success((joining ? cluster.hooks.advanceJoin(of: node) : cluster.hooks.advanceLeave(of: node)).json))
+        reply(joining ? cluster.hooks.advanceJoin(of: node) : cluster.hooks.advanceLeave(of: node))
     }
 
     func wipe(_ node: Node, _ reply: Reply) throws(APIError) {
         try requireCopy()
         try requireMember(node)
-        guard node.lifecycle.isAtRest else { throw APIError(.conflict, "cannot wipe \(node.name): stop it first") }
+        guard node.lifecycle.isAtRest else {
+            throw APIError(.conflict, "cannot wipe \(node: node.name): stop it first")
+        }
         network.pageCache?.forget(node.name)
         try cluster.store.wipe(node.stored, among: parts.nodes.visible(to: node))
-        reply(.success(node.status().json))
+        reply(.success(node.statusJSON))
     }
 
     func setCommand(_ other: OtherCommand, _ reply: Reply) throws(APIError) {

@@ -15,12 +15,13 @@ extension ControlServer {
     /// If this fails before any node has run under this daemon, the daemon exits: it was started for this request, and a
     /// failed start leaves nothing behind except the data of earlier nodes, including removed ones.
     func addNodes(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
+        parts.nodes.forgetLabelsOfRemovedNodes()
         cluster.up.begin(try request.addNodes(), try request.startMode()) { [self] result in
             guard case .failure = result, !parts.nodes.hasRunNodes, parts.activity.current != .goingDown else {
-                return reply(result.map(\.json))
+                return reply(result.map(reply.json))
             }
             goDown(keepingData: !parts.nodes.all.isEmpty || parts.pools.hasRemovedPools) { _ in
-                reply(result.map(\.json))
+                reply(result.map(reply.json))
             }
         }
     }
@@ -29,7 +30,7 @@ extension ControlServer {
         let shell = try request.shell()
         let mode: StartMode = try request.flag("exact") ? .update : .plain
         let comparison = cluster.changeReporter.compareAll(try request.comparisonScope(), in: shell, for: mode)
-        reply(.success(comparison.json))
+        reply(comparison)
     }
 
     func change(_ name: String, _ operation: Route.Operation, _ request: ControlRequest, _ reply: Reply)
@@ -76,7 +77,7 @@ extension ControlServer {
         if let node = cluster.marks.protectedNodes().first {
             throw APIError(
                 .conflict,
-                "a reset would empty \(node.name), which `keep_data` protects; nothing was changed"
+                "a reset would empty \(node: node.name), which `keep_data` protects; nothing was changed"
             )
         }
         try cluster.reset(reset) { reply($0.map(\.json)) }

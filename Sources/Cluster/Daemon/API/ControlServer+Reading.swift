@@ -62,11 +62,11 @@ extension ControlServer {
             return sources.max { count($0) < count($1) } ?? sources[0]
         }
         guard let cursor = FeedCursor(text) else {
-            throw APIError(.unknownCursor, UnknownCursor.malformed(text).description)
+            throw APIError(.unknownCursor, Sentence(UnknownCursor.malformed(text).description))
         }
         let candidates = try name.map(findNodes) ?? parts.nodes.all
         guard let origin = candidates.first(where: { cursor.isFrom($0.name) }) else {
-            throw APIError(.unknownCursor, UnknownCursor.ofAnotherNode.description)
+            throw APIError(.unknownCursor, Sentence(UnknownCursor.ofAnotherNode.description))
         }
         return try sources(named: origin.name)[0]
     }
@@ -85,7 +85,7 @@ extension ControlServer {
         guard sources.isEmpty else { return sources }
         let builtIn = candidates.filter(\.settings.traits.comesWithSupervisor)
         if builtIn.isEmpty, !candidates.isEmpty {
-            let subject = name.map { "\($0) runs" } ?? "these nodes run"
+            let subject: Sentence = name.map { "\(node: $0) runs" } ?? "these nodes run"
             throw APIError(
                 .conflict,
                 "only the built-in node can be asked for transactions, and \(subject) another program"
@@ -94,7 +94,7 @@ extension ControlServer {
         if let old = builtIn.first(where: { $0.state == .ready && $0.driver.intake == .stores }) {
             throw APIError(
                 .conflict,
-                "\(old.name) runs an earlier release, which cannot be asked for transactions\n"
+                "\(node: old.name) runs an earlier release, which cannot be asked for transactions\n"
                     + Advice.restart([old]).offered("Replace it with")
             )
         }

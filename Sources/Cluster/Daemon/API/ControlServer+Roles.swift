@@ -8,7 +8,7 @@ extension ControlServer {
     func findNodes(_ name: String) throws(APIError) -> [Node] {
         var found = parts.nodes[name].map { [$0] } ?? parts.nodes.members(ofRole: name)
         if found.isEmpty {
-            let labels = NodeLabels(parts.nodes.aliases)
+            let labels = parts.nodes.labels
             found = parts.nodes.all.filter { labels.label(of: $0.name) == name }
         }
         guard found.isEmpty else { return found }
@@ -46,7 +46,7 @@ extension ControlServer {
             for result in nodes.compactMap({ results[$0.number] }) {
                 switch result {
                 case .success(let document): answers.append(document)
-                case .failure(let error) where isList: answers.append(error.json)
+                case .failure(let error) where isList: answers.append(reply.json(of: error))
                 case .failure: return reply(result)
                 }
             }

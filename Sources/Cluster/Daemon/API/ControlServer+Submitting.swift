@@ -15,7 +15,7 @@ extension ControlServer {
             throw APIError(.badRequest, "the batch has \(lines.count) lines; expected 1 to \(BatchReceipt.maxLines)")
         }
         // A batch is usually a part of a long input, which should not fail because a node has crashed between two batches.
-        deliver(lines.map(Array.init), for: request, waitsForRestart: true) { reply(.success(BatchReceipt($0).json)) }
+        deliver(lines.map(Array.init), for: request, waitsForRestart: true) { reply(BatchReceipt($0)) }
     }
 
     private func deliver(

@@ -59,7 +59,7 @@ final class ControlServer: ConnectionDelegate {
     // MARK: Connections
 
     func received(_ request: IncomingRequest, on connection: Connection) {
-        var reply = Reply(transport, to: connection)
+        var reply = Reply(transport, to: connection, about: parts.nodes)
         memory.trimWhenIdle()
         do {
             var client: PeerCredentials?
@@ -171,7 +171,7 @@ final class ControlServer: ConnectionDelegate {
                 try perform(operation, on: node, request, reply)
             }
         case .compare: try compare(request, reply)
-        case .nodes: status.ofCluster { reply(.success(["nodes": .array($0.nodes.map(\.json))])) }
+        case .nodes: status.ofCluster { reply(.success(["nodes": .array($0.nodes.map(reply.json))])) }
         case .addNodes: try addNodes(request, reply)
         case .removeNode: try remove(name, request, reply)
         case .cutPower: try cutPower(request, reply)
@@ -220,7 +220,7 @@ final class ControlServer: ConnectionDelegate {
         throws(APIError)
     {
         switch operation {
-        case .node: status.of(node) { reply(.success($0.json)) }
+        case .node: status.of(node) { reply($0) }
         case .environment: reply(.success(try node.spawner.surroundings().json))
         case .rebind: try rebind(node, reply)
         case .clock: try setClock(of: node, request, reply)
@@ -250,13 +250,13 @@ final class ControlServer: ConnectionDelegate {
     /// With `sync`, answers only when every worker has reported its current pool or the time is up.
     ///
     /// - Parameter problem: why the files cannot be applied.
-    private func answerStatus(_ request: ControlRequest, noting problem: String?, _ reply: Reply) throws(APIError) {
+    private func answerStatus(_ request: ControlRequest, noting problem: Sentence?, _ reply: Reply) throws(APIError) {
         let measures = try request.flag("measure", default: !request.isMinimal && status.measuresByDefault)
         let answer = { [status] sync in
             status.ofCluster(since: sync, measuring: measures) { status in
                 var status = status
                 if let problem { status.notes.append("your changes have not been applied: \(problem)") }
-                reply(.success(status.json))
+                reply(status)
             }
         }
         guard let timeout = try request.seconds("sync") else { return answer(0) }
@@ -277,7 +277,7 @@ struct RequestRefusal: Error {
     }
 
     init(_ code: APIError.Code, _ message: String, fields: [(String, String)] = []) {
-        self.init(APIError(code, message), fields: fields)
+        self.init(APIError(code, Sentence(message)), fields: fields)
     }
 
     init(method: String, at path: String, allowed: [String]) {

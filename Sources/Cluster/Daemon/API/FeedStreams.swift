@@ -59,7 +59,7 @@ final class FeedStream {
         guard !isOver else { return }
         if case .refused(let error) = answer { return fail(error) }
         guard case .piece(let start, let end, let count, let remaining) = answer, let next = FeedCursor(end) else {
-            return fail(APIError(.internalError, "\(source.node.name) has not answered with a piece of its feed"))
+            return fail(APIError(.internalError, "\(node: source.node.name) has not answered with a piece of its feed"))
         }
         if cursor == nil { begin(at: start, available: count + remaining) }
         connection.stream(bytes)

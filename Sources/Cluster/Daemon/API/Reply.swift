@@ -7,14 +7,16 @@ import Transport
 struct Reply {
     private unowned let transport: Transport
     private let connection: UInt64
+    private let nodes: NodeRegistry
     /// Takes the result in place of the client, if it is one part of the response.
     var collect: ((Result<JSONValue, APIError>) -> Void)?
     /// The unknown parts of the request, which the response names.
     var ignored: IgnoredFields?
 
-    init(_ transport: Transport, to connection: Connection) {
+    init(_ transport: Transport, to connection: Connection, about nodes: NodeRegistry) {
         self.transport = transport
         self.connection = connection.id
+        self.nodes = nodes
     }
 
     func callAsFunction(_ result: Result<JSONValue, APIError>) {
@@ -25,8 +27,13 @@ struct Reply {
         }
     }
 
+    func callAsFunction(_ document: some LabelledDocument) { self(.success(json(of: document))) }
+
+    /// Returns a document, or a part of the response, with the labels of the nodes in its sentences.
+    func json<Document: LabelledDocument>(of document: Document) -> JSONValue { nodes.json(of: document) }
+
     func fail(_ error: APIError, fields: [(String, String)] = [], endingConnection: Bool = false) {
-        send(error.code.status, error.json, fields, endingConnection: endingConnection)
+        send(error.code.status, json(of: error), fields, endingConnection: endingConnection)
     }
 
     func send(_ text: String, type: String) {

@@ -49,7 +49,7 @@ final class StatusReport {
     func of(_ node: Node, done: @escaping (NodeStatus) -> Void) {
         whenMeasured { [self] in
             platform.measureMemory(of: [node])
-            var status = status(of: node, NodeLabels(parts.nodes.aliases))
+            var status = status(of: node)
             status.traffic = traffic(of: node)
             status.edited = changeReporter.edits(ofFinished: node)
             done(status)
@@ -57,45 +57,47 @@ final class StatusReport {
     }
 
     /// Names what the built-in nodes of the first release cannot do; nil if none of them runs.
-    var noteOnOldWorkers: String? {
+    var noteOnOldWorkers: Sentence? {
         let names = nodes.filter(\.driver.isOutdated).map(\.name)
         if names.isEmpty { return nil }
-        return "the program of \(ReadableText.few(names)) is too old for `messages`, --rate, --drop and --silent; "
+        return
+            "the program of \(Sentence.few(names.map(Sentence.node))) is too old for `messages`, "
+            + "--rate, --drop and --silent; "
             + Advice.restartServers(among: nodes).offered("update it with")
     }
 
     /// Names the built-in nodes that have outlived an upgrade from 0.21.0 or earlier; nil if there are none.
-    private var noteOnUnguardedWorkers: String? {
+    private var noteOnUnguardedWorkers: Sentence? {
         let old = nodes.filter {
             $0.state == .ready && $0.settings.traits.comesWithSupervisor
                 && $0.driver.member?.isLinkedWithoutOrders == true
         }
         if old.isEmpty { return nil }
         return
-            "the program of \(ReadableText.few(old.map(\.name))) is an older version, "
+            "the program of \(Sentence.few(old.map { .node($0.name) })) is an older version, "
             + "which does not protect its transactions against edits of the file or against other clusters\n"
             + Advice.restartServers(among: nodes).offered("Replace it with")
     }
 
     /// Names the nodes of one role that have separate hosts, and yet the same host name; nil if there are none.
-    private var noteOnHostNames: String? {
+    private var noteOnHostNames: Sentence? {
         guard parts.plan.hosts == .separate else { return nil }
         let roles = Dictionary(grouping: nodes.filter { $0.aliases.hostName == nil }, by: \.wanted.role?.name)
         let names = roles.filter { $0 != nil && $1.count > 1 }.values.joined().map(\.name)
         if names.isEmpty { return nil }
         return
-            "\(NodeName.text(of: names)) still use the host name of this machine, because their data may depend on it. "
+            "\(nodes: names) still use the host name of this machine, because their data may depend on it. "
             + "To give them their own host names, add this to their role: hostname: \"{{name}}\""
     }
 
     /// Returns each problem once, with the nodes that have it.
-    private static func notes(onProblemsOf nodes: [NodeStatus]) -> [String] {
+    private static func notes(onProblemsOf nodes: [NodeStatus]) -> [Sentence] {
         nodes.flatMap(\.problems).distinct.map { problem in
-            "\(NodeName.text(of: nodes.filter { $0.problems.contains(problem) }.map(\.name))): \(problem)"
+            "\(nodes: nodes.filter { $0.problems.contains(problem) }.map(\.name)): \(problem)"
         }
     }
 
-    private static func notes(onEditedJobsAmong nodes: [NodeStatus]) -> [String] {
+    private static func notes(onEditedJobsAmong nodes: [NodeStatus]) -> [Sentence] {
         let edited = nodes.filter { !$0.edited.isEmpty }
         return edited.compactMap(\.role).distinct.map { role in
             let jobs = edited.filter { $0.role == role }
@@ -106,10 +108,10 @@ final class StatusReport {
         }
     }
 
-    private func status(of node: Node, _ labels: NodeLabels) -> NodeStatus {
+    private func status(of node: Node) -> NodeStatus {
         var status = node.status()
         if node.jobKind == .once, !node.isDone { status.isPending = parts.onceJobs.isPending(node) }
-        if node.role != nil { status.label = labels.label(of: node.name) }
+        if node.role != nil { status.label = parts.nodes.labels.label(of: node.name) }
         let admission = parts.nodes.admission
         if let reason = admission.reasonToWait(of: node) {
             status.reason = reason
@@ -121,7 +123,6 @@ final class StatusReport {
     private func status(since sync: Int) -> ClusterStatus {
         platform.measureMemory(of: nodes)
         parts.mesh.refresh()
-        let labels = NodeLabels(parts.nodes.aliases)
         var status = ClusterStatus(
             name: parts.plan.name,
             directory: parts.layout.directory,
@@ -131,14 +132,15 @@ final class StatusReport {
                 uptimeSeconds: (parts.loop.now - startedAt).seconds
             ),
             mesh: parts.mesh.progress(during: hooks.running).mesh,
-            nodes: nodes.map { self.status(of: $0, labels) }
+            nodes: nodes.map { self.status(of: $0) }
         )
         status.roles = parts.plan.roles.compactMap { role in
             role.name.map { ClusterStatus.Role($0, after: role.after, isJob: role.isJob) }
         }
         status.mesh.blocked = hooks.blockedCount
         status.otherPools = parts.pools.otherPools
-        status.notes = Self.notes(onProblemsOf: status.nodes) + parts.plan.warnings + status.otherPools.map(\.note)
+        status.notes = Self.notes(onProblemsOf: status.nodes) + parts.plan.warnings.map { Sentence($0) }
+        status.notes += status.otherPools.map(\.note)
         network.describe(in: &status)
         platform.describe(in: &status)
         // In a partial mesh, other links may have replaced the lost ones.

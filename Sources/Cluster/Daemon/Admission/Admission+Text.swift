@@ -1,10 +1,11 @@
 import ClusterConfig
+import ControlAPI
 import Supervision
 
 /// Says what nodes and hooks wait for.
 extension Admission {
     /// Returns why a node that should start has no process yet; nil if neither `setup` nor an earlier role is the reason.
-    func reasonToWait(of node: Node) -> String? {
+    func reasonToWait(of node: Node) -> Sentence? {
         guard node.state == .starting, !node.hasProcess, !node.wanted.awaitsID else { return nil }
         if awaitsSetup(node) { return "waits for the hook `setup`" }
         let awaited = awaited(by: node)
@@ -16,14 +17,12 @@ extension Admission {
         let late = awaited.filter { $0.wanted.role?.name == role.name && !staysReady($0) }
         if late.isEmpty { return "waits for the hook `ready` of \(role.name)" }
         let halted = late.first { !$0.isWanted }
-        let state = halted.map {
-            "\($0.wanted.name) \($0.state.predicate)"
-        }
-        return "waits for \(role.name) (\(state ?? NodeName.text(of: late.map(\.wanted.name))))"
+        if let halted { return "waits for \(role.name) (\(node: halted.wanted.name) \(halted.state.predicate))" }
+        return "waits for \(role.name) (\(nodes: late.map(\.wanted.name)))"
     }
 
     /// Names a hook that has not run yet, because the running nodes may need it.
-    var notesOnPendingHooks: [String] {
+    var notesOnPendingHooks: [Sentence] {
         guard let first = nodes.first else { return [] }
         if first.wanted.hooks.commands[.setup] != nil, !isSetUp, hasMembers {
             return [
@@ -37,9 +36,9 @@ extension Admission {
             return []
         }
         let role = ofRole?.wanted.role?.name
-        let names = NodeName.text(of: late.filter { role == nil || $0.wanted.role?.name == role }.map(\.wanted.name))
+        let names = late.filter { role == nil || $0.wanted.role?.name == role }.map(\.wanted.name)
         return [
-            "the hook `ready`\(role.map { " of \($0)" } ?? "") has not run, because it waits for \(names). "
+            "the hook `ready`\(role.map { " of \($0)" } ?? "") has not run, because it waits for \(nodes: names). "
                 + "If a node cannot get ready until the hook has run, move that node to another role, "
                 + "and start that role later with `after`"
         ]

@@ -8,14 +8,14 @@ import Supervision
 final class Hooks {
     private enum Departure: Equatable {
         case running, complete
-        case failed(String)
+        case failed(Sentence)
     }
 
     private struct Job {
         let hook: HookPlan.Name
         let node: Node
         /// Receives what went wrong, or nil.
-        let done: (String?) -> Void
+        let done: (Sentence?) -> Void
     }
 
     /// The limits on the output that is recorded as events.
@@ -32,7 +32,7 @@ final class Hooks {
     private var jobs: [Job] = []
     private var cancelCommand: (() -> Void)?
     /// Why nodes have not joined, by node. They are tried again when the user starts or adds nodes.
-    private var failures: [String: String] = [:]
+    private var failures: [String: Sentence] = [:]
     /// How far the hook `removed` has come in the nodes that have begun it ahead of their removal.
     private var departures: [String: Departure] = [:]
     /// Whether the next run of the cluster's hook `ready` is left out, because it could overwrite kept data.
@@ -51,7 +51,7 @@ final class Hooks {
     var running: String? { jobs.first?.hook.key }
 
     /// What `status` says about hooks that have failed, or that have not run.
-    var notes: [String] {
+    var notes: [Sentence] {
         nodes.all.compactMap { failures[$0.name] }.map { "\($0); fix this, then type: supervisor up" }
             + nodes.admission.notesOnPendingHooks
     }
@@ -65,7 +65,7 @@ final class Hooks {
     }
 
     /// Why a node has not joined; nil if no hook has failed.
-    var failure: String? { failures.values.min() }
+    var failure: Sentence? { failures.values.min { $0.plain < $1.plain } }
 
     /// Runs failed hooks again, at the end of this turn.
     func retry() {
@@ -100,7 +100,7 @@ final class Hooks {
         run(.setup, in: first) { [unowned self] in setupEnded($0) }
     }
 
-    private func setupEnded(_ problem: String?) {
+    private func setupEnded(_ problem: Sentence?) {
         if let problem {
             if gate.isOpen { for node in nodes.all { gate.refuse(node, problem) } }
             return
@@ -112,16 +112,16 @@ final class Hooks {
     }
 
     /// Saves the files of the hook `setup`. Returns what went wrong, or nil.
-    private func acceptSetup(_ result: NodeCommand.Result) -> String? {
+    private func acceptSetup(_ result: NodeCommand.Result) -> Sentence? {
         do {
             if result.complaint == nil { try ids.keepSetup(of: nodes.all.map(\.stored)) }
-            return result.complaint
+            return result.complaint.map { Sentence($0) }
         } catch {
             return error.message
         }
     }
 
-    private func prepared(_ node: Node, _ problem: String?) {
+    private func prepared(_ node: Node, _ problem: Sentence?) {
         if let problem { return gate.refuse(node, problem) }
         node.advance(to: .prepared)
         saver.changed()
@@ -131,10 +131,10 @@ final class Hooks {
     }
 
     /// Runs the hook `removed`, then calls `done` with what went wrong, or nil.
-    func remove(_ node: Node, done: @escaping (String?) -> Void) { run(.removed, in: node, done) }
+    func remove(_ node: Node, done: @escaping (Sentence?) -> Void) { run(.removed, in: node, done) }
 
     /// Stops the running hook. Everybody who waits for a hook is told the reason.
-    func cancel(because reason: String) {
+    func cancel(because reason: Sentence) {
         cancelCommand.take()?()
         for job in exchange(&jobs, with: []) { job.done(reason) }
     }
@@ -142,11 +142,11 @@ final class Hooks {
     // MARK: Kept data
 
     /// Skips each hook `ready` that would run again over kept data because of these new nodes. Returns a note for each.
-    func skipHooksOverKeptData(for new: [Node], _ changes: UpPlan, in plan: ClusterPlan) -> [String] {
+    func skipHooksOverKeptData(for new: [Node], _ changes: UpPlan, in plan: ClusterPlan) -> [Sentence] {
         let marked = nodes.all.filter(\.isMarked)
         if marked.isEmpty { return [] }
         let roles = StoreRoles(of: changes.all, marked: marked.map(\.wanted))
-        var notes: [String] = []
+        var notes: [Sentence] = []
         for members in Dictionary(grouping: new, by: \.role).values.sorted(on: \.[0].number) {
             let first = members[0]
             guard nodes.admission.awaitsHookOfRole(first), nodes.admission.role(of: first).count == members.count,
@@ -156,7 +156,9 @@ final class Hooks {
             for member in members { member.advance(to: membership) }
             nodes.readyHooks.noteSuccess(of: first.wanted)
             saver.changed()
-            notes.append(GrowthNotes.onSkipped(.readyOfRole, in: first.wanted, keptStore: store, among: nodes.wanted))
+            notes.append(
+                GrowthNotes.onSkipped(.readyOfRole, in: first.wanted, keptStore: Sentence(store), among: nodes.wanted)
+            )
         }
         // After `remove --keep` of all members, the cluster looks new although it gets its data back.
         let takenBack = Set(changes.create.filter { $0.folder != .fromTemplate }.map(\.settings.number))
@@ -165,13 +167,15 @@ final class Hooks {
             let first = nodes.all.first(where: { !$0.isJob })
         {
             skipsReadyOfCluster = true
-            notes.append(GrowthNotes.onSkipped(.ready, in: first.wanted, keptStore: store.name, among: nodes.wanted))
+            notes.append(
+                GrowthNotes.onSkipped(.ready, in: first.wanted, keptStore: .node(store.name), among: nodes.wanted)
+            )
         }
         return notes
     }
 
     /// Warns of new nodes that lack the files which the hook `setup` gave to the first nodes.
-    func notesOnMissingSetup(in new: [Node]) -> [String] {
+    func notesOnMissingSetup(in new: [Node]) -> [Sentence] {
         guard nodes.isSetUp else { return [] }
         let lacking = new.filter { $0.wanted.hooks.commands[.setup] != nil && !$0.isJob && !ids.isSetUp($0.stored) }
         return lacking.isEmpty ? [] : [GrowthNotes.onMissingSetup(in: lacking.map(\.wanted))]
@@ -190,7 +194,7 @@ final class Hooks {
                 let node = pending[next].wanted
                 guard node.hooks.givesIDs else {
                     if let problem = ids.save(node.name, of: node, among: nodes.wanted) {
-                        throw APIError(.internalError, "\(node.name): \(problem)")
+                        throw APIError(.internalError, "\(node: node.name): \(problem)")
                     }
                     continue
                 }
@@ -206,7 +210,7 @@ final class Hooks {
             for (node, (id, isNew)) in zip(pending, given) {
                 if isNew, let twin = nodes.all.first(where: { $0.wanted.id == .known(id) }) {
                     node.warn(
-                        "has the same id as \(twin.name)",
+                        "has the same id as \(node: twin.name)",
                         advice: "Make the hook `init` create a different key for each node"
                     )
                 }
@@ -219,7 +223,7 @@ final class Hooks {
         }
     }
 
-    private func refuseStarts(_ reason: String) {
+    private func refuseStarts(_ reason: Sentence) {
         for node in nodesWithoutID { gate.refuse(node, reason) }
     }
 
@@ -247,7 +251,7 @@ final class Hooks {
 
     /// Starts the hook `removed`, or retries it after a failure. Returns its progress.
     func advanceLeave(of node: Node) -> HookProgress {
-        let failure: String? = if case .failed(let problem) = departure(of: node) { problem } else { nil }
+        let failure: Sentence? = if case .failed(let problem) = departure(of: node) { problem } else { nil }
         if !node.isDeparting || failure != nil {
             node.beginDeparture()
             departures[node.name] = .running
@@ -259,7 +263,7 @@ final class Hooks {
     /// Ignores the entry of an earlier node with the same name, and one from before a reset.
     private func departure(of node: Node) -> Departure? { node.isDeparting ? departures[node.name] : nil }
 
-    private func progress(of node: Node, isComplete: Bool, failure: String?) -> HookProgress {
+    private func progress(of node: Node, isComplete: Bool, failure: Sentence?) -> HookProgress {
         let hasStarted = node.hasProcess || node.history.exitedAt != nil
         return HookProgress(
             isComplete: isComplete,
@@ -271,7 +275,7 @@ final class Hooks {
 
     // MARK: Running
 
-    private func run(_ hook: HookPlan.Name, in node: Node, _ done: @escaping (String?) -> Void) {
+    private func run(_ hook: HookPlan.Name, in node: Node, _ done: @escaping (Sentence?) -> Void) {
         jobs.append(Job(hook: hook, node: node, done: done))
         startNext()
     }
@@ -313,14 +317,14 @@ final class Hooks {
         let omitted = result.lines.count - Self.maxLines
         if omitted > 0 { record("(\(omitted) earlier lines omitted)", of: job) }
         for line in result.lines.suffix(Self.maxLines) { record(line, of: job) }
-        let complaint =
+        let complaint: Sentence? =
             switch job.hook {
-            case .initialise: acceptID(from: result, of: job.node)
+            case .initialise: acceptID(from: result, of: job.node).map { Sentence($0) }
             case .setup: acceptSetup(result)
-            default: result.complaint
+            default: result.complaint.map { Sentence($0) }
             }
-        let place = job.hook == .setup ? "" : " in \(job.node.name)"
-        let problem = complaint.map { "the hook `\(job.hook.key)` failed\(place): \($0)" }
+        let place: Sentence = job.hook == .setup ? "" : " in \(node: job.node.name)"
+        let problem: Sentence? = complaint.map { "the hook `\(job.hook.key)` failed\(place): \($0)" }
         if let problem { events.record(.hookFailed, node: job.node.name, message: problem) }
         job.done(problem)
         startNext()

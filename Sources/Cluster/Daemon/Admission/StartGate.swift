@@ -1,10 +1,19 @@
 import Basics
+import ControlAPI
 import EventLoop
 import Posix
 import Supervision
 
 /// Holds the nodes that want a process, until ``Admission`` lets them start.
 final class StartGate {
+    /// What a node that wants a process has to do.
+    enum Answer {
+        case start
+        /// The node is a job with `job: once` that must not run.
+        case skipJob
+        case refuse(reason: Sentence)
+    }
+
     /// How often to check whether a known peer listens. Without the wire, no event reports that.
     private static let portCheckInterval: Duration = .milliseconds(20)
     private static let portTimeout: Duration = .seconds(10)
@@ -32,22 +41,19 @@ final class StartGate {
         self.reconsider = reconsider
     }
 
-    /// Creates the node's next process now, or queues it for ``releaseWaiting()``.
+    /// Returns nil if the node has to wait. It then gets its answer from ``releaseWaiting()``.
     ///
     /// A restart that need not wait takes no timer and no turn of the loop.
-    func admit(_ node: Node, _ id: SpawnID) {
+    func admit(_ node: Node, _ id: SpawnID) -> Answer? {
         // The last process may have written its data only as it stopped, after the update had looked.
         let dataLeftBehind = FolderData(layout: node.services.layout).obstacle(toMoving: node, to: node.wanted)
-        if let reason = node.takeReasonToFailStart() ?? dataLeftBehind {
-            node.spawnFailed(id, .permanent(reason))
-        } else if node.isWanted, mayStart(node) {
-            start(node, id)
-        } else {
-            waiting.append((node, id))
-        }
+        if let reason = node.takeReasonToFailStart() ?? dataLeftBehind { return .refuse(reason: reason) }
+        if node.isWanted, mayStart(node) { return startOrSkip(node) }
+        waiting.append((node, id))
+        return nil
     }
 
-    /// Creates the processes that no longer have to wait.
+    /// Answers the nodes that no longer have to wait.
     func releaseWaiting() {
         if areMovesOver { moving = [] }
         while let node = exiting.last, node.state != .stopping {
@@ -56,11 +62,8 @@ final class StartGate {
         }
         while let index = waiting.firstIndex(where: { !$0.node.isWanted || mayStart($0.node) }) {
             let (node, id) = waiting.remove(at: index)
-            if node.isWanted {
-                start(node, id)
-            } else {
-                node.spawnFailed(id, .permanent("the request to start it was withdrawn"))
-            }
+            let answer = node.isWanted ? startOrSkip(node) : .refuse(reason: "the request to start it was withdrawn")
+            node.follow(answer, for: id)
         }
     }
 
@@ -84,17 +87,13 @@ final class StartGate {
     var areMovesOver: Bool { !moving.contains { $0.wanted.leavesPorts(of: $0.settings) } }
 
     /// Gives up the start of a node that waits.
-    func refuse(_ node: Node, _ reason: String) {
+    func refuse(_ node: Node, _ reason: Sentence) {
         guard let index = waiting.firstIndex(where: { $0.node === node }) else { return }
-        node.spawnFailed(waiting.remove(at: index).id, .permanent(reason))
+        node.follow(.refuse(reason: reason), for: waiting.remove(at: index).id)
     }
 
-    /// Spawns the node's process, unless the node is a job with `job: once` that must not run.
-    ///
-    /// Requests, automatic restarts and resets all spawn through this method, so the one check here covers them all.
-    private func start(_ node: Node, _ id: SpawnID) {
-        if onceJobs.admit(node) { node.spawn(id) } else { node.skipRun(id) }
-    }
+    /// Requests, automatic restarts and resets all pass through this method, so its one check covers them all.
+    private func startOrSkip(_ node: Node) -> Answer { onceJobs.admit(node) ? .start : .skipJob }
 
     private func mayStart(_ node: Node) -> Bool {
         if held.contains(where: { $0 === node }) { return false }

@@ -55,7 +55,7 @@ struct ChangeFinder {
             detail: detail
         )
         if start.settings != wanted || start.configuration.plan != latest.plan {
-            facts.filled = try withAPIError(.configuration, layout.configFile) {
+            facts.filled = try withAPIError(.configuration, Sentence(layout.configFile)) {
                 let new = try wanted.filled(among: members.settings(in: latest))
                 let old = try start.settings.filled(among: members.settings(in: start.configuration))
                 return (started: old, wanted: new)

@@ -1,3 +1,5 @@
+import ControlAPI
+
 /// What the daemon has found out about the changes of one node, and what it has done about them.
 ///
 /// The answer to `up` has only the names of nodes. The command then asks for a comparison, which reads the ledger to tell
@@ -10,7 +12,7 @@ struct ChangeLedger {
     /// The template's files that the node gets as soon as its processes have exited.
     var delayedCopy: DelayedCopy?
     /// Why copying those files has failed. The node's next start fails with this, because the copy may be incomplete.
-    var copyFailure: String?
+    var copyFailure: Sentence?
 }
 
 /// What the latest command that started a node has brought up to date.

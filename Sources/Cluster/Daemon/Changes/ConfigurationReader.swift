@@ -66,7 +66,7 @@ struct ConfigurationReader {
             !chosenNumbers.contains(node.number) && latest.settings(for: node).leavesPorts(of: node.wanted)
         }
         if leftBehind.isEmpty { return }
-        let problem = "the ports of \(NodeName.text(of: leftBehind.map(\.name))) have changed in \(layout.configName)"
+        let problem: Sentence = "the ports of \(nodes: leftBehind.map(\.name)) have changed in \(layout.configName)"
         let advice = Advice.update(outOfDate: [], resuming: leftBehind.contains { $0.state == .paused })
         throw APIError(
             .conflict,

@@ -78,7 +78,8 @@ struct NodeUpdater {
         let restart = Advice.restart(lacking.map(\.node), of: nodes.all.count).offered(
             "If the program does not need that file, restart the nodes anyway with"
         )
-        let advice = first.changes.contains(.setting(.command)) ? "Create that file, or correct `command`" : restart
+        let advice: Sentence =
+            first.changes.contains(.setting(.command)) ? "Create that file, or correct `command`" : restart
         throw APIError(.configuration, "\(problem). \(advice)")
     }
 
@@ -198,7 +199,7 @@ struct NodeUpdater {
 
     private func warn(_ node: Node, keeps paths: [String], _ reason: String) {
         if paths.isEmpty { return }
-        let message = "\(node.name) keeps its own \(ReadableText.few(paths)): \(reason)"
+        let message: Sentence = "\(node: node.name) keeps its own \(ReadableText.few(paths)): \(reason)"
         events.record(.warning, node: node.name, message: message)
     }
 
@@ -217,7 +218,7 @@ struct NodeUpdater {
         // The advice on the last crash is about the program that is being replaced.
         node.explainExit(nil)
         let names = ReadableText.few(applied.changes.map(\.name))
-        events.record(.nodeState, node: node.name, message: "\(node.name): gets the new \(names)")
+        events.record(.nodeState, node: node.name, message: "\(node: node.name): gets the new \(names)")
     }
 }
 

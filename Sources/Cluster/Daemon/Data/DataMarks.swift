@@ -38,8 +38,8 @@ struct DataMarks {
         if protected.isEmpty { return }
         let (nodesAndFolders, their) =
             chosen.count == 1 ? ("the node but keep its folder", "its") : ("the nodes but keep their folders", "their")
-        let lines = [
-            "`keep_data` protects \(NodeName.text(of: protected.map(\.name))); nothing was removed",
+        let lines: [Sentence] = [
+            "`keep_data` protects \(nodes: protected.map(\.name)); nothing was removed",
             Advice.remove(chosen, keepingFolders: true).offered("To remove \(nodesAndFolders)"),
             Advice.remove(chosen, isForced: true).offered("To remove \(their) data as well"),
         ]

@@ -61,7 +61,7 @@ struct FolderData {
     }
 
     /// Returns why a node must not start in another `directory`; nil if it leaves no data behind.
-    func obstacle(toMoving node: Node, to wanted: NodeSettings) -> String? {
+    func obstacle(toMoving node: Node, to wanted: NodeSettings) -> Sentence? {
         let earlier = node.lastStart.settings
         guard !wanted.isJob, earlier.workingDirectory != wanted.workingDirectory else { return nil }
         let (from, to) = (earlier.workingPath(in: layout), wanted.workingPath(in: layout))
@@ -73,12 +73,13 @@ struct FolderData {
         let files =
             isProject
             ? "any data that it has written" : "its data (\(ReadableText.few(data.map(ReadableText.harmless))))"
-        let way = "Undo the change of `directory`, or move the files to the new directory"
-        return [
-            "\(wanted.nameWithRole) has a new working directory, \(to), but \(files) is still in \(from). "
+        let way: Sentence = "Undo the change of `directory`, or move the files to the new directory"
+        let lines: [Sentence] = [
+            "\(wanted.mention) has a new working directory, \(to), but \(files) is still in \(from). "
                 + "The node would start without that data",
             node.hasProcess ? Advice.stop([node]).offered("\(way). Before you move them, stop the node with") : way,
             Advice.remove([node]).offered("To start without that data, first remove the node"),
-        ].joined(separator: "\n")
+        ]
+        return lines.joined(separator: "\n")
     }
 }

@@ -159,7 +159,7 @@ struct OnceJobs {
 
 extension OnceRule.Obstacle {
     /// Returns the message that says why a job does not run, with the command that runs it.
-    func announcement(of job: Node) -> String {
+    func announcement(of job: Node) -> Sentence {
         let reason =
             switch self {
             case .usedStore(let store): "\(store) has run before and may already have data"

@@ -103,7 +103,7 @@ struct RoleRenames {
     private static func refusal(of new: NodeSettings, beside members: [Node], _ layout: Layout) -> APIError {
         let (name, old) = (new.role?.name ?? "", members[0].role ?? "")
         let places = ReadableText.few(members.map { $0.lastStart.settings.workingPath(in: layout) }.distinct)
-        var way =
+        var way: Sentence =
             "If \(name) is \(old) under a new name, keep its data by renaming it in two steps. "
             + "First give \(name) the same `command` that \(old) had, and type `supervisor up --update`. "
             + "Second, give the role its new `command`, and type `supervisor up --update` again. "
@@ -118,7 +118,7 @@ struct RoleRenames {
                 "Renaming the role changes its host names, and some servers store their data under their host name. "
                 + "To keep the data, keep the old host names: set `hostname: \"\(kept)\"` in the role \(name)"
         }
-        let lines = [
+        let lines: [Sentence] = [
             "cannot tell whether the new role \(name) should get the data of the old role \(old), "
                 + "which is in \(places); nothing was changed",
             way,

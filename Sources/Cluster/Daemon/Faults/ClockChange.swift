@@ -146,6 +146,6 @@ final class ClockChange {
     }
 
     private static func refusal(_ node: Node, _ reason: String) -> APIError {
-        APIError(.conflict, "cannot move the clock of \(node.name): \(reason)")
+        APIError(.conflict, "cannot move the clock of \(node: node.name): \(reason)")
     }
 }

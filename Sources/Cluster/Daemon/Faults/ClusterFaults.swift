@@ -36,7 +36,7 @@ final class ClusterFaults {
         let before = exchange(&current, with: new)
         current.revision = (before.revision ?? 0) + 1
         do {
-            if saver.followsChanges { try saver.saveNow() }
+            if saver.canApplyChanges { try saver.saveNow() }
         } catch {
             current = before
             throw error
@@ -69,8 +69,8 @@ final class ClusterFaults {
         announce("set", new.filter { !known.contains($0) })
     }
 
-    private func announce(_ verb: String, _ lines: [String]) {
-        var announced = lines.prefix(Self.maxAnnounced).map { "\(verb): \($0)" }
+    private func announce(_ verb: String, _ lines: [Sentence]) {
+        var announced: [Sentence] = lines.prefix(Self.maxAnnounced).map { "\(verb): \($0)" }
         let rest = lines.count - Self.maxAnnounced
         if rest > 0 { announced.append("\(verb): faults of \(rest) more links") }
         for message in announced { events.record(.faults, message: message, partition: current.partition) }

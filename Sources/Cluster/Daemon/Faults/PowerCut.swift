@@ -78,11 +78,15 @@ struct PowerCut {
     private func loseChanges() throws(APIError) -> PowerCutResult {
         var result = PowerCutResult(nodes: nodes.map(\.name))
         for node in nodes {
-            try withAPIError(.internalError, "the nodes are killed, but not all files of \(node.name) were put back") {
+            try withAPIError(
+                .internalError,
+                "the nodes are killed, but not all files of \(node: node.name) were put back"
+            ) {
                 try cache.lose(changesOf: node.name, tear: tear, into: &result)
             }
             let lost = result.losses.filter { $0.node == node.name }.map(\.sentence)
-            let message = "\(node.name): power cut; " + (lost.isEmpty ? "nothing is lost" : ReadableText.few(lost))
+            let message: Sentence =
+                "\(node: node.name): power cut; \(lost.isEmpty ? "nothing is lost" : ReadableText.few(lost))"
             events.record(.faults, node: node.name, message: message)
         }
         return result

@@ -9,6 +9,7 @@ final class EventLog: FollowedLog {
     private static let maxWatchedWaves = 4
 
     private let path: () -> String
+    private let labels: () -> NodeLabels
     private var kept: RecentEvents
     private(set) var unwritten: [ClusterEvent] = []
     /// The events that were last written to the file.
@@ -29,8 +30,14 @@ final class EventLog: FollowedLog {
     /// - Parameters:
     ///   - path: evaluated at each write, since the cluster's directory may be moved.
     ///   - cursor: the event after which to continue if the file has none.
-    init(_ path: @escaping @autoclosure () -> String, after cursor: Int = 0) {
+    ///   - labels: evaluated at each write, so that an event counts the nodes that are added later in its turn.
+    init(
+        _ path: @escaping @autoclosure () -> String,
+        after cursor: Int = 0,
+        labels: @escaping () -> NodeLabels = { NodeLabels() }
+    ) {
         self.path = path
+        self.labels = labels
         // An unreadable file is started over: nothing depends on old events.
         let bytes = (try? File.read(path(), limitInBytes: 2 * RecentEvents.maxFileBytes)) ?? []
         fileBytes = bytes.count
@@ -48,12 +55,12 @@ final class EventLog: FollowedLog {
         _ kind: ClusterEvent.Kind,
         code: ClusterEvent.Code? = nil,
         node: String? = nil,
-        message: String,
+        message: Sentence,
         state: NodeState? = nil,
         isDone: Bool = false,
         mesh: MeshProgress? = nil,
         partition: [[String]]? = nil,
-        crash: String? = nil,
+        crash: Sentence? = nil,
         exit: ClusterEvent.Exit? = nil,
         mistake: ClusterEvent.Mistake? = nil,
         wave: Wave? = nil
@@ -81,7 +88,7 @@ final class EventLog: FollowedLog {
     /// Reports a problem of the whole cluster, as an event and in the daemon's log.
     func warn(_ message: String) {
         DaemonLog.write(message)
-        record(.warning, message: message)
+        record(.warning, message: Sentence(message))
     }
 
     /// Adds an event if the report has news, and returns whether further reports on its value are of use.
@@ -124,7 +131,8 @@ final class EventLog: FollowedLog {
     func flush() {
         guard !unwritten.isEmpty, !isClosed else { return }
         lastCursor = count
-        newest = unwritten
+        let current = labels()
+        newest = current.isEmpty ? unwritten : unwritten.map { $0.labelled(with: current) }
         unwritten = []
         write(kept.append(newest))
     }

@@ -1,4 +1,5 @@
 import ClusterFiles
+import ControlAPI
 import Posix
 
 /// Opens a node's log for its processes, and keeps its lines from being lost.
@@ -44,7 +45,7 @@ final class ProgramLog {
             writer: { [weak node, output] in output.writer ?? node?.process.flatMap { $0.isReaped ? nil : $0.pid } },
             isFolderOurs: { [weak node] in node?.hasOwnFolder == true },
             report: { [events = node.services.events, name = node.name] in
-                events.record(.warning, node: name, message: "\(name): \($0)")
+                events.record(.warning, node: name, message: "\(node: name): \($0)")
             }
         )
         rotator.startWatching(node.logPath, notingGrowth: !node.settings.traits.keepsOwnLog, rescue: rescue)

@@ -44,11 +44,11 @@ struct CrashSplit {
     }
 
     /// Returns a sentence for the status; nil if no crash has split the mesh.
-    func note(on formation: ClusterFormation) -> String? {
+    func note(on formation: ClusterFormation) -> Sentence? {
         let apart = separatedNodes(in: formation)
         guard let crash, !apart.isEmpty else { return nil }
         let event = crash.wasKilled ? "was killed" : "crashed"
-        return "the mesh has been split since \(crash.node) \(event): \(NodeName.text(of: apart)) "
+        return "the mesh has been split since \(node: crash.node) \(event): \(nodes: apart) "
             + "\(apart.count == 1 ? "has" : "have") not reconnected to the other nodes"
     }
 

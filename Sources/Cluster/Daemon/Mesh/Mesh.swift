@@ -194,12 +194,12 @@ struct Mesh {
     }
 
     /// What the status says about crashes that keep the mesh from being formed.
-    var notesOnCrashes: [String] {
+    var notesOnCrashes: [Sentence] {
         let current = loops.current
         let looping = Dictionary(grouping: current.keys.sorted(by: NodePair.isBefore)) { current[$0]?.text ?? "" }
         let separated = faults.isEmpty && expected != .none ? split.note(on: formation) : nil
-        return looping.map { "\(NodeName.text(of: $1)) \($0), and may crash again" }.sorted()
-            + [separated].compactMap(\.self)
+        let notes: [Sentence] = looping.map { "\(nodes: $1) \($0), and may crash again" }
+        return notes.sorted(on: \.plain) + [separated].compactMap(\.self)
     }
 
     /// Begins the wait for the first link, if nodes are ready that could make one.

@@ -71,19 +71,21 @@ final class PoolCensus {
 
     private func describe(_ handover: Handover) -> OtherPool {
         let amount = handover.transactions.map { "its " + ReadableText.count($0, "transaction") } ?? "its pool"
-        let note =
-            handover.heir.map { "\(handover.node) is removed, and is still handing over \(amount) to \($0)" }
-            ?? "\(handover.node) is being removed, and will hand over \(amount) when it has exited"
+        let note: Sentence =
+            handover.heir.map {
+                "\(node: handover.node) is removed, and is still handing over \(amount) to \(node: $0)"
+            }
+            ?? "\(node: handover.node) is being removed, and will hand over \(amount) when it has exited"
         return OtherPool(.handover, of: handover.node, transactions: handover.transactions, note: note)
     }
 
     private var keptFiles: [OtherPool] {
         let inUse = Set(handovers.compactMap(\.path))
         return ((try? files.paths()) ?? []).filter { !inUse.contains($0) }.map { path in
-            let note =
+            let note: Sentence =
                 "the transactions of a removed node were saved in a file, which `down` will delete. "
                 + "If you have not yet sent them to another node, type:\n"
-                + RemovedPools.command(toSend: path)
+                + Sentence(RemovedPools.command(toSend: path))
             return OtherPool(.keptFile, of: RemovedPools.node(ofPoolAt: path), path: path, note: note)
         }
     }
@@ -126,9 +128,10 @@ final class PoolCensus {
 
     private func describe(_ node: Node, _ observation: String) -> OtherPool {
         let verb = node.state == .paused ? "resume" : "start"
-        let note =
-            "\(node.name) \(node.state.predicate), and \(observation)\n"
-            + "The other nodes can fetch its transactions only while it runs, so type: supervisor \(verb) \(node.name)"
+        let note: Sentence =
+            "\(node: node.name) \(node.state.predicate), and \(observation)\n"
+            + "The other nodes can fetch its transactions only while it runs, "
+            + "so type: supervisor \(verb) \(node: node.name)"
         return OtherPool(.restingNode, of: node.name, transactions: lastPool(of: node)?.transactions, note: note)
     }
 }

@@ -13,6 +13,8 @@ struct ExitHistory {
     var exitedAt: Timestamp?
     /// Why the latest process has ended, if its driver has found out.
     var explanation: LastExit.Explanation?
+    /// Why the gate has refused the latest start. The lifecycle knows only the plain text.
+    var refusal: Sentence?
     /// Whether the latest process has been sent the stop signal.
     var wasAskedToStop = false
     /// What the process was doing when it was killed for being silent, and the same for the one that has last exited.
@@ -60,8 +62,8 @@ struct ExitHistory {
     }
 
     /// Returns the reason for a crash; nil if the report is about anything else, or a client requested the exit.
-    func crash(in report: LifecycleReport, countingStops: Bool) -> String? {
-        if case .stopped(let status?) = report, countingStops { return reasonIfStopping(status) }
+    func crash(in report: LifecycleReport, countingStops: Bool) -> Sentence? {
+        if case .stopped(let status?) = report, countingStops { return reasonIfStopping(status).map { Sentence($0) } }
         guard case .exited(let status, _) = report else { return nil }
         // With another status, the process had already exited by itself when the kill came.
         if isKilledByRequest, [.signal(.kill), .unknown].contains(status) { return nil }

@@ -10,23 +10,25 @@ extension LifecycleReport {
     }
 
     /// - Parameter missedDeadline: the deadline for which the latest process was killed, if it was.
-    func message(about node: String, at now: Instant, after missedDeadline: String? = nil) -> String {
+    func message(about node: String, at now: Instant, after missedDeadline: String? = nil, refusal: Sentence? = nil)
+        -> Sentence
+    {
         switch self {
-        case .started: "\(node): started"
-        case .adopted: "\(node): found running and adopted"
-        case .ready(_, let time): "\(node): ready after \(time.brief)"
-        case .unready: "\(node): no longer ready"
-        case .paused: "\(node): paused"
-        case .resumed: "\(node): resumed"
-        case .stopping: "\(node): stopping"
-        case .killing(_, let reason): "\(node): \(reason.text)"
-        case .exited(let status, let next): "\(node): \(status); \(Self.restart(next, at: now))"
+        case .started: "\(node: node): started"
+        case .adopted: "\(node: node): found running and adopted"
+        case .ready(_, let time): "\(node: node): ready after \(time.brief)"
+        case .unready: "\(node: node): no longer ready"
+        case .paused: "\(node: node): paused"
+        case .resumed: "\(node: node): resumed"
+        case .stopping: "\(node: node): stopping"
+        case .killing(_, let reason): "\(node: node): \(reason.text)"
+        case .exited(let status, let next): "\(node: node): \(status); \(Self.restart(next, at: now))"
         case .spawnFailed(let failure, let next):
-            "\(node): cannot start: \(failure.message); \(Self.restart(next, at: now))"
-        case .groupLingers(_, let time): "\(node): processes still exiting \(time.brief) after SIGKILL"
-        case .stopped(nil): "\(node): stopped"
-        case .stopped(let status?): "\(node): stopped (\(status))"
-        case .gaveUp(let reason): "\(node): failed: \(reason.text(after: missedDeadline))"
+            "\(node: node): cannot start: \(refusal ?? Sentence(failure.message)); \(Self.restart(next, at: now))"
+        case .groupLingers(_, let time): "\(node: node): processes still exiting \(time.brief) after SIGKILL"
+        case .stopped(nil): "\(node: node): stopped"
+        case .stopped(let status?): "\(node: node): stopped (\(status))"
+        case .gaveUp(let reason): "\(node: node): failed: \(reason.text(after: missedDeadline, refusal: refusal))"
         }
     }
 
@@ -59,12 +61,12 @@ extension FailureReason {
     /// Returns the reason as `status` shows it.
     ///
     /// - Parameter missedDeadline: the deadline for which the latest process was killed, if it was.
-    func text(after missedDeadline: String?) -> String {
+    func text(after missedDeadline: String?, refusal: Sentence? = nil) -> Sentence {
         switch self {
-        case .cannotStart(let message): "cannot start: \(message)"
+        case .cannotStart(let message): "cannot start: \(refusal ?? Sentence(message))"
         case .crashLoop(let restarts, let within):
             "gave up after \(ReadableText.count(restarts, "restart")) in \(within.brief)"
-                + (missedDeadline.map { ": \($0)" } ?? "")
+                + Sentence(missedDeadline.map { ": \($0)" } ?? "")
         case .exited(let status): "\(missedDeadline ?? "\(status)"). It was not restarted, because of restart.policy"
         }
     }

@@ -2,6 +2,7 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import ControlAPI
+import JSON
 import Posix
 import Supervision
 
@@ -18,6 +19,9 @@ extension Node {
         let hostName = hasOwnHost ? settings.configuredHostName ?? folder.hostName : nil
         return NodeAliases(role: wanted.role, hostName: hostName, published: settings.published)
     }
+
+    /// The ``status()`` as the answer to a request.
+    var statusJSON: JSONValue { status().labelled(with: services.labels()).json }
 
     func status() -> NodeStatus {
         let now = loop.now
@@ -68,9 +72,9 @@ extension Node {
     }
 
     /// Why the node has failed; nil if it has not.
-    var failure: String? {
+    var failure: Sentence? {
         guard settings.isJob, case .exited(let status) = lifecycle.failureReason else {
-            return lifecycle.failureReason?.text(after: history.missedDeadline)
+            return lifecycle.failureReason?.text(after: history.missedDeadline, refusal: history.refusal)
         }
         let job = "the job \(settings.role?.name ?? name)"
         return status == .unknown

@@ -13,8 +13,6 @@ import WireCalls
 /// signals the processes, and its ``NodeDriver`` talks to the program.
 final class Node {
     enum Event {
-        /// The node waits until ``spawn(_:)`` or ``spawnFailed(_:_:)`` is called.
-        case wantsProcess(SpawnID)
         /// A process was spawned or adopted.
         case launched
         case settingsChanged(from: NodeSettings)
@@ -42,10 +40,15 @@ final class Node {
         let loopback: Loopback
         let events: EventLog
         unowned let platform: any Platform
+        unowned let gate: StartGate
         /// False if the daemon only stops nodes. Its configuration is then not worth recording.
         let mayStart: Bool
         let allNodes: () -> [Node]
+        let labels: () -> NodeLabels
+        let roleChanged: () -> Void
         let report: (Node, Event) -> Void
+        /// Does some work once the cluster has handled all events that were reported so far. That is usually at once.
+        let afterReportedEvents: (@escaping () -> Void) -> Void
     }
 
     private static let healthGrain: Duration = .milliseconds(100)
@@ -137,8 +140,8 @@ final class Node {
     func report(_ event: Event) { services.report(self, event) }
 
     /// Records an event that commands print while they wait.
-    func warn(_ problem: String, advice: String) {
-        services.events.record(.warning, node: name, message: "\(name): \(problem). \(advice)")
+    func warn(_ problem: Sentence, advice: Sentence) {
+        services.events.record(.warning, node: name, message: "\(node: name): \(problem). \(advice)")
     }
 
     // MARK: Requests
@@ -176,7 +179,7 @@ final class Node {
     /// Replaces a process that can no longer work, unless the node is to stop anyway.
     func restartIfWanted(warning: String) {
         guard isWanted else { return }
-        services.events.record(.warning, node: name, message: "\(name): \(warning)")
+        services.events.record(.warning, node: name, message: "\(node: name): \(warning)")
         restart()
     }
 
@@ -260,15 +263,15 @@ final class Node {
     func recordMappedFiles(_ mapped: MappedFiles) { ledger.mapped = mapped }
     func delayCopy(_ copy: DelayedCopy) { ledger.delayedCopy = copy }
     func takeDelayedCopy() -> DelayedCopy? { ledger.delayedCopy.take() }
-    func failNextStart(because reason: String) { ledger.copyFailure = reason }
-    func takeReasonToFailStart() -> String? { ledger.copyFailure.take() }
+    func failNextStart(because reason: Sentence) { ledger.copyFailure = reason }
+    func takeReasonToFailStart() -> Sentence? { ledger.copyFailure.take() }
 
     // MARK: Settings
 
     /// Sets what the next process is started with.
     func setWanted(_ new: NodeSettings, from configuration: LoadedConfiguration) {
         guard configuration.plan.hasRole(of: new) else { return }
-        wanted = new
+        if exchange(&wanted, with: new).role != new.role { services.roleChanged() }
         setID(new.id)
         self.configuration = configuration
         environment = configuration.environment
@@ -384,9 +387,10 @@ final class Node {
 
     // MARK: From an exit to the next process
     //
-    // A crash passes through the next three methods. Each tells the `NodeLifecycle` what has happened, and `carryOut`
-    // does what the lifecycle returns. The action `.verifyGroupEmpty` leads to step 2. The action `.spawn` asks the
-    // `StartGate` for a process, which leads to step 3.
+    // A crash passes through the next four steps, from top to bottom. Each tells the `NodeLifecycle` what has happened,
+    // and `carryOut` does what the lifecycle returns. The action `.verifyGroupEmpty` leads to step 2, and the action
+    // `.spawn` to steps 3 and 4. The spawner and the gate only answer questions. They call back only if the answer was
+    // "not yet".
 
     /// Step 1: the main process has exited. The lifecycle decides whether and when the node restarts, and has the
     /// remaining processes killed.
@@ -415,14 +419,33 @@ final class Node {
             handle { $0.groupNotEmpty(id, at: loop.now) }
             return
         }
-        // An update that has been waiting takes effect here: first its files, then its settings.
+        // An update that has been waiting takes effect here. `Cluster` passes `.vacated` to `NodeUpdater`, which copies
+        // the new files. Then the node switches to its new settings.
         report(.vacated)
         switchSettings(to: wanted)
         handle { $0.groupEmptied(id, at: loop.now) }
     }
 
-    /// Step 3: creates the process that the node has asked for. A first start begins here.
-    func spawn(_ id: SpawnID) {
+    /// Step 3: asks the gate whether the next process may start. A first start begins here.
+    private func requestProcess(_ id: SpawnID) {
+        isDone = false
+        // The events of step 2 come first, because they may copy the files that the new process needs.
+        services.afterReportedEvents { [self] in
+            if let answer = services.gate.admit(self, id) { follow(answer, for: id) }
+        }
+    }
+
+    /// Does what the gate has answered. The gate calls this itself for a node that had to wait.
+    func follow(_ answer: StartGate.Answer, for id: SpawnID) {
+        switch answer {
+        case .start: spawn(id)
+        case .skipJob: skipRun(id)
+        case .refuse(let reason): spawnFailed(id, .permanent(reason.plain), refusal: reason)
+        }
+    }
+
+    /// Step 4: creates the process.
+    private func spawn(_ id: SpawnID) {
         // The program's files are scanned before the spawn. Afterwards, a file that the new process has just created
         // would be mistaken for one of its inputs.
         recordStart()
@@ -440,15 +463,16 @@ final class Node {
     // MARK: Other news of processes
 
     /// Cancels the start of a job that is waiting for its process, and marks the job as done.
-    func skipRun(_ id: SpawnID) {
+    private func skipRun(_ id: SpawnID) {
         recordStart()
         isDone = true
         stop(for: .request)
         spawnFailed(id, .permanent("the job was skipped"))
     }
 
-    func spawnFailed(_ id: SpawnID, _ failure: SpawnFailure) {
+    private func spawnFailed(_ id: SpawnID, _ failure: SpawnFailure, refusal: Sentence? = nil) {
         history.explanation = nil
+        history.refusal = refusal
         handle { $0.spawnFailed(id, failure, at: loop.now, using: &random) }
     }
 
@@ -503,9 +527,7 @@ final class Node {
     private func carryOut(_ actions: [LifecycleAction]) {
         for action in actions {
             switch action {
-            case .spawn(let id):
-                isDone = false
-                report(.wantsProcess(id))
+            case .spawn(let id): requestProcess(id)
             case .signal(let signal, let id): spawner.send(signal, to: id)
             case .killGroup(let id): spawner.send(.kill, to: id)
             case .verifyGroupEmpty(let id): checkRemainingProcesses(of: id)
@@ -528,7 +550,13 @@ final class Node {
         history.note(news)
         if isDone {
             guard case .stopped = news else { return }
-            return services.events.record(.nodeState, node: name, message: "\(name): done", state: state, isDone: true)
+            return services.events.record(
+                .nodeState,
+                node: name,
+                message: "\(node: name): done",
+                state: state,
+                isDone: true
+            )
         }
         switch news {
         case .killing(_, let reason) where reason.missedDeadline != nil:
@@ -546,7 +574,7 @@ final class Node {
             spawner.becameReady()
         default: break
         }
-        var message = news.message(about: name, at: loop.now, after: history.missedDeadline)
+        var message = news.message(about: name, at: loop.now, after: history.missedDeadline, refusal: history.refusal)
         if case .killing = news, let hung = history.hung { message += "; \(hung)" }
         // The answer to `down` names the nodes that crash meanwhile.
         let crash = history.crash(in: news, countingStops: stopPurpose != .shutdown)
@@ -563,10 +591,11 @@ final class Node {
 
     private func reportCrashWhileStopping(_ reason: String) {
         guard stopPurpose != .shutdown else { return }
-        let message =
-            "\(name): \(reason), so it may not have saved its data. Find out why with: supervisor logs \(name)"
+        let message: Sentence =
+            "\(node: name): \(reason), so it may not have saved its data. "
+            + "Find out why with: supervisor logs \(node: name)"
         // A restart has no report of the stop, which would otherwise carry the crash.
-        services.events.record(.warning, node: name, message: message, crash: isWanted ? reason : nil)
+        services.events.record(.warning, node: name, message: message, crash: isWanted ? Sentence(reason) : nil)
     }
 
     // MARK: Time

@@ -1,5 +1,7 @@
+import Basics
 import ClusterConfig
 import ClusterFiles
+import ControlAPI
 import Supervision
 import WebSocket
 
@@ -13,6 +15,8 @@ final class NodeRegistry {
     private(set) var all: [Node] = []
     /// The names of the nodes, by name and by address.
     private(set) var names: [String: String] = [:]
+    private var knownLabels = NodeLabels()
+    private var areLabelsOutdated = false
     /// The options of new nodes.
     var options = SupervisionOptions()
     /// Whether this daemon has started or adopted a process.
@@ -50,6 +54,25 @@ final class NodeRegistry {
         Dictionary(uniqueKeysWithValues: all.filter { $0.role != nil }.map { ($0.number, $0.aliases) })
     }
 
+    /// The labels of the nodes. Removed nodes keep theirs for the last events and answers about them.
+    var labels: NodeLabels {
+        updateLabels()
+        return knownLabels
+    }
+
+    /// Notes that a role or a host name may have changed. The labels are chosen again when somebody needs them.
+    func aliasesChanged() { areLabelsOutdated = true }
+
+    /// Call this before new nodes are planned, because they may get the names of removed nodes, but other roles.
+    func forgetLabelsOfRemovedNodes() {
+        knownLabels = NodeLabels()
+        aliasesChanged()
+    }
+
+    private func updateLabels() {
+        if exchange(&areLabelsOutdated, with: false) { knownLabels.update(from: NodeLabels(aliases)) }
+    }
+
     @discardableResult
     func add(_ stored: StoredNode, from configuration: LoadedConfiguration, past: LifecycleRecord = LifecycleRecord())
         -> Node
@@ -71,6 +94,7 @@ final class NodeRegistry {
 
     /// Enters the node's name and its present address.
     func name(_ node: Node) {
+        aliasesChanged()
         names[node.name] = node.name
         if node.settings.isPublic, let address = try? WebSocketURL(node.settings.address) {
             names[address.place] = node.name
@@ -78,6 +102,8 @@ final class NodeRegistry {
     }
 
     func forget(_ nodes: [Node]) {
+        if nodes.contains(where: { $0.role != knownLabels.role(of: $0.name) }) { updateLabels() }
+        aliasesChanged()
         let gone = Dictionary(uniqueKeysWithValues: nodes.map { ($0.name, $0) })
         all.removeAll { gone[$0.name] === $0 }
         if all.isEmpty { isSetUp = false }

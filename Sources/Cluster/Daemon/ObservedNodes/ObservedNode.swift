@@ -130,7 +130,8 @@ final class ObservedNode: NodeDriver {
         status.transactions = pool?.report?.transactions
         status.hasStoredNothing = pool?.hasStoredNothing ?? false
         let listener = refusedPeer.map(hasNoLink) == true ? ipv6Only : wrongListener
-        status.reason = program.portProblem ?? refusal?.summary ?? listener?.text ?? complaint
+        let others = listener?.text ?? complaint
+        status.reason = program.portProblem ?? refusal?.summary ?? others.map { Sentence($0) }
         if status.reason == nil, probe != nil, harm.explainsHang { status.reason = harmText }
     }
 
@@ -226,10 +227,10 @@ final class ObservedNode: NodeDriver {
         guard node.lifecycle.process == spawn, let position = harm.logPosition else { return }
         harm.logged(program.lines(from: position))
         guard let harmText else { return }
-        node.warn(harmText, advice: Interference.emptyConnection.advice)
+        node.warn(harmText, advice: Sentence(Interference.emptyConnection.advice))
     }
 
-    private var harmText: String? {
+    private var harmText: Sentence? {
         harm.error.map { "logged \($0.summary); \(Interference.emptyConnection.text)" }
     }
 
@@ -273,7 +274,7 @@ final class ObservedNode: NodeDriver {
         else { return }
         if refusal == nil, let found = program.refusal {
             refusal = found
-            node.warn(found.summary, advice: found.advice ?? "")
+            node.warn(found.summary, advice: Sentence(found.advice ?? ""))
         }
         // A program that has been ready knows its port.
         guard node.state == .starting else { return }
@@ -299,7 +300,7 @@ final class ObservedNode: NodeDriver {
             if case .address = found { true } else {
                 found != nil && isUnchanged && (seemsToNeedNoPort || hasSettled(pid))
             }
-        if isListenerFinal, let found { node.warn(found.text, advice: found.advice) }
+        if isListenerFinal, let found { node.warn(Sentence(found.text), advice: Sentence(found.advice)) }
     }
 
     /// Returns whether a program is a single process that only waits for clients. Any other may still be starting.
@@ -341,7 +342,7 @@ final class ObservedNode: NodeDriver {
         node.loop.schedule(after: OwnProgram.timeToListen) { [weak self] in
             guard let self, node.lifecycle.process == spawn, hasNoLink(with: peer) else { return }
             refusedPeer = peer
-            node.warn(ipv6Only.text, advice: ipv6Only.advice)
+            node.warn(Sentence(ipv6Only.text), advice: Sentence(ipv6Only.advice))
         }
     }
 

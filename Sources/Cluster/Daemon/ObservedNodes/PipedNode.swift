@@ -114,7 +114,7 @@ final class PipedNode: NodeDriver {
     private func made(_ mistake: ClusterEvent.Mistake, isCertain: Bool) {
         complaint = mistake.problem
         cannotGetReady = isCertain && node.state == .starting
-        let message = "\(node.name) \(mistake.problem). \(mistake.advice)"
+        let message: Sentence = "\(node: node.name) \(mistake.problem). \(mistake.advice)"
         node.services.events.record(.warning, node: node.name, message: message, mistake: isCertain ? mistake : nil)
         node.report(.answered)
     }
@@ -149,7 +149,7 @@ final class PipedNode: NodeDriver {
     func describe(in status: inout NodeStatus) {
         status.peers = drivers.mesh.peers(of: node)
         status.address = "tcp://localhost:\(node.settings.port)"
-        (status.protocolID, status.reason) = (plan.id(of: node.number), complaint)
+        (status.protocolID, status.reason) = (plan.id(of: node.number), complaint.map { Sentence($0) })
     }
 
     // The node has no pool, and the wire process answers for its messages.
@@ -174,20 +174,22 @@ final class PipedNode: NodeDriver {
             switch $0 {
             case .reply(let body) where body["type"] == "error":
                 answer(
-                    .failure(APIError(.rejected, "\(name) has answered with an error: \(Mistake.quote(body.bytes()))"))
+                    .failure(
+                        APIError(.rejected, "\(node: name) has answered with an error: \(Mistake.quote(body.bytes()))")
+                    )
                 )
             case .reply(let body): answer(.success(Receipt(id: id, node: name, reply: body)))
             case .mistaken(let mistake):
-                answer(.failure(APIError(.notStored, "\(name) \(mistake.problem). \(mistake.advice)")))
+                answer(.failure(APIError(.notStored, "\(node: name) \(mistake.problem). \(mistake.advice)")))
             case .unreachable(let reason):
-                let message = "cannot submit to \(name): \(reason)"
+                let message: Sentence = "cannot submit to \(node: name): \(reason)"
                 answer(.failure(APIError(.unavailable, message, reason: .programUnreachable)))
             case .unanswered(let reason):
                 answer(
                     .failure(
                         APIError(
                             .notStored,
-                            "\(name) has received the request (\(reason)); see: supervisor logs \(name)"
+                            "\(node: name) has received the request (\(reason)); see: supervisor logs \(node: name)"
                         )
                     )
                 )

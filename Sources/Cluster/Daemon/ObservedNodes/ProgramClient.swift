@@ -195,7 +195,7 @@ final class ProgramClient {
     private func refusal(_ answer: [UInt8]) -> APIError {
         let data = (try? JSONValue(parsing: answer))?["data"]
         let text = data?["info"]?.string ?? data?.string ?? String(decoding: answer, as: UTF8.self)
-        return APIError(.rejected, "\(name) refused the transaction: \(text.prefix(Self.maxQuoteLength))")
+        return APIError(.rejected, "\(node: name) refused the transaction: \(text.prefix(Self.maxQuoteLength))")
     }
 
     private func unreachable(_ reason: String) -> APIError {
@@ -203,13 +203,18 @@ final class ProgramClient {
             speaksWebSocket
             ? "if its program takes POST /broadcast instead of WebSocket, set overrides.\(name).websocket to false"
             : "its program has to take POST /broadcast, or WebSocket without overrides.\(name).websocket"
-        return APIError(.unavailable, "cannot submit to \(name): \(reason); \(advice)", reason: .programUnreachable)
+        return APIError(
+            .unavailable,
+            "cannot submit to \(node: name): \(reason); \(advice)",
+            reason: .programUnreachable
+        )
     }
 
     private func lost(_ end: ConnectionEnd) -> APIError {
         APIError(
             .notStored,
-            "\(name) has not confirmed the transaction (\(end)); it may have received it; see: supervisor logs \(name)"
+            "\(node: name) has not confirmed the transaction (\(end)); it may have received it; "
+                + "see: supervisor logs \(node: name)"
         )
     }
 }

@@ -36,13 +36,13 @@ final class TransactionLoop {
     }
 
     /// What `status` says: during the loop, and afterwards if a node may have failed because of its pool.
-    func notes(failed: [String]) -> [String] {
+    func notes(failed: [String]) -> [Sentence] {
         guard !senders.isEmpty else {
             if failed.isEmpty || !savedNodes.intersection(failed).contains(where: hasDamagedPool) { return [] }
             return ["a loop of TRANSACTIONs may have damaged transactions.json; \(Self.advice)"]
         }
-        let finding = [
-            "endless loop: \(ReadableText.few(senders)) keep sending each other the same TRANSACTION, "
+        let finding: [Sentence] = [
+            "endless loop: \(Sentence.few(senders.map(Sentence.node))) keep sending each other the same TRANSACTION, "
                 + "so the supervisor is slowing it down",
             "a node must not forward a TRANSACTION that it already has (rule 20)"
                 + (canBeChecked ? "; test that with: supervisor check --only 20" : ""),

@@ -11,7 +11,7 @@ struct CutOffNodes {
         let servers = candidates.filter { $0.isWanted && !$0.isJob }
         for node in servers {
             let reason = "it has been unable to open connections since the supervisor's processes were killed"
-            events.record(.warning, node: node.name, message: "\(node.name): restarting, because \(reason)")
+            events.record(.warning, node: node.name, message: "\(node: node.name): restarting, because \(reason)")
         }
         guard activity.current == .running else { return }
         // Nodes with roles are only stopped if that request is still to come. It then starts them together with the

@@ -23,7 +23,7 @@ final class DeletedNodes {
             for node in candidates where !isDeleted(node) {
                 guard try store.isLost(node.stored, inUseBy: node.process?.pid) else { continue }
                 seats.append((node.number, node.wanted.role))
-                let message = "\(node.name): its folder was deleted; `supervisor up` makes it again"
+                let message: Sentence = "\(node: node.name): its folder was deleted; `supervisor up` makes it again"
                 events.record(.nodeState, code: .folderDeleted, node: node.name, message: message)
                 // The removal must not delete a new folder that has taken the name meanwhile.
                 node.keepFolder()

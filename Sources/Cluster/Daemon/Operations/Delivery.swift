@@ -131,10 +131,13 @@ final class Delivery {
         }
         guard let node = ready.first ?? candidates.first else { throw .noReadyNode }
         if node.wanted.isJob {
-            throw APIError(.conflict, "\(node.wanted.nameWithRole) is a job; submit to another node")
+            throw APIError(.conflict, "\(node.wanted.mention) is a job; submit to another node")
         }
         guard node.driver.intake != .never else {
-            throw APIError(.conflict, "\(node.name) is private, so nobody can connect to it; submit to another node")
+            throw APIError(
+                .conflict,
+                "\(node: node.name) is private, so nobody can connect to it; submit to another node"
+            )
         }
         guard !ready.isEmpty else { throw node.notReady }
         return node
@@ -146,7 +149,7 @@ extension Node {
     var notReady: APIError {
         // The link of a node ends a moment before its state changes.
         let problem = state == .ready ? "has lost its link to the daemon" : state.predicate
-        return APIError(.unavailable, "\(name) \(problem)")
+        return APIError(.unavailable, "\(node: name) \(problem)")
     }
 }
 

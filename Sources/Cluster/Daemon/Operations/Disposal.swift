@@ -1,4 +1,5 @@
 import ClusterFiles
+import ControlAPI
 import Posix
 
 /// Deletes the folders of nodes whose last process has exited, and forgets the nodes.
@@ -35,7 +36,7 @@ final class Disposal {
         // A later `up` takes the data back, so its jobs have to stay done through a `down`.
         for job in nodes.all where node.keepsFolder && node.isMarked && job.mayHaveFilled(node) { job.mark() }
         nodes.forget([node])
-        events.record(.nodeRemoved, node: node.name, message: "\(node.name): removed")
+        events.record(.nodeRemoved, node: node.name, message: "\(node: node.name): removed")
     }
 
     /// Deletes the folders of all nodes. A node whose folder cannot be deleted stays recorded, so that the next `down`

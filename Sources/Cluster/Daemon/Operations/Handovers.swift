@@ -112,7 +112,7 @@ final class Handovers {
 
     private enum Heir {
         case found(Node)
-        case missing(reason: String)
+        case missing(reason: Sentence)
     }
 
     /// The daemon could carry a pool across a partition, too, but the partition would then not be a true one.
@@ -135,17 +135,17 @@ final class Handovers {
         of node: Node,
         to heir: Node,
         _ progress: Progress,
-        done: @escaping (_ failure: String?) -> Void
+        done: @escaping (_ failure: Sentence?) -> Void
     ) {
         var hasAnswered = false
-        var failure: String? = "\(heir.name) stopped answering while it took them over"
+        var failure: Sentence? = "\(node: heir.name) stopped answering while it took them over"
         progress.isAwaitingHeir = true
         progress.heirs.append(heir)
         progress.handover?.heir = heir.name
         progress.handover?.path = path
         heir.driver.member?.takeOver(path) { [waiters, name = heir.name] problem in
             hasAnswered = true
-            failure = problem.map { "\(name) could not take them all (\($0))" }
+            failure = problem.map { "\(node: name) could not take them all (\($0))" }
             waiters.hasChanged = true
         }
         waiters.once({ hasAnswered || heir.state != .ready }) { [self] in
@@ -161,9 +161,9 @@ final class Handovers {
         }
     }
 
-    private func reportKept(_ path: String, of node: String, because reason: String) -> KeptPool {
+    private func reportKept(_ path: String, of node: String, because reason: Sentence) -> KeptPool {
         let kept = KeptPool(node: node, reason: reason, path: path, command: RemovedPools.command(toSend: path))
-        events.record(.warning, node: node, message: kept.text.replacing("\n", with: ". "))
+        events.record(.warning, node: node, message: kept.text.transformed { $0.replacing("\n", with: ". ") })
         return kept
     }
 }

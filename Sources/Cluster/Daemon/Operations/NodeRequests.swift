@@ -50,7 +50,7 @@ struct NodeRequests {
                     updater.events.record(
                         .nodeState,
                         node: node.name,
-                        message: "\(node.name): \(JobReason.requested.announcement(of: node))"
+                        message: "\(node: node.name): \(JobReason.requested.announcement(of: node))"
                     )
                 }
                 awaitEffect(of: operation, on: node, timeToReady: timeToReady) { done(node, $0) }
@@ -108,22 +108,24 @@ struct NodeRequests {
         on node: Node,
         _ before: SpawnID?
     ) -> Result<JSONValue, APIError>? {
-        let done = { Result<JSONValue, APIError>.success(node.status().json) }
+        let done = { Result<JSONValue, APIError>.success(node.statusJSON) }
         let lifecycle = node.lifecycle
-        if lifecycle.isRemoved { return .failure(APIError(.conflict, "\(node.name) is being removed")) }
+        if lifecycle.isRemoved { return .failure(APIError(.conflict, "\(node: node.name) is being removed")) }
         switch operation {
         case .start, .restart:
-            if let failure = node.failure { return .failure(APIError(.conflict, "\(node.name) failed: \(failure)")) }
+            if let failure = node.failure {
+                return .failure(APIError(.conflict, "\(node: node.name) failed: \(failure)"))
+            }
             if node.isDone { return done() }
             if lifecycle.state == .stopped {
-                return .failure(APIError(.conflict, "\(node.name) was stopped before it had started"))
+                return .failure(APIError(.conflict, "\(node: node.name) was stopped before it had started"))
             }
             guard let process = lifecycle.process, lifecycle.state != .stopping else { return nil }
             return operation == .start || process != before ? done() : nil
         case .stop:
             if lifecycle.isAtRest { return done() }
             guard let process = lifecycle.process, process != before, lifecycle.state != .stopping else { return nil }
-            return .failure(APIError(.conflict, "\(node.name) was started again before it had stopped"))
+            return .failure(APIError(.conflict, "\(node: node.name) was started again before it had stopped"))
         case .kill:
             return lifecycle.process == nil || lifecycle.process != before ? done() : nil
         default:
@@ -155,7 +157,7 @@ struct NodeRequests {
 
     /// Runs the hook `removed`, then stops the node, hands its pool over, and deletes its folder.
     private func remove(_ node: Node, keepingFolder: Bool, isForced: Bool, done: @escaping Answer) {
-        let tooLate = APIError(.conflict, "\(node.name) has been removed already")
+        let tooLate = APIError(.conflict, "\(node: node.name) has been removed already")
         guard nodes[node.name] === node else { return done(.failure(tooLate)) }
         hooks.remove(node) { problem in
             if activity.current == .goingDown { return done(.failure(.goingDown)) }
@@ -164,7 +166,7 @@ struct NodeRequests {
                 let advice = Advice.remove([node], keepingFolders: keepingFolder, isForced: true).offered(
                     "To remove it anyway"
                 )
-                return done(.failure(APIError(.conflict, "\(problem); \(node.name) was not removed\n\(advice)")))
+                return done(.failure(APIError(.conflict, "\(problem); \(node: node.name) was not removed\n\(advice)")))
             }
             let handover = disposal.handovers.expect(node)
             executor.begin(.remove, for: [node])
@@ -186,8 +188,8 @@ struct NodeRequests {
         guard node.lifecycle.isRemoved, !handover.isAwaitingHeir else { return nil }
         let removed = NodeNames([node.name], keptPools: handover.kept)
         let kept = node.keepsFolder && !keepingFolder ? "\(node.folderPath): \(Disposal.keptByOther)" : nil
-        guard let left = disposal.leftBehind[node.name] ?? kept else { return .success(removed.json) }
-        return .failure(APIError(.conflict, "\(node.name) was removed, but its folder was not deleted: \(left)"))
+        guard let left = disposal.leftBehind[node.name] ?? kept else { return .success(nodes.json(of: removed)) }
+        return .failure(APIError(.conflict, "\(node: node.name) was removed, but its folder was not deleted: \(left)"))
     }
 }
 
@@ -209,14 +211,14 @@ extension NodeLifecycle {
 
 extension Refusal {
     fileprivate func error(_ node: String, _ operation: Route.Operation) -> APIError {
-        let why =
+        let why: Sentence =
             switch self {
             case .notRunning: "it is not running"
             case .stopping: "it is being stopped"
-            case .paused: "it is paused; resume it with: supervisor resume \(node)"
+            case .paused: "it is paused; resume it with: supervisor resume \(node: node)"
             case .notPaused: "it is not paused"
             case .removed: "it is being removed"
             }
-        return APIError(.conflict, "cannot \(operation.rawValue) \(node): \(why)")
+        return APIError(.conflict, "cannot \(operation.rawValue) \(node: node): \(why)")
     }
 }

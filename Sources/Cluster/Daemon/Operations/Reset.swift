@@ -57,7 +57,7 @@ struct Reset: Operation {
         try store.reloadTemplates(of: plan, for: parts.copy == nil ? nil : .edits)
         parts.activity.current = .resetting
         if parts.isHuntCopy { parts.nodes.options = .hunt }
-        saver.followsChanges = parts.nodes.options.savesEachChange
+        saver.canApplyChanges = parts.nodes.options.savesEachChange
         parts.network.allowsSlowDisks = request.allowsSlowDisks
         run(from: isInitialising ? .initialising : stop(), parts.waiters)
     }
@@ -142,7 +142,7 @@ struct Reset: Operation {
 
     private func renew() throws(APIError) {
         if let node = nodes.first(where: { !$0.lifecycle.isAtRest }) {
-            throw APIError(.conflict, "\(node.name) has not exited, or another request has started it")
+            throw APIError(.conflict, "\(node: node.name) has not exited, or another request has started it")
         }
         if let size = request.size {
             // Restore the original members: delete the added nodes, and reuse the folders of removed ones, which hold
@@ -204,7 +204,7 @@ struct Reset: Operation {
         if let problem = problem(since: since) { throw problem }
         let late = nodes.filter { !$0.isReadyOrDone }
         guard let node = late.first(where: \.hasRun) ?? late.first else { return }
-        let message = "\(node.name) is not ready after \(timeToStart.brief)\(reason(of: node))"
+        let message: Sentence = "\(node: node.name) is not ready after \(timeToStart.brief)\(reason(of: node))"
         throw APIError(.conflict, message, reason: .startupTimedOut)
     }
 
@@ -218,29 +218,35 @@ struct Reset: Operation {
     }
 
     /// Returns why a node will not get ready; nil while it may.
-    private func problem(of node: Node, since: Instant) -> String? {
-        if node.failure != nil { return "\(node.name) failed\(reason(of: node))" }
-        if node.driver.cannotGetReady, let complaint = node.driver.complaint { return "\(node.name) \(complaint)" }
-        if !node.state.isMeantToRun { return "\(node.name) \(node.state.predicate)\(reason(of: node))" }
+    private func problem(of node: Node, since: Instant) -> Sentence? {
+        if node.failure != nil { return "\(node: node.name) failed\(reason(of: node))" }
+        if node.driver.cannotGetReady, let complaint = node.driver.complaint {
+            return "\(node: node.name) \(complaint)"
+        }
+        if !node.state.isMeantToRun { return "\(node: node.name) \(node.state.predicate)\(reason(of: node))" }
         if node.startCondition == .freePort {
-            return "\(node.name) cannot listen while old connections block its port; set SO_REUSEADDR before binding"
+            return
+                "\(node: node.name) cannot listen while old connections block its port; set SO_REUSEADDR before binding"
         }
         if node.lifecycle.restarts >= Self.crashLoop.restarts, node.loop.now - since >= Self.crashLoop.time {
             let verb = node.lifecycle.lastExit?.status.isSuccess == true ? "ending" : "crashing"
-            return "\(node.name) keeps \(verb)\(reason(of: node))"
+            return "\(node: node.name) keeps \(verb)\(reason(of: node))"
         }
         return nil
     }
 
     /// Returns what the supervisor knows and what the program has said, each after a colon.
-    private func reason(of node: Node) -> String {
+    private func reason(of node: Node) -> Sentence {
         let log = LogFile(of: node.name, at: node.logPath, timeout: .zero)
-        let said =
+        let said: Sentence? =
             node.history.explanation?.summary
             ?? ErrorLine.telling(in: log.tail(lines: ErrorLine.searchedLines).map(\.text)).map {
-                String($0.prefix(Self.maxQuoteLength))
+                Sentence(String($0.prefix(Self.maxQuoteLength)))
             }
-        let known = node.status().reason ?? node.lifecycle.lastExit.map { "\($0.status)" }
-        return [known, said].compactMap(\.self).map { ": \(ReadableText.harmless($0))" }.joined()
+        let known: Sentence? = node.status().reason ?? node.lifecycle.lastExit.map { "\($0.status)" }
+        let parts: [Sentence] = [known, said].compactMap(\.self).map {
+            ": \($0.transformed { ReadableText.harmless($0) })"
+        }
+        return parts.joined(separator: "")
     }
 }

@@ -43,7 +43,7 @@ struct Restoration {
             events.record(
                 .warning,
                 node: recorded.name,
-                message: "\(recorded.name): removed from the cluster, because \(reason)"
+                message: "\(node: recorded.name): removed from the cluster, because \(reason)"
             )
         }
         faults.restore(record.faults)

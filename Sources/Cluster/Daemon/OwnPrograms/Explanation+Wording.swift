@@ -10,7 +10,7 @@ extension LastExit.Explanation {
         if let later = reason.laterLine {
             self.init("its last log line: \(later); an earlier error: \(reason.summary)", advice: nil)
         } else {
-            self.init(reason.summary, advice: reason.advice)
+            self.init(Sentence(reason.summary), advice: reason.advice)
         }
     }
 
@@ -27,7 +27,7 @@ extension LastExit.Explanation {
         case .silent: advice = "If the program can be busy for that long, raise health.timeout in cluster.yaml"
         }
         let parts = [reason.text, listener?.text ?? activity].compactMap(\.self)
-        self.init(parts.joined(separator: "; "), advice: listener?.advice ?? advice)
+        self.init(Sentence(parts.joined(separator: "; ")), advice: listener?.advice ?? advice)
     }
 
     /// Explains an exit with code 0 of a program that was never ready.
@@ -63,9 +63,9 @@ extension LastExit.Explanation {
     /// Adds the supervisor's interference to an explanation, as a possible cause. Quotes the log's last line if `found`
     /// is nil.
     static func blaming(_ interference: Interference, besides found: Self?, log: [String]) -> Self {
-        let own = found?.summary ?? lastLine(of: log).map { "its last log line: \($0)" }
+        let own: Sentence? = found?.summary ?? lastLine(of: log).map { "its last log line: \($0)" }
         return Self(
-            [own, interference.text].compactMap(\.self).joined(separator: "; "),
+            [own, Sentence(interference.text)].compactMap(\.self).joined(separator: "; "),
             advice: [interference.advice, found?.advice].compactMap(\.self).joined(separator: beforeOtherAdvice)
         )
     }
@@ -77,18 +77,21 @@ extension LastExit.Explanation {
         let cure =
             "If the program reads from its terminal, set `worker: {stdin: true}` in cluster.yaml. "
             + "You can then type its input with: supervisor attach"
-        guard let summary = found?.summary ?? lastLine(of: log).map({ "its last log line: \($0)" }) else { return nil }
+        guard let summary: Sentence = found?.summary ?? lastLine(of: log).map({ "its last log line: \($0)" }) else {
+            return nil
+        }
         // A loop over the lines of the input ends without an error.
         if status.isSuccess {
             return Self(summary, advice: [found?.advice, cure].compactMap(\.self).joined(separator: ". "))
         }
         // Java's Scanner has no message for a missing number, and shows only in the trace.
-        let isScanner = summary.contains("NoSuchElementException") && log.contains { $0.contains("java.util.Scanner") }
+        let isScanner =
+            summary.plain.contains("NoSuchElementException") && log.contains { $0.contains("java.util.Scanner") }
         // Python has its EOFError for pickles and pipes, too, but then without the word EOF.
-        let saysEOF = summary.split { !$0.isLetter }.contains("EOF")
-        let saysEnd = saysEOF || endOfInputSigns.contains(where: summary.lowercased()[...].has)
+        let saysEOF = summary.plain.split { !$0.isLetter }.contains("EOF")
+        let saysEnd = saysEOF || endOfInputSigns.contains(where: summary.plain.lowercased()[...].has)
         // A syntax error can mention EOF too, but it means the source file, not standard input.
-        guard isScanner || saysEnd && !summary.hasPrefix("SyntaxError") else {
+        guard isScanner || saysEnd && !summary.plain.hasPrefix("SyntaxError") else {
             return found
         }
         return Self(summary, advice: [cure, found?.advice].compactMap(\.self).joined(separator: beforeOtherAdvice))

@@ -67,7 +67,7 @@ final class OwnProgram {
         guard let found = explanation, let advice = found.advice, advice != before, listener == nil else {
             return
         }
-        node.warn(found.summary, advice: advice)
+        node.warn(found.summary, advice: Sentence(advice))
     }
 
     /// Finds out why the program has ended, before its successor writes to the log.
@@ -114,7 +114,7 @@ final class OwnProgram {
             advice: refusal.advice
         )
         // The node that has won the port does not fail, so `up` would wait for it before it reports the others.
-        if let advice = refusal.advice, advice != before { node.warn(refusal.summary, advice: advice) }
+        if let advice = refusal.advice, advice != before { node.warn(refusal.summary, advice: Sentence(advice)) }
     }
 
     /// Why the process has not got the port that it has last asked for; nil if it has, or if nobody knows.
@@ -158,7 +158,7 @@ final class OwnProgram {
 
     // MARK: Old connections
 
-    var portProblem: String? {
+    var portProblem: Sentence? {
         blockedPort.map {
             "waits for port \($0), which stays blocked for about a minute by connections of an earlier process"
         }

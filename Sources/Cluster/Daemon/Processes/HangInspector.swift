@@ -1,5 +1,6 @@
 import Basics
 import ClusterFiles
+import ControlAPI
 import Posix
 import Supervision
 
@@ -90,13 +91,13 @@ final class HangInspector {
     }
 
     /// Adds to the driver's remark why a program that has missed its deadline still runs.
-    func remark(after reason: String?) -> String? {
+    func remark(after reason: Sentence?) -> Sentence? {
         guard let current, let silence = node.lifecycle.silence, node.loop.now >= silence.overdueFrom,
             !node.driver.seemsToNeedNoPort
         else {
             return reason
         }
-        return "\(reason ?? lack); \(current.detector.hungTime > .zero ? "it seems to hang" : Self.doubt)"
+        return "\(reason ?? Sentence(lack)); \(current.detector.hungTime > .zero ? "it seems to hang" : Self.doubt)"
     }
 
     private var lack: String { node.state == .starting ? "not ready yet" : "fails the health check" }
@@ -108,7 +109,7 @@ final class HangInspector {
             node.driver.complaint ?? ProcessTree.activity(under: pid), Self.doubt,
         ]
         node.warn(
-            facts.compactMap(\.self).joined(separator: "; "),
+            Sentence(facts.compactMap(\.self).joined(separator: "; ")),
             advice:
                 Advice.restart([node]).offered("If it hangs, restart it with")
                 + ". To kill such a node automatically, set \(key) in cluster.yaml"

@@ -125,7 +125,7 @@ final class Launcher {
                 marker: ""
             )
         } catch {
-            throw APIError(.configuration, error.message)
+            throw APIError(.configuration, Sentence(error.message))
         }
         // With the marker, `down` would kill the user's shell or editor.
         variables[ProcessMarker.variable] = nil

@@ -80,7 +80,7 @@ final class LinuxPlatform: Platform {
     func check(_ program: NodeProgram, in node: NodeSettings) throws(APIError) {
         var sample = node
         sample.program = program
-        let filled = try withAPIError(.configuration, program.key) { try sample.filled(among: [sample]) }
+        let filled = try withAPIError(.configuration, Sentence(program.key)) { try sample.filled(among: [sample]) }
         try WorkerProgram.require([filled], in: launcher.templates, environment: applied.current.environment)
     }
 

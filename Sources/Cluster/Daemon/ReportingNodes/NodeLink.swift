@@ -94,7 +94,7 @@ final class NodeLink: ConnectionOwner {
         case .submitted(let request, .stored(let id, let isDuplicate)):
             submissions.removeValue(forKey: request)?(.success(Receipt(id: id, node: name, isDuplicate: isDuplicate)))
         case .submitted(let request, .failed(let code, let message)):
-            let error = APIError(APIError.Code(rawValue: code) ?? .rejected, message)
+            let error = APIError(APIError.Code(rawValue: code) ?? .rejected, Sentence(message))
             submissions.removeValue(forKey: request)?(.failure(error))
         }
     }
@@ -128,7 +128,7 @@ final class NodeLink: ConnectionOwner {
         // This comes first, so that a transaction that is submitted again goes to another node.
         driver?.linkEnded()
         questions?.close()
-        let problem = "\(name) disconnected before it answered; it may have stored the transaction"
+        let problem: Sentence = "\(node: name) disconnected before it answered; it may have stored the transaction"
         for answer in submissions.values { answer(.failure(APIError(.notStored, problem, mayBeStored: true))) }
     }
 

@@ -70,7 +70,7 @@ final class PoolQuestions {
     }
 
     private func refuse(_ receiver: Receiver) {
-        let error = APIError(.unavailable, "\(node) disconnected before it answered")
+        let error = APIError(.unavailable, "\(node: node) disconnected before it answered")
         receiver(.refused(error), UnsafeRawBufferPointer(start: nil, count: 0))
     }
 }

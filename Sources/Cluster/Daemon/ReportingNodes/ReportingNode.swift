@@ -85,7 +85,7 @@ final class ReportingNode: NodeDriver {
         // The daemon must not wait for a rotation of the log.
         let log = LogFile(of: node.name, at: node.logPath, timeout: .zero)
         guard let line = log.tail(lines: 1).last?.text, line.hasPrefix(prefix) else { return nil }
-        return LastExit.Explanation(String(line.dropFirst(prefix.count)), advice: nil)
+        return LastExit.Explanation("\(line.dropFirst(prefix.count))", advice: nil)
     }
 
     // MARK: Questions
@@ -98,7 +98,7 @@ final class ReportingNode: NodeDriver {
             status.catchingUpTo = own.catchingUpTo
         }
         if isObserved { status.peers = drivers.mesh.peers(of: node) }
-        status.reason = program?.portProblem ?? complaint
+        status.reason = program?.portProblem ?? complaint.map { Sentence($0) }
     }
 
     var traffic: TrafficPoll<PeerTraffic>? { link?.traffic }
@@ -117,7 +117,7 @@ final class ReportingNode: NodeDriver {
     var intake: Intake { link == nil ? .later : .stores }
 
     func submit(_ submission: Submission, answer: @escaping Answer) throws(APIError) {
-        guard let link else { throw APIError(.unavailable, "\(node.name) has lost its link to the daemon") }
+        guard let link else { throw APIError(.unavailable, "\(node: node.name) has lost its link to the daemon") }
         try link.submit(submission.transactionMessage, answer: answer)
     }
 
@@ -165,7 +165,7 @@ final class ReportingNode: NodeDriver {
 
     func reported(_ pool: PoolReport, problems: [String], catchingUpTo: Int?) {
         for problem in problems where !own.problems.contains(problem) {
-            drivers.events.record(.warning, node: node.name, message: "\(node.name): \(problem)")
+            drivers.events.record(.warning, node: node.name, message: "\(node: node.name): \(problem)")
         }
         own.reported(pool, problems: problems, catchingUpTo: catchingUpTo)
         drivers.mesh.change { $0.poolReported(by: node.name, pool) }
@@ -214,7 +214,7 @@ final class ReportingNode: NodeDriver {
     func violatedProtocol(_ mistake: String, on sender: NodeLink) {
         guard complaint != mistake, link == nil || link === sender else { return }
         complaint = mistake
-        node.warn(mistake, advice: "See docs/reference/node-link.md")
+        node.warn(Sentence(mistake), advice: "See docs/reference/node-link.md")
     }
 
     /// If the process is still running, it will connect again.

@@ -33,7 +33,8 @@ struct PortCheck {
         let running = try runningNodes(among: nodes)
         taken.removeAll { running.contains($0.node.name) }
         guard let first = taken.first else { return }
-        let problem = "port \(first.port) of \(first.node.name) is taken; cannot find out by which process"
+        let problem: Sentence =
+            "port \(first.port) of \(node: first.node.name) is taken; cannot find out by which process"
         let holders = try withAPIError(.portInUse, problem) { try self.holders(of: taken) }
         for ((node, port), holder) in zip(taken, holders) {
             if case .process(let process) = holder, nodes.contains(node),
@@ -53,7 +54,7 @@ struct PortCheck {
                     guard let (problem, remedy) = obstacle(toPublishingAt: address, besides: wire) else { continue }
                     throw APIError(
                         .portInUse,
-                        "port \(port) \(problem), and \(node.nameWithRole) needs it as a published port; "
+                        "port \(port) \(problem), and \(node.mention) needs it as a published port; "
                             + "\(remedy), or set another number under `publish` in \(layout.configFile)"
                     )
                 }
@@ -109,7 +110,7 @@ struct PortCheck {
                 _ = try StreamSocket.listen(on: address, backlog: 1)
             } catch {
                 if error.code == EADDRINUSE { return true }
-                throw APIError(.portInUse, "\(node.name) cannot listen: \(error)")
+                throw APIError(.portInUse, "\(node: node.name) cannot listen: \(error)")
             }
         }
         return false
@@ -152,7 +153,8 @@ struct PortCheck {
         let key = isOwn ? node.portKey : loopback.hosts == nil ? "base_port" : "port"
         return APIError(
             .portInUse,
-            "port \(port) \(how)\(place), and \(node.name) needs it; \(remedy ?? "end that process"), or set another "
+            "port \(port) \(how)\(place), and \(node: node.name) needs it; "
+                + "\(remedy ?? "end that process"), or set another "
                 + "\(key) in \(layout.configFile)"
         )
     }

@@ -104,7 +104,7 @@ private struct ProgramSearch: Hashable {
     }
 
     private func missing(_ why: String) -> APIError {
-        let problem = "cannot run \"\(name)\" from \(configured.key): \(why)"
+        let problem: Sentence = "cannot run \"\(name)\" from \(configured.key): \(why)"
         guard name.contains(" ") else { return APIError(.configuration, problem) }
         let advice = "If the command is a list, write each word as an item of its own, as in [python3, server.py]"
         return APIError(.configuration, "\(problem). \(advice)")

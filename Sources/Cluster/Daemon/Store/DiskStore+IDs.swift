@@ -29,7 +29,7 @@ extension DiskStore: IDStore {
                     + "supervisor remove \(node.settings.number) --keep"
                 throw APIError(
                     .conflict,
-                    "the hook `init` cannot run, because the folder of \(node.name) is gone; \(advice)"
+                    "the hook `init` cannot run, because the folder of \(node: node.name) is gone; \(advice)"
                 )
             }
             guard try onDisk(node, isOlderThanHook(node.settings)) else {
@@ -41,7 +41,7 @@ extension DiskStore: IDStore {
             let removal = older.contains { (try? $0.exists()) == true } ? "rm -rf \(paths) && " : ""
             throw APIError(
                 .conflict,
-                "\(node.name) has no id, because it was created before you added the hook `init`. "
+                "\(node: node.name) has no id, because it was created before you added the hook `init`. "
                     + "That hook provides the id, but running it now might overwrite key files in the node's folder\n"
                     + layout.deletion.offered("Start from scratch")
                     + "\nOr keep the data, and allow the hook to run anyway. The supervisor takes an empty marker "
@@ -83,7 +83,9 @@ extension DiskStore: IDStore {
         for node in pending {
             guard let (id, stage) = try onDisk(node, initRecord(of: node.name).read()),
                 let index = all.firstIndex(where: { $0.name == node.name })
-            else { throw APIError(.internalError, "cannot initialise \(node.name): its id has just been deleted") }
+            else {
+                throw APIError(.internalError, "cannot initialise \(node: node.name): its id has just been deleted")
+            }
             all[index].id = .known(id)
             found.append((node, index, id, stage))
         }
@@ -125,6 +127,6 @@ extension DiskStore: IDStore {
     }
 
     private func onDisk<Value>(_ node: StoredNode, _ work: @autoclosure () throws -> Value) throws(APIError) -> Value {
-        try withAPIError(.internalError, "cannot initialise \(node.name)", work)
+        try withAPIError(.internalError, "cannot initialise \(node: node.name)", work)
     }
 }

@@ -149,7 +149,7 @@ final class DiskStore: NodeStore {
             deletes: !node.settings.awaitsID && node.folder != .original
                 && (template.isOnDisk || template.plan == .empty)
         )
-        let changes = try withAPIError(.internalError, "cannot compare \(node.name) with the template") {
+        let changes = try withAPIError(.internalError, "cannot compare \(node: node.name) with the template") {
             () throws -> FileChanges in
             // If the folder is missing, starting the node reports that.
             guard try folders.isOurs(node.name, node.folder) else { return FileChanges() }
@@ -166,7 +166,7 @@ final class DiskStore: NodeStore {
     func install(_ changes: FileChanges, in node: StoredNode) throws(APIError) {
         if changes.written.isEmpty, changes.deleted.isEmpty, changes.spared.isEmpty { return }
         compared.forget(node.settings.number)
-        try withAPIError(.internalError, "cannot copy the template's changes to \(node.name)") {
+        try withAPIError(.internalError, "cannot copy the template's changes to \(node: node.name)") {
             try folders.install(changes.written, deleting: changes.deleted, sparing: changes.spared, in: node.name)
         }
         bringToDisk([node.name])
@@ -208,7 +208,7 @@ final class DiskStore: NodeStore {
     func wipe(_ node: StoredNode, among all: [NodeSettings]) throws(APIError) {
         try reloadTemplate(node.settings.template, for: .edits)
         let files = try templates.files(of: node.settings, among: all)
-        try withAPIError(.internalError, "cannot wipe \(node.name)") {
+        try withAPIError(.internalError, "cannot wipe \(node: node.name)") {
             try maker.refill(node.name, with: files) { NodeTemplate.isLog($0) || $0 == NodeTemplate.initRecord }
             try initRecord(of: node.name).restoreFiles()
             guard case .known = node.settings.id else { return }

@@ -162,7 +162,7 @@ struct NodeFolderMaker {
         throw APIError(
             .conflict,
             "the folder \(path) already exists, and its .env has PORT=\(port), "
-                + "but \(node.name) has port \(node.port) now; "
+                + "but \(node: node.name) has port \(node.port) now; "
                 + "set PORT=\(node.port) in that file, or move the folder away"
         )
     }

@@ -52,14 +52,14 @@ final class InterceptedNodes {
     subscript(pid pid: Int) -> NodeCalls? { Int32(exactly: pid).flatMap { calls[$0] } }
 
     /// What `status` says about single nodes that are not observed, or only in part.
-    var notes: [String] {
+    var notes: [Sentence] {
         let old = calls.values.filter { !$0.isComplete }.map(\.node).sorted(by: NodePair.isBefore)
-        let ofOld =
-            "the datagrams of \(ReadableText.few(old)) are not observed, "
+        let ofOld: Sentence =
+            "the datagrams of \(Sentence.few(old.map(Sentence.node))) are not observed, "
             + "because an older version of the supervisor started these nodes; "
             + Advice.restartAll().offered("to start them again")
-        return unobserved.sorted(on: \.key, by: NodePair.isBefore).map { node, reason in
-            "the connections of \(node) are not observed until it is restarted: \(reason)"
+        return unobserved.sorted(on: \.key, by: NodePair.isBefore).map { node, reason -> Sentence in
+            "the connections of \(node: node) are not observed until it is restarted: \(reason)"
         } + (old.isEmpty ? [] : [ofOld])
     }
 

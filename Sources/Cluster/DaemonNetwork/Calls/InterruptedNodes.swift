@@ -1,3 +1,4 @@
+import ControlAPI
 import Posix
 import WireCalls
 
@@ -42,8 +43,8 @@ struct InterruptedNodes {
 
     /// Returns a warning for each node that may have had a call interrupted. A gap in the numbers of calls shows only
     /// at the next call. A node that crashes at once makes no further call, so we also search its log for EINTR.
-    func sentences(among nodes: [Endpoint], log: (_ node: String) -> [String]) -> [String] {
-        var found: [String] = []
+    func sentences(among nodes: [Endpoint], log: (_ node: String) -> [String]) -> [Sentence] {
+        var found: [Sentence] = []
         for node in nodes {
             guard let doubt = doubt(about: node.name) else { continue }
             if entries[node.name]?.hasLostCall == true || SignalGuard.isInterruption(in: log(node.name)) {
@@ -51,17 +52,21 @@ struct InterruptedNodes {
             }
         }
         for node in stoppedInWrite.sorted() {
-            found.append("a blocking write of \(node) may have returned early, because \(Self.reasonOfClock)")
+            found.append("a blocking write of \(node: node) may have returned early, because \(Self.reasonOfClock)")
         }
-        if GuardThread.shortenedWrites > earlierShortWrites { found.append(SignalGuard.doubtOnWrites) }
+        if GuardThread.shortenedWrites > earlierShortWrites { found.append(Sentence(SignalGuard.doubtOnWrites)) }
         return found
     }
 
     /// Returns how the supervisor may have caused an EINTR in a node; nil if it knows of no way.
-    private func doubt(about node: String) -> String? {
-        if let entry = entries[node] { return SignalGuard.doubt(about: node, because: entry.reason) }
-        if GuardThread.strayInterruptions > earlierStrays { return SignalGuard.doubtOnTracing(node) }
+    private func doubt(about node: String) -> Sentence? {
+        if let reason = entries[node]?.reason {
+            return Sentence { SignalGuard.doubt(about: $0.label(of: node), because: reason) }
+        }
+        if GuardThread.strayInterruptions > earlierStrays {
+            return Sentence { SignalGuard.doubtOnTracing($0.label(of: node)) }
+        }
         guard stoppedForClock.contains(node) else { return nil }
-        return "a blocking call of \(node) may have failed with EINTR, because \(Self.reasonOfClock)"
+        return "a blocking call of \(node: node) may have failed with EINTR, because \(Self.reasonOfClock)"
     }
 }

@@ -24,7 +24,7 @@ struct RefusedPort {
             return .init("may not listen on \(port), which is reserved for root", advice: advice)
         }
         if error.isMissingAddress, asked.ipFamily == .ipv4 {
-            let summary = "cannot listen on \(asked.host), which is not an address of this machine"
+            let summary: Sentence = "cannot listen on \(asked.host), which is not an address of this machine"
             return .init(summary, advice: ownAddress)
         }
         guard error.isAddressInUse else { return nil }
@@ -43,7 +43,10 @@ struct RefusedPort {
                 ? "Make the program listen on the port in the environment variable PORT. "
                     + "If all nodes need port \(number), \(separate)"
                 : ownAddress
-            return .init("cannot listen on \(port), because \(NodeName.name(of: other)) is using it", advice: advice)
+            return .init(
+                "cannot listen on \(port), because \(node: NodeName.name(of: other)) is using it",
+                advice: advice
+            )
         }
         guard book.socket(transport, at: destination.address) == nil,
             let inode = try? TCPSocket.inode(serving: destination.address, transport)

@@ -243,8 +243,8 @@ final class Connector {
             (try? FileInfo(at: "\(layout.nodePath(from))/known-peers.json")) != nil
         else { return }
         hasExplainedHolding = true
-        let message =
-            "connected to \(to) before that node was listening, so the supervisor delayed the connection. "
+        let message: Sentence =
+            "connected to \(node: to) before that node was listening, so the supervisor delayed the connection. "
             + "To see how the program handles a refused connection, type: supervisor check --only 16"
         report(.hint(message, node: from))
     }

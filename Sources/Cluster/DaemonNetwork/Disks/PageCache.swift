@@ -339,7 +339,7 @@ package final class PageCache {
         try catchUp()
         try closeDeletedFiles()
         if let reason = unfollowed[node] {
-            return result.notes.append("the files of \(node) keep everything: \(reason)")
+            return result.notes.append("the files of \(node: node) keep everything: \(reason)")
         }
         let own = try files.values.filter { $0.writers.contains(node) }.map { file throws(SystemCallError) in
             (path: try file.path(), file: file)
@@ -349,10 +349,10 @@ package final class PageCache {
             guard try file.hasChanged() || file.writers.count == 1,
                 let reason = try loseChanges(in: file, named: name, of: node, tear: tear, into: &result)
             else { continue }
-            let note = "\(name) keeps everything: \(reason)"
+            let note: Sentence = "\(name) keeps everything: \(reason)"
             if !result.notes.contains(note) { result.notes.append(note) }
         }
-        result.notes += exemptions[node, default: []].sorted()
+        result.notes += exemptions[node, default: []].sorted().map { Sentence($0) }
     }
 
     /// Takes the unsynchronised changes from a file. Returns the reason if it may have some that cannot be taken.
@@ -362,10 +362,12 @@ package final class PageCache {
         of node: String,
         tear: FileTear,
         into result: inout PowerCutResult
-    ) throws(SystemCallError) -> String? {
+    ) throws(SystemCallError) -> Sentence? {
         if file.writers.count > 1 { return "several nodes write to it" }
         do {
-            if try file.mayHaveForeignChanges() { return "a program other than \(node) has opened it for writing" }
+            if try file.mayHaveForeignChanges() {
+                return "a program other than \(node: node) has opened it for writing"
+            }
             if let loss = try file.loseChanges(of: node, named: name, tear: tear) { result.losses.append(loss) }
             guard try file.hasChanged() else { return nil }
         } catch  where error.isPermissionDenied {

@@ -16,8 +16,8 @@ struct LatenessHistory {
     }
 
     /// Returns what `status` says about the last seconds.
-    func notes(now: Instant) -> [String] {
+    func notes(now: Instant) -> [Sentence] {
         let sum = recent.filter { now - $0.at < Self.window }.reduce(into: Lateness()) { $0.add($1.lateness) }
-        return sum.complaint.map { [$0] } ?? []
+        return sum.complaint.map { [Sentence($0)] } ?? []
     }
 }

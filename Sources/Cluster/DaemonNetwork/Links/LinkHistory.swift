@@ -1,4 +1,5 @@
 import Basics
+import ControlAPI
 import WireModel
 
 /// Decides whether two programs still count as linked after their connection closes, and explains lost links.
@@ -111,16 +112,18 @@ struct LinkHistory {
     }
 
     /// Describes a lost link between two ready nodes that no fault keeps apart; nil if nothing seems wrong.
-    func finding(about ends: Ends, isReverseOpen: Bool, now: Instant) -> String? {
+    func finding(about ends: Ends, isReverseOpen: Bool, now: Instant) -> Sentence? {
         // Programs may close connections on purpose.
         guard let loss = losses[ends], let cause = loss.cause else { return nil }
         guard now - max(loss.at, disturbedAt[ends.to] ?? loss.at) >= Self.timeout else { return nil }
         let ago = { (instant: Instant) in ReadableText.duration(seconds: (now - instant).seconds) + " ago" }
         let dial = loss.dialledAt.map { "last dialled it \(ago($0))" } ?? "has not dialled it since"
-        let story = "\(ends.from) lost its connection to \(ends.to) \(ago(loss.at)) \(cause.text(ends)), and \(dial)"
+        let story: Sentence =
+            "\(node: ends.from) lost its connection to \(node: ends.to) \(ago(loss.at)) "
+            + "\(cause.text(ends)), and \(dial)"
         guard isReverseOpen else { return story }
         return loss.wasMutual && !loss.hasSpoken
-            ? "only the direction \(ends.to) → \(ends.from) is connected: \(story)" : nil
+            ? "only the direction \(node: ends.to) → \(node: ends.from) is connected: \(story)" : nil
     }
 
     private func hasExited(_ node: String, since instant: Instant) -> Bool {
@@ -129,11 +132,11 @@ struct LinkHistory {
 }
 
 extension LinkHistory.Cause {
-    fileprivate func text(_ ends: LinkHistory.Ends) -> String {
+    fileprivate func text(_ ends: LinkHistory.Ends) -> Sentence {
         switch self {
         case .partition: "in a partition"
         case .fault: "when a fault cut it"
-        case .exitOfPeer: "when \(ends.to) exited"
+        case .exitOfPeer: "when \(node: ends.to) exited"
         case .exitOfWire: "when the wire process exited"
         }
     }

@@ -141,10 +141,10 @@ final class RelayedLinks {
     }
 
     /// What `status` says about nodes that have more traffic than their lines take.
-    var fullLines: [String] {
-        func notes(_ drops: [String: Int], _ cause: String) -> [String] {
+    var fullLines: [Sentence] {
+        func notes(_ drops: [String: Int], _ cause: String) -> [Sentence] {
             drops.sorted(on: \.value, by: >).prefix(Self.maxFindings).map { node, count in
-                "\(node) \(cause), which has dropped \(ReadableText.count(count, "datagram"))"
+                "\(node: node) \(cause), which has dropped \(ReadableText.count(count, "datagram"))"
             }
         }
         return notes(uplinkDrops, "has sent faster than its uplink")
@@ -152,10 +152,10 @@ final class RelayedLinks {
     }
 
     /// What `status` says about datagrams that no fault has meant to lose.
-    var overflows: [String] {
+    var overflows: [Sentence] {
         let limit = ReadableText.byteCount(DatagramQueue.maxBytes)
         return overflow.sorted(on: \.value, by: >).prefix(Self.maxFindings).map { ends, count in
-            "dropped \(ReadableText.count(count, "datagram")) from \(ends.from) to \(ends.to), "
+            "dropped \(ReadableText.count(count, "datagram")) from \(node: ends.from) to \(node: ends.to), "
                 + "because the queue of that link was full (it holds \(limit))"
         }
     }
@@ -238,8 +238,8 @@ final class RelayedLinks {
     // MARK: Questions
 
     /// What `status` says about programs that do not dial again.
-    var notes: [String] {
-        let findings = history.lost.compactMap { ends -> String? in
+    var notes: [Sentence] {
+        let findings = history.lost.compactMap { ends -> Sentence? in
             guard ready.contains(ends.from), ready.contains(ends.to), cut(ends) == nil,
                 endpoints[ends.from]?.settings.driver == .observed
             else { return nil }
@@ -250,8 +250,9 @@ final class RelayedLinks {
         // `check` refuses a cluster with roles.
         let hasRoles = endpoints.all.contains { $0.settings.role != nil }
         let test = hasRoles ? "" : ". To test that, type: supervisor check --only 14"
-        return findings.sorted().prefix(Self.maxFindings) + (rest > 0 ? ["and \(rest) more"] : [])
-            + ["your program has to reconnect by itself after a connection is closed\(test)"]
+        let shown = findings.sorted(on: \.plain).prefix(Self.maxFindings)
+        let more: [Sentence] = rest > 0 ? ["and \(rest) more"] : []
+        return shown + more + ["your program has to reconnect by itself after a connection is closed\(test)"]
     }
 
     /// Returns what two nodes speak with each other; if several protocols, one whose messages can be dropped by type.

@@ -10,7 +10,7 @@ extension Worker {
             switch question {
             case .lookUp(let id):
                 guard let text = try transaction(withID: id) else {
-                    return (.refused(APIError(.transactionNotFound, absence(ofTransaction: id))), nil)
+                    return (.refused(APIError(.transactionNotFound, Sentence(absence(ofTransaction: id)))), nil)
                 }
                 return (.transaction, text)
             case .readFeed(let since, let limit, let asEvents):

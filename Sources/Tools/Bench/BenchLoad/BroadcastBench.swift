@@ -112,7 +112,7 @@ package final class BroadcastBench {
         outOf all: [NodeStatus]
     ) throws(Failure) -> [Int] {
         let able = targets.indices.filter { targets[$0].address != nil && (targets[$0].isPublic || names != nil) }
-        let advice = "Check the nodes with: supervisor status"
+        let advice: Sentence = "Check the nodes with: supervisor status"
         guard let names else {
             if able.isEmpty { throw Failure(.failed, "no ready node accepts WebSocket connections", advice: advice) }
             return able

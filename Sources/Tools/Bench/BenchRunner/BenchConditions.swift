@@ -43,12 +43,12 @@ struct BenchConditions {
         do {
             after = try client.status(measuring: true)
         } catch let error where error.exitCode != .interrupted {
-            return result.warnings.append("The daemon has not told the bytes and its lateness: \(error.message).")
+            return result.warnings.append("The daemon has not told the bytes and its lateness: \(error.message.plain).")
         }
         if let complaint = after.lateness?.since(before.lateness).complaint {
             result.warnings.append(complaint.prefix(1).uppercased() + complaint.dropFirst() + ".")
         }
-        result.warnings += after.unreached.map { "Some traffic was neither counted nor delayed: \($0)." }
+        result.warnings += after.unreached.map { "Some traffic was neither counted nor delayed: \($0.plain)." }
         if let cause = causeOfNewCounts(in: after, churn) {
             return result.warnings.append("\(cause) during the run, so the bytes are not known.")
         }

@@ -172,7 +172,8 @@ enum BenchVerb {
         plan.cluster = mesh.plan
         let result = Result { () throws(Failure) in
             let status = try mesh.form(invocation, signals) { error, _ in
-                let advice = "Find out why with: supervisor up, or give the whole bench more time with --timeout"
+                let advice: Sentence =
+                    "Find out why with: supervisor up, or give the whole bench more time with --timeout"
                 return error.prefixed(with: "nothing was measured").advising(advice)
             }
             return try PolledBench(LiveCluster(plan, status, in: mesh.layout, invocation), options, invocation)

@@ -114,7 +114,7 @@ struct BroadcastReport {
 
     var notes: [String] {
         let unmeasured = "not measured, because they sent the bench nothing: \(labels.list(unwatched))"
-        let refusals = firstError.map { ["refused: \(TextFallback.labelling($0, with: labels))"] } ?? []
+        let refusals = firstError.map { ["refused: \($0)"] } ?? []
         return refusals + (unwatched.isEmpty ? [] : [unmeasured])
     }
 

@@ -114,7 +114,8 @@ final class Churn {
             if try ControlClient.read(fields.bool("complete")) { return churn.awaitReady(node) }
             let failure = fields.json("failure")?.string ?? lastFailure
             guard churn.cluster.now < deadline else {
-                throw Failure(.failed, failure ?? "the new \(name) has not joined within \(Self.joinTimeout.brief)")
+                let problem = failure ?? "the new \(name) has not joined within \(Self.joinTimeout.brief)"
+                throw Failure(.failed, Sentence(problem))
             }
             churn.cluster.loop.transport.loop.schedule(after: Self.hookInterval) { [weak churn] in
                 churn?.awaitHooks(of: node, until: deadline, lastFailure: failure)

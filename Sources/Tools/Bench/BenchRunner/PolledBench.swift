@@ -181,7 +181,7 @@ final class PolledBench {
         throw Failure(
             .configuration,
             "nothing to measure: no read has shown a value that was written\n\(cluster.evidence(read))",
-            advice: cluster.advice(on: read)
+            advice: Sentence(cluster.advice(on: read))
         )
     }
 
@@ -283,7 +283,7 @@ final class PolledBench {
         let due = churn.due(after: .seconds(options.seconds) - .milliseconds(100))
         if let failure = churn.failure {
             // Further lines advise on a cluster that is about to be deleted.
-            let reason = failure.message.prefix { $0 != "\n" }
+            let reason = failure.message.plain.prefix { $0 != "\n" }
             result.warnings.append("The churn ended early: \(reason).")
             result.failure = Failure(
                 .failed,

@@ -88,7 +88,7 @@ struct SpreadPage {
         }
         if case .failure(let error) = saved {
             if file != nil { throw error }
-            console.note("no page was saved: \(error.message)")
+            console.note("no page was saved: \(error.message.plain)")
         }
         if let failure = result.failure { throw failure }
     }

@@ -36,26 +36,16 @@ package enum ExitCode: Int32, CaseIterable, Sendable {
 package struct Failure: Error, Equatable, Sendable {
     package private(set) var exitCode: ExitCode
     /// What went wrong, and where; may have several lines.
-    package private(set) var message: String
+    package private(set) var message: Sentence
     /// What to type next.
-    package private(set) var advice: String?
+    package private(set) var advice: Sentence?
     /// The reason that the daemon gave for refusing a request, if it gave one.
     package private(set) var reason: APIError.Reason?
-    /// Whether the message and the advice call each node `node-N`, and get the labels only when they are printed.
-    package private(set) var isFinishedText = false
 
-    /// Creates a failure that is printed as it is. Take the names of nodes from ``NodeLabels``.
-    package init(_ exitCode: ExitCode, _ message: String, advice: String? = nil) {
+    package init(_ exitCode: ExitCode, _ message: Sentence, advice: Sentence? = nil) {
         self.exitCode = exitCode
         self.message = message
         self.advice = advice
-    }
-
-    /// Creates a failure that calls each node `node-N`, because its message comes from the daemon or may also go into
-    /// JSON or a file. ``TextFallback`` replaces these names in the message and the advice when they are printed.
-    package init(_ exitCode: ExitCode, finishedText: String, advice: String? = nil) {
-        self.init(exitCode, finishedText, advice: advice)
-        isFinishedText = true
     }
 
     package init(_ error: SystemCallError) {
@@ -65,16 +55,19 @@ package struct Failure: Error, Equatable, Sendable {
     /// The daemon's refusal of a request.
     package init(_ error: APIError) {
         switch error.code {
-        case .configuration: self.init(.configuration, finishedText: error.message)
-        case .nodeNotFound: self.init(.failed, finishedText: error.message, advice: Self.listNodes)
+        case .configuration: self.init(.configuration, error.message)
+        case .nodeNotFound: self.init(.failed, error.message, advice: Self.listNodes)
         case .notFound: self = .oldDaemon
-        case .badRequest: self.init(.usage, finishedText: error.message)
+        case .badRequest: self.init(.usage, error.message)
         case .forbidden, .noSession, .methodNotAllowed, .conflict, .portInUse, .notStored, .rejected,
             .unavailable, .internalError, .transactionNotFound, .unknownCursor:
-            self.init(.failed, finishedText: error.message)
+            self.init(.failed, error.message)
         }
         reason = error.reason ?? TextFallback.reason(of: error)
     }
+
+    /// The message, and the advice below it.
+    package var text: Sentence { [message, advice].compactMap(\.self).joined(separator: "\n") }
 
     /// Returns the same failure with another exit code.
     package func exiting(with code: ExitCode) -> Failure {
@@ -84,21 +77,21 @@ package struct Failure: Error, Equatable, Sendable {
     }
 
     /// Returns the same failure with other advice.
-    package func advising(_ advice: String?) -> Failure {
+    package func advising(_ advice: Sentence?) -> Failure {
         var failure = self
         failure.advice = advice
         return failure
     }
 
     /// Returns the same failure with its context before the message, as in `line 3: the write was refused`.
-    package func prefixed(with context: String) -> Failure {
+    package func prefixed(with context: Sentence) -> Failure {
         var failure = self
         failure.message = "\(context): \(message)"
         return failure
     }
 
-    package static let replaceDaemon = "To replace the daemon without stopping the nodes, type: supervisor up"
-    private static let listNodes = "List the nodes with: supervisor status"
+    package static let replaceDaemon: Sentence = "To replace the daemon without stopping the nodes, type: supervisor up"
+    private static let listNodes: Sentence = "List the nodes with: supervisor status"
 }
 
 extension Failure {
@@ -118,7 +111,7 @@ extension Failure {
         let advice =
             verb.map { "Usage: \($0.usageLine)\nRead more with: supervisor \($0.name) --help" }
             ?? "Usage: \(Verb.generalUsageLine)\nList the commands with: supervisor help"
-        return Failure(.usage, message, advice: advice)
+        return Failure(.usage, Sentence(message), advice: Sentence(advice))
     }
 
     /// A path that is not UTF-8 fits neither into a JSON file nor into a node's settings.
@@ -176,10 +169,10 @@ extension Failure {
     }
 
     /// The daemon was still at work at the command's deadline.
-    static func unfinished(_ lack: String) -> Failure {
+    static func unfinished(_ lack: Sentence) -> Failure {
         Failure(
             .timedOut,
-            finishedText: "timed out: \(lack)",
+            "timed out: \(lack)",
             advice: "The daemon is still working on it. Check the progress with: supervisor status"
         )
     }

@@ -1,6 +1,7 @@
 import Basics
 import ClusterConfig
 import ClusterFiles
+import ControlAPI
 
 /// Lets a role or a label stand for its nodes. The state file has both, so this needs no daemon.
 extension Invocation {

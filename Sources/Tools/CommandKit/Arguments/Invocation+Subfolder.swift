@@ -1,5 +1,6 @@
 import Basics
 import ClusterFiles
+import ControlAPI
 import Posix
 
 /// What a verb says in a subfolder of a project, where `up` would start built-in nodes.
@@ -36,9 +37,12 @@ extension Invocation {
             let advice =
                 failure == .noCluster(in: used.directory)
                 ? "Start the cluster with: supervisor up" : failure.advice
+            let command = command(in: project)
             return failure.advising(
-                advice?.replacing(": supervisor ", with: ": \(command(in: project)) ")
-                    .replacing("&& supervisor ", with: "&& \(command(in: project)) ")
+                advice?.transformed {
+                    $0.replacing(": supervisor ", with: ": \(command) ")
+                        .replacing("&& supervisor ", with: "&& \(command) ")
+                }
             )
         }
         guard failure == .noCluster(in: used.directory) else { return failure }

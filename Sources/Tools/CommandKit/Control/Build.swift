@@ -62,7 +62,8 @@ package struct Build {
 
     private static func noteOnGivingUp(_ names: [String]) -> String {
         "\(ReadableText.few(names)) changed again during this build, so the build may have missed the change\n"
-            + Advice.restartAll(updating: true).offered("If that was your edit, save it again, and restart") + "\n"
+            + Advice.restartAll(updating: true).offered("If that was your edit, save it again, and restart").plain
+            + "\n"
             + "If the build wrote it, exclude it from `sources` with a pattern that begins with !"
     }
 
@@ -105,7 +106,7 @@ package struct Build {
         if !status.isSuccess { throw failure(.failed, "the build failed (\(status))") }
     }
 
-    private func failure(_ code: ExitCode, _ problem: String, advice: String? = nil) -> Failure {
+    private func failure(_ code: ExitCode, _ problem: String, advice: Sentence? = nil) -> Failure {
         Failure(code, "\(problem), so no node was started or stopped", advice: advice)
     }
 

@@ -43,7 +43,7 @@ package final class ControlClient {
     /// Returns the status as the daemon sent it, without the final newline.
     package func statusDocument(syncingFor timeout: Duration? = nil, measuring: Bool = false) throws(Failure) -> [UInt8]
     {
-        let lack = timeout.map { _ in "some nodes have not reported their transactions" }
+        let lack: Sentence? = timeout.map { _ in "some nodes have not reported their transactions" }
         // A header field (RFC 7240) keeps the request valid for the daemon of any release.
         try send(APICall(.status, ["sync": timeout?.seconds]), fields: measuring ? [] : [("Prefer", "return=minimal")])
         var bytes = try answer(lacking: lack)
@@ -89,7 +89,10 @@ package final class ControlClient {
     @discardableResult
     package func remove(_ node: String, keepsFolder: Bool, isForced: Bool) throws(Failure) -> NodeNames {
         let call = APICall(.removeNode, on: node, ["keep": keepsFolder, "force": isForced])
-        let answer = try request(call, lacking: "\(node) has not exited, or is still handing over its transactions")
+        let answer = try request(
+            call,
+            lacking: "\(node: node) has not exited, or is still handing over its transactions"
+        )
         return try Self.read(NodeNames(parsing: answer))
     }
 
@@ -114,7 +117,8 @@ package final class ControlClient {
 
     private func submit(_ body: [UInt8], with operation: Route.Operation, to node: String?) throws(Failure) -> [UInt8] {
         let call = APICall(operation, ["node": node], body: body)
-        return try request(call, lacking: "\(node ?? "the node") has not confirmed the transaction")
+        let receiver = node.map(Sentence.node) ?? "the node"
+        return try request(call, lacking: "\(receiver) has not confirmed the transaction")
     }
 
     /// Throws if the daemon is of the first release, which would silently ignore later options. That release has the same
@@ -172,7 +176,7 @@ package final class ControlClient {
 
     /// Sends a request, and returns the body of its response. ``answer(lacking:)`` explains `lack`.
     @discardableResult
-    package func request(_ call: APICall, lacking lack: String? = nil) throws(Failure) -> [UInt8] {
+    package func request(_ call: APICall, lacking lack: Sentence? = nil) throws(Failure) -> [UInt8] {
         try send(call)
         return try answer(lacking: lack)
     }
@@ -192,7 +196,7 @@ package final class ControlClient {
     /// - Parameter lack: what is missing until the daemon responds; nil if it should respond at once.
     /// - Throws: the daemon's error, or ``ExitCode/timedOut``.
     @discardableResult
-    package func answer(lacking lack: String? = nil) throws(Failure) -> [UInt8] {
+    package func answer(lacking lack: Sentence? = nil) throws(Failure) -> [UInt8] {
         precondition(unanswered > 0, "a response needs a request")
         unanswered -= 1
         // The response to an earlier request may have been the last one of the connection.

@@ -54,7 +54,7 @@ final class ControlConnection {
         } catch {
             throw failure(error, layout)
         }
-        if let problem { throw Failure(.failed, problem) }
+        if let problem { throw Failure(.failed, Sentence(problem)) }
         let start = MonotonicClock.now()
         while true {
             // The folder's own path may be longer than the system takes.
@@ -102,7 +102,7 @@ final class ControlConnection {
     ///
     /// - Parameter lack: what is missing until the daemon responds; nil if it should respond at once.
     /// - Throws: ``ExitCode/timedOut`` after the command's deadline.
-    func next(lacking lack: String? = nil) throws(Failure) -> Incoming {
+    func next(lacking lack: Sentence? = nil) throws(Failure) -> Incoming {
         while true {
             if let incoming = try parse() { return incoming }
             try waiter.wait(for: [socket.rawValue], of: daemonPID, lacking: lack)

@@ -47,8 +47,9 @@ package struct DaemonStart {
         )
         if let found = daemon.found, let file = found.unappliedConfiguration {
             console.note(
-                "\(file) was edited while the old daemon was running, so the nodes may still have the old settings\n"
-                    + Advice.restartServers(among: found.nodes, updating: true, labels: console.labels).offered(
+                sentence:
+                    "\(file) was edited while the old daemon was running, so the nodes may still have the old settings\n"
+                    + Advice.restartServers(among: found.nodes, updating: true).offered(
                         "To be sure that they have the new settings"
                     )
             )
@@ -100,8 +101,7 @@ package struct DaemonStart {
             if !hasExplained, MonotonicClock.now() - start >= ControlConnection.socketTimeout, !layout.hasSocket,
                 let daemon = layout.runningDaemon
             {
-                let failure = Failure.daemonWithoutSocket(layout, daemon)
-                console.note([failure.message, failure.advice].compactMap(\.self).joined(separator: "\n"))
+                console.note(sentence: Failure.daemonWithoutSocket(layout, daemon).text)
                 hasExplained = true
             }
             try waiter.checkDeadline(waitingFor: layout.lockHolder, since: start)
@@ -142,7 +142,7 @@ package struct DaemonStart {
         _ = try waiter.which(of: [process.descriptor.rawValue], until: MonotonicClock.now() + .seconds(1))
         let parts = answer.split(separator: " ", maxSplits: 2)
         guard parts.count == 3, parts[0] == "error" else { throw unexpectedEnd() }
-        let error = APIError(APIError.Code(rawValue: String(parts[1])) ?? .internalError, String(parts[2]))
+        let error = APIError(APIError.Code(rawValue: String(parts[1])) ?? .internalError, Sentence(String(parts[2])))
         guard error.code == .conflict else { throw Failure(error) }
         return false
     }
@@ -191,7 +191,7 @@ package struct DaemonStart {
     private func readAnswer(
         from socket: borrowing FileDescriptor,
         _ process: borrowing ProcessHandle,
-        lacking lack: String?
+        lacking lack: Sentence?
     ) throws(Failure) -> String {
         var answer: [UInt8] = []
         var buffer = [UInt8](repeating: 0, count: 4 << 10)

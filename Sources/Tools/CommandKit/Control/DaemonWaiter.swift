@@ -1,5 +1,6 @@
 import Basics
 import ClusterFiles
+import ControlAPI
 import Posix
 
 /// Waits for the daemon until the command's deadline, and tells the user about long waits.
@@ -51,7 +52,7 @@ package final class DaemonWaiter {
     ///   - lack: what is missing while the daemon works on the request, such as `node-3 has not exited`; nil if it should
     ///     respond at once.
     /// - Throws: ``ExitCode/timedOut``.
-    package func wait(for descriptors: [Int32], of daemon: Int32?, lacking lack: String? = nil) throws(Failure) {
+    package func wait(for descriptors: [Int32], of daemon: Int32?, lacking lack: Sentence? = nil) throws(Failure) {
         let start = MonotonicClock.now()
         while try which(of: descriptors, until: nextLook(since: start)).isEmpty {
             try checkDeadline(waitingFor: daemon, since: start, lacking: lack)
@@ -61,7 +62,7 @@ package final class DaemonWaiter {
     /// Returns if the wait that began at `start` may go on, and tells the user once it has become long.
     ///
     /// - Throws: ``ExitCode/timedOut`` after the deadline.
-    func checkDeadline(waitingFor daemon: Int32?, since start: Instant, lacking lack: String? = nil) throws(Failure) {
+    func checkDeadline(waitingFor daemon: Int32?, since start: Instant, lacking lack: Sentence? = nil) throws(Failure) {
         // The caller may have waited without watching the signals.
         _ = try which(of: [], until: .origin)
         let now = MonotonicClock.now()

@@ -210,6 +210,6 @@ extension ClusterEvent {
 extension Console {
     /// Prints the warnings about nodes and the lines from hooks.
     func noteNews(in events: [ClusterEvent]) {
-        for event in events where event.isNews { noteFinishedText(ReadableText.harmless(event.message)) }
+        for event in events where event.isNews { note(sentence: event.message) }
     }
 }

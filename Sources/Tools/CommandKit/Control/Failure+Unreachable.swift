@@ -1,5 +1,6 @@
 import Basics
 import ClusterFiles
+import ControlAPI
 import Glibc
 import Posix
 

@@ -8,14 +8,14 @@ package struct CrashDiagnosis: Equatable {
     struct Crash: Equatable {
         let node: String
         let cause: LastExit.Cause?
-        let reason: String?
+        let reason: Sentence?
         let lines: [String]
         /// Whether the lines begin with an explanation, instead of being the end of the log.
         var isExplained = false
 
         /// Equal for crashes with the same cause: numbers are masked, since times, ports and process ids differ.
         fileprivate var kind: [String] {
-            [cause?.text ?? Self.withoutNumbers(reason ?? "")] + lines.map(Self.withoutNumbers)
+            [cause?.text ?? Self.withoutNumbers(reason?.plain ?? "")] + lines.map(Self.withoutNumbers)
         }
 
         private static func withoutNumbers(_ line: String) -> String {
@@ -70,17 +70,18 @@ package struct CrashDiagnosis: Equatable {
     }
 
     /// A summary, and the log lines of one node.
-    package var text: String {
+    package var text: Sentence {
         let share = "\(nodes.count) of \(ReadableText.count(total, "node"))"
         // A program that was never started has no log.
         if example.cause == nil, example.lines.isEmpty, let reason = example.reason {
             return "\(share) failed for the same reason: \(reason)"
         }
-        let cause = example.cause.map { " (\($0.text))" } ?? example.reason.map { ": \($0)" } ?? ""
+        let cause: Sentence = example.cause.map { " (\($0.text))" } ?? example.reason.map { ": \($0)" } ?? ""
         let lines = example.lines.map { "\n    \($0)" }.joined()
         let verb = example.cause.map { $0 == .code(0) ? "end" : "crash" } ?? "fail"
-        let log =
-            lines.isEmpty ? " and log nothing" : example.isExplained ? ":" : "; the log of \(example.node) ends with:"
+        let log: Sentence =
+            lines.isEmpty
+            ? " and log nothing" : example.isExplained ? ":" : "; the log of \(node: example.node) ends with:"
         return "\(share) \(verb) in the same way\(cause)\(log)\(lines)"
     }
 }
@@ -109,30 +110,32 @@ extension CrashDiagnosis.Crash {
 
 extension LastExit.Explanation {
     /// The summary and the advice, safe for a terminal.
-    var lines: [String] { [summary, advice].compactMap(\.self).map(ReadableText.harmless) }
+    var lines: [String] { [summary.plain, advice].compactMap(\.self).map(ReadableText.harmless) }
+
+    /// The ``lines`` as a quotation below another line.
+    fileprivate var indentedLines: String { lines.map { "\n    \($0)" }.joined() }
 }
 
 extension NodeStatus {
     /// `node-2 failed: gave up after 5 restarts in 30 s`, and below it why the last process has ended.
-    package var failureText: String {
-        (["\(name) failed: \(reason ?? "see its log")"] + (lastExit?.explanation?.lines ?? [])).joined(
-            separator: "\n    "
-        )
+    package var failureText: Sentence {
+        "\(node: name) failed: \(reason ?? "see its log")\(lastExit?.explanation?.indentedLines ?? "")"
     }
 
     /// The error to report when this node stops or pauses while a command waits for it.
     package var haltFailure: Failure {
         if state == .paused {
-            let advice = "Resume it with: supervisor resume \(name)"
-            return Failure(.failed, finishedText: "\(name) was paused while this command waited for it", advice: advice)
+            let advice: Sentence = "Resume it with: supervisor resume \(node: name)"
+            return Failure(.failed, "\(node: name) was paused while this command waited for it", advice: advice)
         }
         // Only an exit that nobody has asked for has an explanation.
-        let message =
-            lastExit?.explanation.flatMap { explanation in
-                lastExit?.cause == .code(0)
-                    ? (["\(name) is stopped:"] + explanation.lines).joined(separator: "\n    ") : nil
-            } ?? "\(name) was stopped while this command waited for it"
-        return Failure(.failed, finishedText: message, advice: Advice.start([self]).offered("Start it again with"))
+        let message: Sentence =
+            if let explanation = lastExit?.explanation, lastExit?.cause == .code(0) {
+                "\(node: name) is stopped:\(explanation.indentedLines)"
+            } else {
+                "\(node: name) was stopped while this command waited for it"
+            }
+        return Failure(.failed, message, advice: Advice.start([self]).offered("Start it again with"))
     }
 }
 
@@ -175,7 +178,7 @@ package struct CommonCrashReporter {
             else { return [] }
             defer { reported = found }
             guard reported?.isAbout(found) != true else { return [] }
-            console.noteFinishedText(found.text)
+            console.note(sentence: found.text)
             return found.nodes
         } catch {
             // The caller watches the daemon's process itself.

@@ -12,8 +12,6 @@ import Supervision
 //     Shortfall        explains a timeout: nodes that are not ready, missing links, differing pools
 //     CrashDiagnosis   explains failed nodes, and reports once a crash that most of them share
 //     FormedCluster    the result, which prints the status
-//
-// These failures call each node `node-N`, because the hunt and verbs such as `start` also put them into JSON.
 
 /// Waits until the mesh has formed, and shows the progress.
 package struct Formation {
@@ -80,7 +78,7 @@ package struct Formation {
             console.noteNews(in: rest)
         }
         if let problem = progress.hookFailure {
-            throw Failure(.failed, finishedText: problem, advice: "Fix this, then type: supervisor up")
+            throw Failure(.failed, problem, advice: "Fix this, then type: supervisor up")
         }
         if isLate && !progress.isSettled && (progress.mayBeCutApart || !isLost) {
             let shortfall = Shortfall(cluster.status)
@@ -93,9 +91,9 @@ package struct Formation {
             let awaited = cluster.status.nodes.filter { node.waitsFor.contains($0.name) }
             let jobs = awaited.filter(\.runsOnRequest)
             let verb = awaited.contains { $0.state == .paused } ? "resume all" : "up"
-            let purpose = "To start the nodes that it is waiting for"
-            let advice = jobs.isEmpty ? "\(purpose): supervisor \(verb)" : Advice.start(jobs).offered(purpose)
-            throw Failure(.failed, finishedText: node.stateText, advice: advice)
+            let purpose: Sentence = "To start the nodes that it is waiting for"
+            let advice: Sentence = jobs.isEmpty ? "\(purpose): supervisor \(verb)" : Advice.start(jobs).offered(purpose)
+            throw Failure(.failed, node.stateText, advice: advice)
         }
         return cluster
     }
@@ -121,18 +119,19 @@ package struct Formation {
     /// Reports the nodes that keep crashing, although their restarts have not reached `restart.limit`.
     private func failure(looping loops: [String: CrashLoop], _ status: ClusterStatus) -> Failure {
         let names = loops.keys.sorted(by: NodePair.isBefore)
-        let reasons = names.map { name in
+        let reasons = names.map { name -> Sentence in
             let exit = status.nodes.first { $0.name == name }?.lastExit
-            return [loops[name]?.text, exit?.explanation?.summary ?? exit?.cause.text].compactMap(\.self)
-                .joined(separator: ": ")
+            let loop = loops[name].map { Sentence($0.text) }
+            let cause = exit.map { $0.explanation?.summary ?? Sentence($0.cause.text) }
+            return [loop, cause].compactMap(\.self).joined(separator: ": ")
         }
-        let lines = reasons.distinct.map { reason in
-            "\(NodeName.text(of: zip(names, reasons).filter { $1 == reason }.map(\.0))) \(reason)"
+        let lines: [Sentence] = reasons.distinct.map { reason in
+            "\(nodes: zip(names, reasons).filter { $1 == reason }.map(\.0)) \(reason)"
         }
         return Failure(
             names.count < status.members.count ? .someOnly : .failed,
-            finishedText: lines.joined(separator: "\n"),
-            advice: "Find out why with: supervisor logs \(names[0])"
+            lines.joined(separator: "\n"),
+            advice: "Find out why with: supervisor logs \(node: names[0])"
         )
     }
 
@@ -140,12 +139,12 @@ package struct Formation {
     private func failure(halted: Set<String>, _ added: [String]?, _ status: ClusterStatus) -> Failure? {
         let failures = halted.sorted(by: NodePair.isBefore).map { name in
             status.nodes.first { $0.name == name }?.haltFailure
-                ?? Failure(.failed, finishedText: "\(name) was removed while this command waited for it")
+                ?? Failure(.failed, "\(node: name) was removed while this command waited for it")
         }
         guard let first = failures.first else { return nil }
         let isAnyReady = status.nodes.contains { $0.state == .ready && added?.contains($0.name) ?? true }
         let message = failures.map(\.message).joined(separator: "\n")
-        return Failure(isAnyReady ? .someOnly : .failed, finishedText: message, advice: first.advice)
+        return Failure(isAnyReady ? .someOnly : .failed, message, advice: first.advice)
     }
 
     /// Waits for an event and takes in all that have arrived; returns false after the deadline.
@@ -169,25 +168,25 @@ package struct Formation {
     }
 
     /// Reports failed nodes with their last log lines; what most of them have in common appears once.
-    private func failure(_ failures: [String: String], _ added: [String]?, _ status: ClusterStatus) -> Failure {
+    private func failure(_ failures: [String: Sentence], _ added: [String]?, _ status: ClusterStatus) -> Failure {
         let failed = status.nodes.filter { failures[$0.name] != nil }
         let crashes = failed.map { CrashDiagnosis.Crash($0, in: client.layout) }
         let shared = CrashDiagnosis(crashes, of: status.nodes.count)
         var reports = [shared?.text].compactMap(\.self)
         for (node, crash) in zip(failed, crashes) where shared?.nodes.contains(node.name) != true {
             let log = crash.lines.map { "\n    \($0)" }.joined()
-            reports.append("\(node.name) failed: \(node.reason ?? failures[node.name] ?? "")\(log)")
+            reports.append("\(node: node.name) failed: \(node.reason ?? failures[node.name] ?? "")\(log)")
         }
         let waiting = status.nodes.filter { !$0.waitsFor.isEmpty }.map(\.name)
         if !waiting.isEmpty {
             let awaited = status.nodes.flatMap(\.waitsFor).distinct
             reports.append(
-                "\(NodeName.text(of: waiting)) cannot start yet, because a role that has to start earlier is not ready"
-                    + (awaited.isEmpty ? "" : " (waiting for \(NodeName.text(of: awaited)))")
+                "\(nodes: waiting) cannot start yet, because a role that has to start earlier is not ready"
+                    + (awaited.isEmpty ? "" : " (waiting for \(nodes: awaited))")
             )
         }
         let late = status.nodes.filter { $0.state == .starting && $0.waitsFor.isEmpty && failures[$0.name] == nil }
-        if !late.isEmpty { reports.append("still starting: \(NodeName.text(of: late.map(\.name)))") }
+        if !late.isEmpty { reports.append("still starting: \(nodes: late.map(\.name))") }
         if status.nodes.contains(where: { $0.role != nil }) { reports += status.notes }
         let wanted = added ?? status.nodes.map(\.name)
         let code: ExitCode = wanted.allSatisfy { failures[$0] != nil || waiting.contains($0) } ? .failed : .someOnly
@@ -197,8 +196,8 @@ package struct Formation {
             .offered("When you have fixed the cause, try again with")
         return Failure(
             code,
-            finishedText: reports.joined(separator: "\n"),
-            advice: "Read more with: supervisor logs \(names.first ?? "")\n\(again)"
+            reports.joined(separator: "\n"),
+            advice: "Read more with: supervisor logs \(node: names.first ?? "")\n\(again)"
         )
     }
 }
@@ -289,7 +288,7 @@ package struct FormationProgress: Equatable, Sendable {
     private let wanted: Int
     private var progress: MeshProgress?
     /// The nodes that have failed, each with the reason.
-    private(set) var failures: [String: String] = [:]
+    private(set) var failures: [String: Sentence] = [:]
     /// The nodes that are ready, according to events.
     private var ready: Set<String> = []
     /// The nodes that were ready, have exited, and have not failed.
@@ -311,7 +310,7 @@ package struct FormationProgress: Equatable, Sendable {
     /// How often each node has crashed during the command.
     private var crashCounts: [String: Int] = [:]
     /// The message about a failed hook.
-    private(set) var hookFailure: String?
+    private(set) var hookFailure: Sentence?
 
     /// - Parameters:
     ///   - wanted: the least number of nodes in the mesh.

@@ -6,7 +6,7 @@ import Supervision
 /// What keeps a mesh from being formed or converged: nodes that are not ready, missing links, differing pools.
 package struct Shortfall {
     private static let maxLines = 10
-    private static let adviceOnNoPort =
+    private static let adviceOnNoPort: Sentence =
         "If a program listens on no port, give it `health: {check: none}` in cluster.yaml"
 
     private let status: ClusterStatus
@@ -38,16 +38,16 @@ package struct Shortfall {
     }
 
     /// Returns a line for each thing that is missing, after those for the faults.
-    package func lines(includingPools: Bool) -> [String] {
+    package func lines(includingPools: Bool) -> [Sentence] {
         var lines = status.nodes.filter { $0.state != .ready && !$0.isDone }.map(\.stateText)
         for node in crashedWithoutLinks {
-            lines.append("\(node.name) has crashed: \(node.lastExit?.explanation?.summary ?? "see its log")")
+            lines.append("\(node: node.name) has crashed: \(node.lastExit?.explanation?.summary ?? "see its log")")
         }
         lines += status.mesh.degree == nil && !status.mesh.isSparse ? missingLinks : separateParts
         if let hook = status.mesh.hook { lines.append("the hook `\(hook)` is still running") }
         let handovers = status.otherPools.filter { $0.place == .handover }.map(\.note)
         if includingPools, lines.isEmpty { lines += handovers.isEmpty ? poolDifferences : handovers }
-        lines = status.faultLines + lines
+        lines = status.faultLines.map { Sentence($0) } + lines
         if lines.count > Self.maxLines { lines[Self.maxLines...] = ["and \(lines.count - Self.maxLines) more"] }
         return lines
     }
@@ -55,12 +55,13 @@ package struct Shortfall {
     /// The failure of a command that has waited for the mesh in vain.
     ///
     /// - Parameter event: what the mesh had to recover from, if anything.
-    package func timeout(after event: String? = nil, includingPools: Bool = false) -> Failure {
-        let goal = (includingPools ? "converged" : "formed") + (event.map { " after \($0)" } ?? "")
-        let details = (lines(includingPools: includingPools) + status.notes).distinct.map { "\n  " + $0 }.joined()
+    package func timeout(after event: Sentence? = nil, includingPools: Bool = false) -> Failure {
+        let goal = includingPools ? "converged" : "formed"
+        let occasion: Sentence = event.map { " after \($0)" } ?? ""
+        let details: [Sentence] = (lines(includingPools: includingPools) + status.notes).distinct.map { "\n  \($0)" }
         return Failure(
             .timedOut,
-            finishedText: "timed out: the mesh has not \(goal); \(summary)\(details)",
+            "timed out: the mesh has not \(goal)\(occasion); \(summary)\(details.joined(separator: ""))",
             advice: "Check it with: supervisor status\n" + advice(includingPools: includingPools)
         )
     }
@@ -79,17 +80,17 @@ package struct Shortfall {
         return status.mesh.isFormed ? links : "no node can connect to any other"
     }
 
-    private func advice(includingPools: Bool) -> String {
+    private func advice(includingPools: Bool) -> Sentence {
         if !status.mesh.faults.isEmpty { return "Clear the faults with: supervisor heal" }
         if let failed = status.nodes.first(where: { $0.state == .failed }) {
-            return "Find out why \(failed.name) failed with: supervisor logs \(failed.name)"
+            return "Find out why \(node: failed.name) failed with: supervisor logs \(node: failed.name)"
         }
         let restarting = status.nodes.filter {
             $0.role != nil && $0.state != .ready && $0.state.isMeantToRun && $0.lastExit?.explanation != nil
         }
         let looping = status.nodes.filter { status.mesh.crashLoops[$0.name] != nil }
         if let crashed = (looping + restarting + crashedWithoutLinks).first {
-            return "Find out why \(crashed.name) has crashed with: supervisor logs \(crashed.name)"
+            return "Find out why \(node: crashed.name) has crashed with: supervisor logs \(node: crashed.name)"
         }
         let explained = status.nodes.filter { $0.reason != nil && !$0.isSlowToStart && $0.waitsFor.isEmpty }
         if status.mesh.hook == nil, let waiting = explained.first(where: { $0.state != .ready }) {
@@ -105,7 +106,7 @@ package struct Shortfall {
             $0.state == .starting && $0.pid != nil && ($0.listens ?? []).isEmpty
         }
         return "Wait longer with: supervisor wait \(includingPools ? "--converged " : "")--timeout 2m"
-            + (mayLackPort ? "\n" + Self.adviceOnNoPort : "")
+            + (mayLackPort ? "\n\(Self.adviceOnNoPort)" : "")
             + (mayLinkOnDemand
                 ? "\nIf your nodes connect only on demand, add `mesh: {links: none}` to cluster.yaml" : "")
     }
@@ -120,8 +121,8 @@ package struct Shortfall {
             // Use the exit code of a timeout even if the command can tell sooner, because scripts recognise a mesh that
             // does not form by it.
             status.mesh.isFormed ? .failed : .timedOut,
-            finishedText: lines.joined(separator: "\n"),
-            advice: "Find out why with: supervisor logs \(first.name)\n"
+            lines.joined(separator: "\n"),
+            advice: "Find out why with: supervisor logs \(node: first.name)\n"
                 + Advice.start([first]).offered("Start it again with")
                 + Advice.remove([first]).offered("\nOr remove it")
         )
@@ -146,7 +147,7 @@ package struct Shortfall {
         }
         return Failure(
             .failed,
-            "cannot tell whether the mesh has converged: " + reasons.joined(separator: "; "),
+            "cannot tell whether the mesh has converged: " + Sentence(reasons.joined(separator: "; ")),
             advice: status.mesh.links == 0
                 ? Self.waitForNodes : "To wait only until the nodes are connected, type: supervisor wait --formed"
         )
@@ -157,29 +158,30 @@ package struct Shortfall {
         Failure(.failed, "\(status.progress.readyText), \(status.progress.linksText)", advice: Self.waitForNodes)
     }
 
-    private static let waitForNodes = "To wait only until the nodes are ready, type: supervisor wait --node all"
+    private static let waitForNodes: Sentence =
+        "To wait only until the nodes are ready, type: supervisor wait --node all"
 
     /// In a partial mesh, the parts that are not linked with each other.
-    private var separateParts: [String] {
+    private var separateParts: [Sentence] {
         let parts = status.linkedParts
         guard parts.count > 1 else { return [] }
         return parts.map { part in
             part.count == 1
-                ? "\(part[0]) has no links"
-                : "\(part[0]) and \(ReadableText.count(part.count - 1, "other node")) are linked with each other, "
+                ? "\(node: part[0]) has no links"
+                : "\(node: part[0]) and \(ReadableText.count(part.count - 1, "other node")) are linked with each other, "
                     + "but not with the rest"
         }
     }
 
     /// In a full mesh, the pairs of ready nodes without a link, except those that faults keep apart.
-    private var missingLinks: [String] {
+    private var missingLinks: [Sentence] {
         let ready = readyNodes
         return ready.indices.flatMap { index in
             ready[(index + 1)...].compactMap { other in
                 let node = ready[index]
                 guard Self.canBeLinked(node, other), let peers = node.peers else { return nil }
                 if status.mesh.faults.isCut(node.name, other.name) { return nil }
-                return peers.contains(other.name) ? nil : "\(node.name) is not connected to \(other.name)"
+                return peers.contains(other.name) ? nil : "\(node: node.name) is not connected to \(node: other.name)"
             }
         }
     }
@@ -190,27 +192,31 @@ package struct Shortfall {
             || other.canBeDialled && other.speaksWebSocket
     }
 
-    private var poolDifferences: [String] {
+    private var poolDifferences: [Sentence] {
         let groups = status.mesh.faults.partition
         if !groups.isEmpty { return groupDifferences(groups) }
         let silent = readyNodes.filter { $0.transactions == nil }
-        guard silent.isEmpty else { return silent.map { "\($0.name) did not answer when asked for its transactions" } }
+        guard silent.isEmpty else {
+            return silent.map { "\(node: $0.name) did not answer when asked for its transactions" }
+        }
         let counts = status.nodes.compactMap(\.transactions)
         guard status.mesh.isConverged == false, let most = counts.max() else { return [] }
         let behind = status.nodes.filter { ($0.transactions ?? most) < most }
         guard !behind.isEmpty else { return ["all nodes hold \(most) transactions, but not the same ones"] }
-        return behind.map { "\($0.name) has \($0.transactions ?? 0) of \(ReadableText.count(most, "transaction"))" }
+        return behind.map {
+            "\(node: $0.name) has \($0.transactions ?? 0) of \(ReadableText.count(most, "transaction"))"
+        }
     }
 
     /// Returns a line for each group of a partition: how many transactions its nodes hold, compared with the fullest node of all.
-    private func groupDifferences(_ groups: [[String]]) -> [String] {
+    private func groupDifferences(_ groups: [[String]]) -> [Sentence] {
         let named = Set(groups.joined())
         let others = status.nodes.map(\.name).filter { !named.contains($0) }
         let most = status.nodes.compactMap(\.transactions).max() ?? 0
         return (groups + [others]).compactMap { group in
-            let texts = status.nodes.filter { group.contains($0.name) }.compactMap { node in
+            let texts: [Sentence] = status.nodes.filter { group.contains($0.name) }.compactMap { node in
                 node.transactions.map { count in
-                    "\(node.name) has \(ReadableText.count(count, "transaction"))"
+                    "\(node: node.name) has \(ReadableText.count(count, "transaction"))"
                         + (count < most ? ", \(most - count) fewer than the node with the most" : "")
                 }
             }
@@ -221,22 +227,22 @@ package struct Shortfall {
 
 extension NodeStatus {
     /// `node-2 is starting: listens on 8099, not on its PORT 4002`.
-    package var stateText: String {
+    package var stateText: Sentence {
         // A node that keeps crashing alternates between these states.
         let exit = state == .backoff || state == .starting && restarts > 0 ? lastExit : nil
-        let crash = exit.flatMap { exit -> String? in
-            let log = LogFile(of: name, at: "\(directory)/node.log").tail(lines: CrashDiagnosis.searchedLineCount)
+        let crash = exit.flatMap { exit -> Sentence? in
+            if let summary = exit.explanation?.summary {
+                return "\(exit.cause.text): \(summary.transformed(by: ReadableText.harmless))"
+            }
             // Do not quote the log after SIGKILL, about which it says nothing.
-            let said =
-                exit.explanation?.lines.first
-                ?? (exit.cause == .signal(Signal.kill.name)
-                    ? nil : ErrorLine.telling(in: CrashDiagnosis.relevantLines(log)))
-            return said.map { "\(exit.cause.text): \($0)" }
+            if exit.cause == .signal(Signal.kill.name) { return nil }
+            let log = LogFile(of: name, at: "\(directory)/node.log").tail(lines: CrashDiagnosis.searchedLineCount)
+            return ErrorLine.telling(in: CrashDiagnosis.relevantLines(log)).map { "\(exit.cause.text): \($0)" }
         }
         let hasWordOfJob = stateWord != state.rawValue
         let predicate = hasWordOfJob ? "is \(stateWord)" : state.predicate
-        if let details = reason ?? crash { return "\(name) \(predicate): \(details)" }
-        if let exit, state == .backoff { return "\(name) \(predicate) (last exit: \(exit.cause.text))" }
-        return "\(name) \(predicate)"
+        if let details = reason ?? crash { return "\(node: name) \(predicate): \(details)" }
+        if let exit, state == .backoff { return "\(node: name) \(predicate) (last exit: \(exit.cause.text))" }
+        return "\(node: name) \(predicate)"
     }
 }

@@ -1,5 +1,6 @@
 import ClusterFiles
 import Basics
+import ControlAPI
 import JSON
 import Posix
 
@@ -64,10 +65,9 @@ package struct Console {
         if !isQuiet { say(ReadableText.harmless(text) + "\n") }
     }
 
-    /// Writes a note that calls each node `node-N`, because it comes from the daemon or also goes into JSON or a file.
-    /// ``TextFallback`` replaces these names with the labels.
-    package func noteFinishedText(_ text: String) {
-        if !isQuiet { note(TextFallback.labelling(text, with: labels)) }
+    /// Writes a note in which the nodes have their labels.
+    package func note(sentence: Sentence) {
+        if !isQuiet { note(sentence.text(with: labels)) }
     }
 
     /// Warns people against quoting the times of an unoptimised executable. Prints nothing in a release build.
@@ -79,10 +79,9 @@ package struct Console {
 
     package func report(_ failure: Failure) {
         if failure == .silent(failure.exitCode) { return }
-        let text = [failure.message, failure.advice].compactMap(\.self).joined(separator: "\n")
         // In an error about the command line or cluster.yaml, node-N is an example or a key.
-        let needsLabels = failure.isFinishedText && ![.usage, .configuration].contains(failure.exitCode)
-        let shown = needsLabels ? TextFallback.labelling(text, with: labels) : text
+        let needsLabels = ![.usage, .configuration].contains(failure.exitCode)
+        let shown = needsLabels ? failure.text.text(with: labels) : failure.text.plain
         say(noteStyle(.bad, "supervisor:") + " " + ReadableText.harmless(shown) + "\n")
     }
 

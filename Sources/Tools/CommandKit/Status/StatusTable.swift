@@ -29,7 +29,7 @@ package struct StatusTable {
     package var text: String {
         guard !nodes.isEmpty else { return summary }
         let labels = NodeLabels(status)
-        let notesOfDaemon = status.notes.map { TextFallback.labelling($0, with: labels) }
+        let notesOfDaemon = status.notes.map { $0.text(with: labels) }
         let noteOnIdleNodes = status.noteOnIdleNodes(labels, includingWholeRoles: selection != .all)
         let notes = (notesOfDaemon + [noteOnIdleNodes].compactMap(\.self)).flatMap(wrapped)
         let hints = (showsGuards ? noteOnGuards(labels) : nil).map(wrapped) ?? []
@@ -136,7 +136,7 @@ package struct StatusTable {
             Table.Cell(String(node.restarts), node.restarts > 0 ? .caution : nil),
             Table.Cell(node.uptimeSeconds.map(ReadableText.duration) ?? "-"),
             Table.Cell(node.memoryBytes.map(ReadableText.byteCount) ?? "-"),
-            Table.Cell(ReadableText.harmless(Self.remarks(on: node, labels).joined(separator: ", "))),
+            Table.Cell(ReadableText.harmless(Self.remarks(on: node).joined(separator: ", ").text(with: labels))),
         ]
     }
 
@@ -153,8 +153,8 @@ package struct StatusTable {
         .map { Table.Cell($0 ?? "") }
     }
 
-    package static func remarks(on node: NodeStatus, _ labels: NodeLabels = NodeLabels()) -> [String] {
-        var remarks: [String] = []
+    package static func remarks(on node: NodeStatus) -> [Sentence] {
+        var remarks: [Sentence] = []
         if let count = node.transactions, let goal = node.catchingUpTo {
             remarks.append("catching up: \(count) of \(goal)")
         }
@@ -164,7 +164,7 @@ package struct StatusTable {
         if node.isDone, node.jobKind == .once, node.lastExit?.cause != .code(0) { remarks.append("skipped") }
         if !node.edited.isEmpty { remarks.append("edited") }
         if let reason = node.reason {
-            remarks.append(TextFallback.labelling(reason, with: labels))
+            remarks.append(reason)
         } else if let exit = node.lastExit, !node.isDone {
             remarks.append("last exit: \(exit.cause.text)" + (exit.hung == nil ? "" : " after a hang"))
         }
@@ -197,7 +197,7 @@ package struct StatusTable {
     private var explanations: [String] {
         let nodes = nodes.filter { !explainedElsewhere.contains($0.name) }
             .sorted(on: { ($0.state.urgency, $0.number) }, by: <)
-        var seen: Set<String> = []
+        var seen: Set<Sentence> = []
         let distinct = nodes.compactMap(\.lastExit?.explanation).filter { seen.insert($0.summary).inserted }
         return distinct.prefix(min((lineLimit ?? .max) / 8, Self.maxExplanations)).flatMap { explanation in
             let names = nodes.filter { $0.lastExit?.explanation?.summary == explanation.summary }.map {

@@ -14,7 +14,7 @@ package struct Profile: FaultProfile {
     private static let slowStart: Duration = .seconds(3)
     /// Messages are read in the first so many lives, and then in one of so many.
     private static let censusInterval = 16
-    private static let reasonAgainstWipe =
+    private static let reasonAgainstWipe: Sentence =
         "the fault `wipe` empties a node's own folder, but your nodes work in another directory. "
         + "To let them work in their own folders, set `directory: \"{{name}}\"` in cluster.yaml"
 
@@ -65,13 +65,13 @@ package struct Profile: FaultProfile {
     package var formsLinks = true
     package var traffic = Traffic.connections
     /// Why kinds of fault are not possible.
-    package var obstacles: [Fault.Kind: String] = [:]
+    package var obstacles: [Fault.Kind: Sentence] = [:]
     /// Whether a fault can begin just after a call on a file. Old kernels allow only the moment before it.
     package var stopsAfterCalls = true
     /// Whether the nodes open files for synchronous writes. A power cut then has to know of each write.
     package var writesSynchronously = false
     /// A sentence for each file that seems to hold the data, although only clients write it, or although it lies outside.
-    package var sparedFiles: Set<String> = []
+    package var sparedFiles: Set<Sentence> = []
     /// The time from a reset until all nodes have a first write.
     package var startTime = Duration.zero
     /// The part of the start in which the nodes were ready, but acknowledged no write.
@@ -213,20 +213,20 @@ package struct Profile: FaultProfile {
 
     /// The wanted kinds of fault that the stories cannot have, grouped by the reason. Kinds that do not fit the program's
     /// traffic are named only if the user has singled them out.
-    package var untriedKinds: [String] {
+    package var untriedKinds: [Sentence] {
         let areSingledOut = !Set(wantedKinds).isSuperset(of: Fault.Kind.usual)
         var untried = Dictionary(grouping: wantedKinds.filter { areSingledOut || !$0.needsDatagrams }, by: reason)
         if areSingledOut, !hasContestedMessages, kinds.contains(.race), Set(kinds).count > 1 {
             untried["no type of message has been sent by several nodes so far"] = [.race]
         }
         let spared = founders.filter { !cast.canWipe($0) }.compactMap(cast.role).distinct
-        let onWipes =
+        let onWipes: [Sentence] =
             spared.isEmpty || !kinds.contains(.wipe)
             ? [] : ["wipe in \(ReadableText.list(spared)) (\(Self.reasonAgainstWipe))"]
-        let notes: [String] = untried.compactMap { reason, kinds in
+        let notes: [Sentence] = untried.compactMap { reason, kinds in
             reason.map { "\(kinds.map(\.name).joined(separator: ", ")) (\($0))" }
         }
-        return notes.sorted() + onWipes
+        return notes.sorted(on: \.plain) + onWipes
     }
 
     /// Returns why the clients cannot make the requests of a written story; nil if they can.
@@ -241,7 +241,7 @@ package struct Profile: FaultProfile {
     }
 
     /// Returns why a fault of a written story cannot happen; nil if it may.
-    package func obstacle(to fault: Fault) -> String? {
+    package func obstacle(to fault: Fault) -> Sentence? {
         if let name = fault.command, commands[name] == nil {
             let names = commands.keys.sorted().map { "`\($0)`" }
             let known = names.isEmpty ? "" : "; it defines only \(ReadableText.list(names))"
@@ -259,7 +259,7 @@ package struct Profile: FaultProfile {
         guard fault.kind.needs.contains(.nat) else { return obstacles[fault.kind] }
         guard case .node(let node) = fault.titles.first, node <= size else { return reason(against: fault.kind) }
         return nodesBehindNAT.contains(node)
-            ? nil : "it needs a node behind a NAT, but \(nodeName(node)) has no `nat` in cluster.yaml"
+            ? nil : "it needs a node behind a NAT, but \(node: nodeName(node)) has no `nat` in cluster.yaml"
     }
 
     /// Returns the nodes that may have a title.
@@ -272,9 +272,9 @@ package struct Profile: FaultProfile {
         }
     }
 
-    private func reason(against kind: Fault.Kind) -> String? {
+    private func reason(against kind: Fault.Kind) -> Sentence? {
         if kind == .wipe, !founders.allSatisfy(cast.canWipe), titles(in: Set(cast.roles(for: kind) ?? [])).isEmpty {
-            let few = founders.contains(where: cast.canWipe) ? ", in a role of several nodes" : ""
+            let few: Sentence = founders.contains(where: cast.canWipe) ? ", in a role of several nodes" : ""
             return Self.reasonAgainstWipe + few
         }
         if kind != .join, let roles = cast.roles(for: kind), titles(in: Set(roles)).isEmpty {

@@ -1,3 +1,5 @@
+import ControlAPI
+
 /// Decides when a healed cluster has had enough time, and gives the verdict on its life.
 ///
 /// After its story, a life polls the cluster and passes each observation to this type. The checkers find breaches, and
@@ -101,7 +103,8 @@ package struct Settling: Sendable {
         if case .availability(let node) = breach.property,
             let crash = observation.history.crashes.last(where: { $0.node == node ?? $0.node })
         {
-            breach.text += "; \(node == nil ? crash.node : "it") has crashed: \(crash.reason)"
+            let subject: Sentence = node == nil ? .node(crash.node) : "it"
+            breach.text += "; \(subject) has crashed: \(crash.reason)"
         }
         return (all, breach)
     }

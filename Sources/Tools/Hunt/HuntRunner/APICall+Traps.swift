@@ -34,13 +34,13 @@ extension HeldMessage {
 extension Fault.Trigger {
     /// Parses the daemon's response to releasing this trap. If the trap delayed a file call, returns a step for the
     /// finding that describes the delay.
-    func delayedCalls(in answer: [UInt8], receivedAt now: Duration) throws(DocumentError) -> [Sentence] {
+    func delayedCalls(in answer: [UInt8], receivedAt now: Duration) throws(DocumentError) -> [ToldStep] {
         let fields = try FieldReader(parsing: answer)
         guard let delay, fields.has("delayed") else { return [] }
         let entry = try FileCallLog.Entry(try fields.object("delayed"))
         let call = "\(entry.call.operation.rawValue) \(entry.call.file == "." ? "its folder" : entry.call.file)"
-        let text =
-            "the disk holds \(entry.node)'s call to \(call), for up to \(ReadableText.span(.milliseconds(delay)))"
-        return [Sentence(at: now - .microseconds(Timestamp.microsecondsNow() - entry.time), text)]
+        let text: Sentence =
+            "the disk holds \(node: entry.node)'s call to \(call), for up to \(ReadableText.span(.milliseconds(delay)))"
+        return [ToldStep(at: now - .microseconds(Timestamp.microsecondsNow() - entry.time), text)]
     }
 }

@@ -19,7 +19,7 @@ struct CandidateFolders {
         let mesh = life.cluster.mesh
         let folders = KeptFolders(path: "\(mesh.layout.stateFolder)/kept-\(place)")
         copies[place] = Result { () throws(SystemCallError) in
-            _ = try folders.save(from: mesh, story: life.story.text(comments: evidence.sentences))
+            _ = try folders.save(from: mesh, story: life.story.text(comments: evidence.plainSentences))
             return (folders, mesh)
         }
     }

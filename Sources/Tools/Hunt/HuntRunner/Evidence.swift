@@ -18,17 +18,20 @@ struct Evidence {
     let breach: Breach
     let likeness: Likeness
     /// The text of the breach, with the nodes' roles.
-    let headline: String
+    let headline: Sentence
     /// The document of the history, with the witnesses marked.
     let history: JSONValue
     /// The steps in words, or an ``Outline`` of them; the last one is the breach.
-    let sentences: [String]
+    let sentences: [Sentence]
     /// Why an overloaded machine may have caused the breach; nil if it has not.
     let overload: String?
     /// What the processes of `client` have written to standard error.
     let clientErrors: [String]
     /// The document of the page.
     let run: [UInt8]
+
+    /// The ``sentences`` for files, in which each node is called `node-N`.
+    var plainSentences: [String] { sentences.map(\.plain) }
 
     /// Call this before the life's cluster is reset.
     init(of breach: Breach, in life: Life, _ setup: HuntSetup) throws(Failure) {
@@ -43,9 +46,9 @@ struct Evidence {
         let end = breach.time ?? .seconds(Int.max)
         let past = life.history.until(end)
         let all = past.sentences(witnesses: breach.witnesses, writes: writes).filter { $0.at <= end }
-        let ending = ReadableText.onOneLine(Self.time(of: breach, in: life) + breach.text)
+        let ending = (Sentence(Self.time(of: breach, in: life)) + breach.text).onOneLine
         let proof = Self.shortened(proof: breach.anomaly?.sentences ?? [])
-        func steps(of history: History, besides others: Int) -> [Sentence] {
+        func steps(of history: History, besides others: Int) -> [ToldStep] {
             let lines = Self.maxLines - proof.count - 1 - others
             return Outline.sentences(of: history, upTo: breach, writes: writes, within: lines)
         }
@@ -53,29 +56,36 @@ struct Evidence {
             Self.decisiveRound(of: life, breach) { steps(of: $0, besides: 0) }
             ?? Self.witnessedRound(of: life.story, past, breach) { steps(of: $0, besides: 1) }
             ?? steps(of: past, besides: 0).map(\.text)
-        sentences = (told.map(ReadableText.onOneLine) + proof + [ending]).map(past.namingRoles)
+        sentences = (told.map(\.onOneLine) + proof + [ending]).map(past.namingRoles)
         let shown = (past.forbidden == nil ? life.history : past).condensed(keeping: breach.witnesses, writes: writes)
         let start = Timestamp(milliseconds: life.storyStart / 1_000)
         var (run, status) = try Record.recorded(since: start, layout, setup.invocation)
+        let labels = NodeLabels(status)
         for step in all {
             run.add(
-                step: past.namingRoles(in: step.text),
+                sentence: past.namingRoles(in: step.text).labelled(with: labels),
                 atMicroseconds: life.storyStart + step.at.nanoseconds / 1_000
             )
         }
-        run.add(step: past.namingRoles(in: ending), atMicroseconds: Timestamp.microsecondsNow())
+        run.add(
+            sentence: past.namingRoles(in: ending).labelled(with: labels),
+            atMicroseconds: Timestamp.microsecondsNow()
+        )
         let promise = (plan.checkers + [Checkers.afterHealing]).first { $0.name == breach.promise }?.promise
-        run.tell(finding: [
+        let title = past.namingRoles(in: breach.text).labelled(with: labels)
+        var finding: JSONObject = [
             "start": .string(Timestamp.text(microseconds: life.storyStart)),
             "promise": .string(self.breach.marking(promise ?? "every node answers reads again after healing")),
-            "headline": .string(past.namingRoles(in: breach.text)),
+            "headline": .string(title.plain),
             "story": .string(life.story.text(comments: [])),
-            "history": shown.json(keep: plan.keep.name, breach: breach),
-        ])
+            "history": shown.json(keep: plan.keep.name, breach: breach, labels: labels),
+        ]
+        finding["labelled_headline"] = title.labelledText.map(JSONValue.string)
+        run.tell(finding: .object(finding))
         self.run = run.document(status, configuration: PublicConfiguration.text(in: setup.layout), savedAt: .now())
     }
 
-    private static func shortened(proof: [String]) -> [String] {
+    private static func shortened(proof: [Sentence]) -> [Sentence] {
         guard proof.count > maxLinesOfProof else { return proof }
         return proof.prefix(maxLinesOfProof - 1) + [
             "… the page has the other \(proof.count - maxLinesOfProof + 1) steps of the proof"
@@ -83,7 +93,7 @@ struct Evidence {
     }
 
     /// Returns the steps of the round that has broken the promise, if the story repeats one fault.
-    private static func decisiveRound(of life: Life, _ breach: Breach, _ tell: (History) -> [Sentence]) -> [String]? {
+    private static func decisiveRound(of life: Life, _ breach: Breach, _ tell: (History) -> [ToldStep]) -> [Sentence]? {
         let story = life.story
         guard story.rounds > 1, story.stepCount == 1, let fault = breach.precedingFault,
             let round = story.unrolled.faults.firstIndex(of: fault)
@@ -98,8 +108,8 @@ struct Evidence {
         of story: Story,
         _ history: History,
         _ breach: Breach,
-        _ tell: (History) -> [Sentence]
-    ) -> [String]? {
+        _ tell: (History) -> [ToldStep]
+    ) -> [Sentence]? {
         guard story.rounds > 1, story.volume > 0 else { return nil }
         let untilCrash = history.crashes.map(\.at).min().map(history.until) ?? history
         let step = breach.witnesses.lazy.compactMap(\.step).first ?? untilCrash.calls.last(where: \.isOfBurst)?.step

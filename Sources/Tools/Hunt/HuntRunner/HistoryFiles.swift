@@ -149,10 +149,10 @@ struct HistoryFiles {
                 + "\(name): \(result.checker.promise) (\(ReadableText.count(result.calls, "call")))"
         case .unknown(let reason):
             return style(.caution, "? ")
-                + "\(name): the promise `\(result.checker.name)` was not checked: \(ReadableText.onOneLine(reason))"
+                + "\(name): the promise `\(result.checker.name)` was not checked: \(ReadableText.onOneLine(reason.plain))"
         case .broken(let breach):
             let lines = Self.lines(of: breach).map { "\n    " + ReadableText.onOneLine($0) }
-            return style(.bad, "✗ ") + "\(name): \(ReadableText.onOneLine(breach.text))" + lines.joined()
+            return style(.bad, "✗ ") + "\(name): \(ReadableText.onOneLine(breach.text.plain))" + lines.joined()
         }
     }
 
@@ -161,7 +161,7 @@ struct HistoryFiles {
         func period(of call: Call) -> String {
             [call.began, call.ended].map { String($0.attoseconds / 1_000_000_000_000) }.joined(separator: " to ")
         }
-        if let sentences = breach.anomaly?.sentences {
+        if let sentences = breach.anomaly?.sentences.map(\.plain) {
             return zip(breach.witnesses, sentences).map { "\(period(of: $0)): \($1)" }
                 + sentences.dropFirst(breach.witnesses.count)
         }
@@ -182,8 +182,9 @@ struct HistoryFiles {
     private static func testCase(_ result: Judged) -> JUnitFile.Case {
         switch result.verdict {
         case .kept: .init(name: result.name, result: .passed)
-        case .unknown(let reason): .init(name: result.name, result: .error(reason))
-        case .broken(let breach): .init(name: result.name, result: .failure(breach.text, lines: lines(of: breach)))
+        case .unknown(let reason): .init(name: result.name, result: .error(reason.plain))
+        case .broken(let breach):
+            .init(name: result.name, result: .failure(breach.text.plain, lines: lines(of: breach)))
         }
     }
 
@@ -191,8 +192,8 @@ struct HistoryFiles {
         let (conclusion, text): (Conclusion, String?) =
             switch result.verdict {
             case .kept: (.notBroken, nil)
-            case .unknown(let reason): (.unknown, reason)
-            case .broken(let breach): (.broken, breach.text)
+            case .unknown(let reason): (.unknown, reason.plain)
+            case .broken(let breach): (.broken, breach.text.plain)
             }
         let breach = result.verdict.breach
         return [

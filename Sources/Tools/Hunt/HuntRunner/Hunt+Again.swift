@@ -1,5 +1,6 @@
 import Basics
 import CommandKit
+import ControlAPI
 import HuntModel
 import HuntSearch
 import HuntStories
@@ -45,7 +46,7 @@ extension Hunt {
             }
             try result.get()
         }
-        if !report.isBroken, let line = report.coverage.lineOnExcuses { report.notes.append(line) }
+        if !report.isBroken, let line = report.coverage.lineOnExcuses { report.notes.append(Sentence(line)) }
     }
 
     private func run(_ story: Story, in file: StoryFile, lives: Int) throws(Failure) {
@@ -113,7 +114,7 @@ extension Hunt {
                     return
                 }
                 if hunter.isSuspectPending, let headline = entry.evidence?.headline {
-                    try print("\(file.path): \(ReadableText.onOneLine(headline))")
+                    try print(sentence: "\(file.path): \(headline.onOneLine)")
                 }
                 if try isConfirmed(hunter) { return }
                 report.stories = earlier

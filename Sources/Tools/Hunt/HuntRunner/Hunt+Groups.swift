@@ -1,5 +1,6 @@
 import Basics
 import CommandKit
+import ControlAPI
 import HuntModel
 import HuntSearch
 import HuntStories
@@ -55,7 +56,7 @@ extension Hunt {
         if report.known.contains(where: { $0.evidence == nil }) { hunter.profile.points.reopenEarlierBreaches() }
     }
 
-    private func obstacle(to story: Story, _ profile: Profile) -> String? {
+    private func obstacle(to story: Story, _ profile: Profile) -> Sentence? {
         if story.nodes != profile.size { return "it has \(ReadableText.count(story.nodes, "node"))" }
         if story.startsOld || story.mixesVersions, setup.oldVersion == nil { return "it needs the old version" }
         if let obstacle = profile.obstacle(toRequestsOf: story) { return "it \(obstacle)" }

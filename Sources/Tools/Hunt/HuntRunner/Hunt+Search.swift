@@ -1,5 +1,6 @@
 import Basics
 import CommandKit
+import ControlAPI
 import HuntModel
 import HuntSearch
 import HuntStories
@@ -31,12 +32,14 @@ extension Hunt {
                 report.profile = hunter.profile
                 ledger?.save(hunter.profile)
                 report.untried += hunter.profile.untriedKinds
-                report.notes += [ledger?.failure].compactMap(\.self)
+                if let failure = ledger?.failure { report.notes.append(Sentence(failure)) }
             }
-            if let omitted = setup.plan.omission(from: setup.kinds) { report.untried.append(omitted) }
+            if let omitted = setup.plan.omission(from: setup.kinds) { report.untried.append(Sentence(omitted)) }
             if hunter.profile.kinds.isEmpty, !hunter.profile.isFaultless {
-                let problem = "none of the faults is possible, so the hunt has nothing to inject into the cluster"
-                var lines = [problem] + (report.untried + hunter.profile.untriedKinds).map { "not tried: \($0)" }
+                let problem: Sentence =
+                    "none of the faults is possible, so the hunt has nothing to inject into the cluster"
+                var lines: [Sentence] =
+                    [problem] + (report.untried + hunter.profile.untriedKinds).map { "not tried: \($0)" }
                 if setup.kinds.isEmpty {
                     lines.append(
                         "`faults` in hunt.yaml is empty. "
@@ -48,7 +51,7 @@ extension Hunt {
                 throw Failure(.configuration, lines.joined(separator: "\n"))
             }
             ledger = LedgerFile(setup, ProgramDigest(setup, processes: try hunter.processes()))
-            if let note = ledger?.load(into: &hunter.profile) { tell(note) }
+            if let note = ledger?.load(into: &hunter.profile) { tell(Sentence(note)) }
             try playKnownStories(hunter)
             try search(for: .seconds(seconds), hunter)
         }

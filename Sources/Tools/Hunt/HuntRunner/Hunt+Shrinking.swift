@@ -1,5 +1,6 @@
 import Basics
 import CommandKit
+import ControlAPI
 import HuntModel
 import HuntSearch
 import HuntStories
@@ -11,7 +12,7 @@ extension Hunt {
     func follow(_ life: Life, number: Int, _ evidence: Evidence, _ hunter: Hunter) throws(Failure) -> Bool {
         let mayBeSlow = evidence.breach.property == .convergence && life.load.isHigh
         if report.coverage.lives > 0, report.stories.isEmpty { try print(report.prelude) }
-        try print(style(.bad, "✗ run \(number): ") + ReadableText.onOneLine(evidence.headline))
+        try print(sentence: Sentence(style(.bad, "✗ run \(number): ")) + evidence.headline.onOneLine)
         let file = try save(life.story, evidence)
         report.stories.append(
             .init(file: file, story: life.story, trial: Trial(lives: 1, breaches: 1), evidence: evidence)
@@ -138,11 +139,11 @@ extension Hunt {
             try file.save(story, evidence)
             return file
         } catch {
-            let advice = "Save these lines as hunt/1.story yourself:\n" + story.text(comments: evidence.sentences)
+            let advice = "Save these lines as hunt/1.story yourself:\n" + story.text(comments: evidence.plainSentences)
             throw Failure(
                 .failed,
                 "a promise is broken, but its story cannot be saved: \(error.message)",
-                advice: advice
+                advice: Sentence(advice)
             )
         }
     }

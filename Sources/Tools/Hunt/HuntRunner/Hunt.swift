@@ -1,6 +1,7 @@
 import Basics
 import ClusterFiles
 import CommandKit
+import ControlAPI
 import Copies
 import HuntModel
 import HuntStories
@@ -158,7 +159,7 @@ final class Hunt {
             try Hunt(try HuntSetup(invocation)).run { cases = $0 }
         }
         if case .failure(let error) = result, cases == nil {
-            cases = [.init(name: "hunt", result: .error(error.message))]
+            cases = [.init(name: "hunt", result: .error(error.message.plain))]
         }
         try junitFile?.write(cases ?? [])
         try result.get()
@@ -210,8 +211,10 @@ final class Hunt {
     func print(_ text: String) throws(Failure) {
         line.clear()
         if invocation.wantsJSON { return }
-        try invocation.console.print(TextFallback.labelling(text, with: invocation.console.labels))
+        try invocation.console.print(text)
     }
+
+    func print(sentence: Sentence) throws(Failure) { try print(sentence.text(with: invocation.console.labels)) }
 
     /// Notes what the copies have noticed.
     func noteRemarks(_ hunter: Hunter) throws(Failure) {
@@ -219,8 +222,8 @@ final class Hunt {
         report.notes += try hunter.newRemarks()
     }
 
-    func tell(_ note: String) {
-        line.noteFinishedText(note)
+    func tell(_ note: Sentence) {
+        line.note(sentence: note)
         report.printedNotes.append(note)
     }
 
@@ -270,10 +273,10 @@ final class Hunt {
         let summary = report.stories.isEmpty || keepsGoing ? HuntSummary(report: report, setup: setup) : nil
         let namesUntried = summary?.hasDetails == true && !invocation.wantsJSON
         for note in (namesUntried ? [] : report.notesOnUntried) + report.closingNotes {
-            invocation.console.noteFinishedText(note)
+            invocation.console.note(sentence: note)
         }
-        if let summary { try print(summary.text) }
-        for line in report.linesOnGroups(listingAll: keepsGoing) { try print(line) }
+        if let summary { try print(sentence: summary.text) }
+        for line in report.linesOnGroups(listingAll: keepsGoing) { try print(sentence: line) }
         if invocation.wantsJSON { try invocation.console.print(report.json) }
         let broken = report.stories.filter { $0.evidence != nil }.map(\.file)
         guard let first = broken.first else {
@@ -285,19 +288,20 @@ final class Hunt {
             )
         }
         if let reason = report.interruption {
-            invocation.console.noteFinishedText("the hunt has ended early: \(reason)")
+            invocation.console.note(sentence: "the hunt has ended early: \(reason)")
         }
         let again = "supervisor hunt again \(ReadableText.forShell(first.argument))"
         let steps = invocation.arguments.has(Self.slow) ? try showSteps(of: first) : "\(again) --slow"
         let folders = broken.filter { report.missingFolders[$0.path] == nil }.map(\.folders.path).joined(separator: " ")
         let isLong = report.stories.first { $0.evidence != nil }?.story.stepCount ?? 0 > Self.maxReadableSteps
+        let advice =
+            "Again:         \(again)\nSee it:        \(broken.map(\.pagePath).joined(separator: " "))\nStep by step:  \(steps)"
+            + (folders.isEmpty ? "" : "\nNodes' files:  \(folders)")
+            + (isLong || report.mayShrinkFurther ? "\nShorten it:    \(again) --shrink" : "")
         throw Failure(
             .failed,
             "the program breaks a promise in \(ReadableText.list(broken.map(\.path)))",
-            advice:
-                "Again:         \(again)\nSee it:        \(broken.map(\.pagePath).joined(separator: " "))\nStep by step:  \(steps)"
-                + (folders.isEmpty ? "" : "\nNodes' files:  \(folders)")
-                + (isLong || report.mayShrinkFurther ? "\nShorten it:    \(again) --shrink" : "")
+            advice: Sentence(advice)
         )
     }
 
@@ -309,7 +313,7 @@ final class Hunt {
         do {
             try Browser.open(url, named: url)
         } catch {
-            invocation.console.note(error.message)
+            invocation.console.note(sentence: error.message)
         }
         return url
     }

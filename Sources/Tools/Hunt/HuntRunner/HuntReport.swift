@@ -2,6 +2,7 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import CommandKit
+import ControlAPI
 import HuntModel
 import HuntSearch
 import HuntStories
@@ -23,7 +24,7 @@ struct HuntReport {
         /// Nil if the breach came from a random story.
         let trial: PointTrial?
         /// The forbidden line or crash, if `never` was broken.
-        let line: String?
+        let line: Sentence?
     }
 
     struct Entry {
@@ -50,7 +51,7 @@ struct HuntReport {
         }
         /// A few forbidden log lines of the grouped breaches that differ from this finding's line. The summary prints
         /// them, so that the user can spot a second bug that was grouped here by mistake.
-        var otherLines: ArraySlice<String> {
+        var otherLines: ArraySlice<Sentence> {
             lookAlikes.compactMap(\.line).distinct.filter { $0 != evidence?.breach.text }.prefix(Self.maxOtherLines)
         }
     }
@@ -65,13 +66,13 @@ struct HuntReport {
     /// The lives of the search that have broken no promise.
     var coverage = Coverage()
     /// The faults that the search could not try, or has left out, each with the reason.
-    var untried: [String] = []
+    var untried: [Sentence] = []
     /// Further remarks for people.
-    var notes: [String] = []
+    var notes: [Sentence] = []
     /// Notes that the user has read already.
-    var printedNotes: [String] = []
+    var printedNotes: [Sentence] = []
     /// Why the hunt has ended early.
-    var interruption: String?
+    var interruption: Sentence?
     /// Whether the cluster of a finding is still being watched, in case it is only slow.
     var isUnconfirmed = false
     /// Whether the saved story has so far broken the promise only with the shortened waits of shrinking.
@@ -82,7 +83,7 @@ struct HuntReport {
     /// Why a finding lacks the nodes' folders, by the path of its story.
     var missingFolders: [String: String] = [:]
     /// What was wrong in a life that the hunt had no time to finish.
-    var unfinishedBreach: String?
+    var unfinishedBreach: Sentence?
     /// Whether the shrinker had smaller stories left to try.
     var mayShrinkFurther = false
 
@@ -90,7 +91,7 @@ struct HuntReport {
     /// Why "not broken" would say too much.
     var doubts: [Coverage.Doubt] {
         let doubtsOfStories = stories.flatMap { entry in
-            entry.doubts.map { Coverage.Doubt($0.reason + origin(entry), text: $0.text + origin(entry)) }
+            entry.doubts.map { Coverage.Doubt(Sentence($0.reason) + origin(entry), text: $0.text + origin(entry)) }
         }
         return doubtsOfStories + commonDoubts
     }
@@ -113,7 +114,7 @@ struct HuntReport {
     }
 
     /// The notes that the user has not read yet.
-    var closingNotes: [String] {
+    var closingNotes: [Sentence] {
         let unconfirmed =
             "the hunt could not wait another full minute for the nodes to recover, so they may only be slow"
         let hasty =
@@ -132,7 +133,7 @@ struct HuntReport {
             }
         }
         let folders = stories.compactMap { missingFolders[$0.file.path] }.distinct
-        let clientErrors = stories.compactMap { entry -> String? in
+        let clientErrors = stories.compactMap { entry -> Sentence? in
             guard let lines = entry.evidence?.clientErrors, let line = ErrorLine.last(in: lines) ?? lines.last else {
                 return nil
             }
@@ -143,16 +144,17 @@ struct HuntReport {
         let unchecked =
             coverage.notesOnUnchecked(isBroken: isBroken)
             + stories.flatMap { entry in entry.checks.notesOnUnchecked(isBroken: isBroken).map { $0 + origin(entry) } }
-        return notes + clientErrors + coverage.notesOnCrashes + doubts + ownRules + folders + unchecked
+        let others = (doubts + ownRules + folders).map { Sentence($0) }
+        return notes + clientErrors + coverage.notesOnCrashes + others + unchecked
     }
 
     /// Returns a suffix with the story's path if the report has several stories. The path cannot be a prefix, because
     /// users' scripts match the beginning of each reason in the JSON.
-    private func origin(_ entry: Entry) -> String { stories.count > 1 ? " (in \(entry.file.path))" : "" }
+    private func origin(_ entry: Entry) -> Sentence { stories.count > 1 ? " (in \(entry.file.path))" : "" }
 
     // MARK: Text
 
-    var notesOnUntried: [String] { untried.map { "not tried: \($0)" } }
+    var notesOnUntried: [Sentence] { untried.map { "not tried: \($0)" } }
 
     var extent: String {
         "\(ReadableText.lives(coverage.lives)) (\(ReadableText.duration(seconds: duration.seconds))), with \(coverage.tried)"
@@ -176,20 +178,23 @@ struct HuntReport {
     /// Returns a line for each known finding, with the number of lives that looked like it.
     ///
     /// - Parameter listingAll: whether the new findings get such a line too.
-    func linesOnGroups(listingAll: Bool) -> [String] {
+    func linesOnGroups(listingAll: Bool) -> [Sentence] {
         let groups = known.map { ("known bug, ignored: ", $0) } + (listingAll ? stories : []).map { ("found: ", $0) }
         return groups.compactMap { label, entry in
-            entry.evidence.map {
-                "\(label)\(entry.file.path), and \(ReadableText.lives(entry.alike)) that failed in a similar way\n  "
-                    + ReadableText.onOneLine($0.headline) + (entry.largerLoss.map { "\n  \($0)" } ?? "")
-                    + entry.otherLines.map { "\n  in one of these, " + ReadableText.onOneLine($0) }.joined()
-            }
+            guard let headline = entry.evidence?.headline else { return nil }
+            var lines: [Sentence] = [
+                "\(label)\(entry.file.path), and \(ReadableText.lives(entry.alike)) that failed in a similar way",
+                headline.onOneLine,
+            ]
+            if let loss = entry.largerLoss { lines.append(Sentence(loss)) }
+            lines += entry.otherLines.map { "in one of these, \($0.onOneLine)" }
+            return lines.joined(separator: "\n  ")
         }
     }
 
-    static func steps(_ sentences: [String], _ console: Console) -> String {
+    static func steps(_ sentences: [Sentence], _ console: Console) -> String {
         let style = console.style
-        let labelled = sentences.map { TextFallback.labelling($0, with: console.labels) }
+        let labelled = sentences.map { $0.text(with: console.labels) }
         let lines = labelled.enumerated().map { index, text in
             (index < 9 ? "  " : " ") + style(.faint, "\(index + 1)") + "  "
                 + style(index == sentences.count - 1 ? .bad : nil, text)
@@ -210,15 +215,15 @@ struct HuntReport {
 
     var json: JSONValue {
         let gaps = stories.compactMap { entry in entry.trial.gap.map { "\(entry.file.path): \($0)" } }
-        let reasons = [interruption].compactMap(\.self) + doubts.map(\.reason) + gaps
+        let reasons = [interruption?.plain].compactMap(\.self) + doubts.map(\.reason) + gaps
         var members: JSONObject = [
             "broken": .bool(isBroken), "verdict": .string(conclusion.rawValue),
             "reasons": .strings(conclusion == .unknown ? reasons : []), "seed": .optional(seed, JSONValue.integer),
             "seconds": .seconds(duration.seconds),
         ]
         for (name, value) in coverage.members(profile).members.map({ ($0.key, $0.value) }) { members[name] = value }
-        members["interruption"] = .optional(interruption, JSONValue.string)
-        members["notes"] = .strings(printedNotes + notesOnUntried + closingNotes)
+        members["interruption"] = .optional(interruption?.plain, JSONValue.string)
+        members["notes"] = .strings((printedNotes + notesOnUntried + closingNotes).map(\.plain))
         members["stories"] = .array(stories.map(json))
         members["points"] = .optional(profile) { PointSummary($0, after: duration).json }
         members["known"] = .array(
@@ -236,7 +241,7 @@ struct HuntReport {
             "breaches": .integer(entry.trial.breaches), "alike": .integer(entry.alike),
             "faults": .integer(entry.story.faults.count), "writes": .integer(entry.story.writeCount),
             "promise": .optional(evidence?.breach.promise, JSONValue.string),
-            "steps": .strings(evidence?.sentences ?? []),
+            "steps": .strings(evidence?.plainSentences ?? []),
             "anomaly": evidence?.breach.anomaly?.json ?? .null,
             "page": evidence == nil ? .null : .string(entry.file.pagePath),
             "history": evidence == nil ? .null : .string(entry.file.historyPath),
@@ -248,14 +253,18 @@ struct HuntReport {
     /// A test case for each story, or one for a hunt that has found none.
     var cases: [JUnitFile.Case] {
         let doubts = commonDoubts.map(\.reason).joined(separator: "; ")
-        let error = (interruption ?? (doubts.isEmpty ? nil : doubts)).map(JUnitFile.Case.Result.error)
+        let error = (interruption?.plain ?? (doubts.isEmpty ? nil : doubts)).map(JUnitFile.Case.Result.error)
         let setAside = known.compactMap { entry in
-            entry.evidence.map { JUnitFile.Case(name: entry.file.path, result: .skipped("known: \($0.headline)")) }
+            entry.evidence.map {
+                JUnitFile.Case(name: entry.file.path, result: .skipped("known: \($0.headline.plain)"))
+            }
         }
         guard !stories.isEmpty else { return [JUnitFile.Case(name: "hunt", result: error ?? .passed)] + setAside }
         return setAside
             + stories.map { entry in
-                let failure = entry.evidence.map { JUnitFile.Case.Result.failure($0.headline, lines: $0.sentences) }
+                let failure = entry.evidence.map {
+                    JUnitFile.Case.Result.failure($0.headline.plain, lines: $0.plainSentences)
+                }
                 let unchecked = entry.doubts.first.map { JUnitFile.Case.Result.error($0.reason) }
                 return JUnitFile.Case(
                     name: entry.file.path,

@@ -2,6 +2,7 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import CommandKit
+import ControlAPI
 import Glibc
 import HuntModel
 import HuntStories
@@ -40,7 +41,7 @@ struct HuntSetup {
         cluster = try invocation.builtPlan(in: layout)
         invocation.noteUnused(by: cluster, in: layout)
         if let advice = OriginalNode.advice(in: layout) {
-            throw Failure(.configuration, "cannot tell how to run the program in node-1", advice: advice)
+            throw Failure(.configuration, "cannot tell how to run the program in node-1", advice: Sentence(advice))
         }
         let count = try arguments.number(Hunt.nodes, in: Story.nodeCounts, of: verb)
         try cluster.setNodes(count, from: "--nodes", invocation.console)
@@ -53,10 +54,10 @@ struct HuntSetup {
                 ? "Lower `nodes` of the roles in cluster.yaml"
                 : "If cluster.yaml has several roles, --nodes sets the size of only one of them. "
                     + "Try: supervisor hunt --nodes 5"
-            throw Failure(.configuration, message, advice: "A few nodes are enough to find most bugs. \(way)")
+            throw Failure(.configuration, Sentence(message), advice: "A few nodes are enough to find most bugs. \(way)")
         }
         if cluster.foundingMembers.isEmpty {
-            let advice = "Add a role that keeps running to cluster.yaml"
+            let advice: Sentence = "Add a role that keeps running to cluster.yaml"
             throw Failure(
                 .configuration,
                 "all nodes are jobs, and a hunt does not inject faults into jobs",

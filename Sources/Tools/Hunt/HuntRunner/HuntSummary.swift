@@ -1,5 +1,6 @@
 import Basics
 import CommandKit
+import ControlAPI
 import Copies
 import HuntModel
 import HuntSearch
@@ -17,13 +18,14 @@ struct HuntSummary {
     /// Whether the ``text`` names the faults that were not tried.
     var hasDetails: Bool { report.profile != nil && (report.coverage.lives > 0 || report.isBroken) }
 
-    var text: String {
+    var text: Sentence {
         let noVerdict = setup.invocation.console.style(.caution, "? ") + "no verdict"
         guard let profile = report.profile else {
-            return "\(noVerdict): "
-                + (report.seed == nil
-                    ? "no run had finished"
-                    : "the hunt ended during its first check, which runs the program without faults")
+            let reason =
+                report.seed == nil
+                ? "no run had finished"
+                : "the hunt ended during its first check, which runs the program without faults"
+            return "\(noVerdict): \(reason)"
         }
         guard hasDetails else {
             let start = ReadableText.span(profile.startTime)
@@ -33,12 +35,13 @@ struct HuntSummary {
         }
         let points = PointSummary(profile, after: report.duration)
         let isClean = report.conclusion == .notBroken
-        var lines = isClean ? ["the promise held: \(promise). \(report.coverage.ordeal(profile))"] : []
-        lines += [report.coverage.lineOnExcuses].compactMap(\.self)
+        var lines: [Sentence] = isClean ? ["the promise held: \(promise). \(report.coverage.ordeal(profile))"] : []
+        if let line = report.coverage.lineOnExcuses { lines.append(Sentence(line)) }
         lines += gaps(profile, points).map { "not checked: \($0)" }
         if isClean { lines.append("to check more: \(nextStep(profile, points))") }
         let head = report.conclusion == .unknown ? "\(noVerdict) after \(report.extent)" : report.prelude
-        return ([head] + (lines + points.lines).map { "  " + ReadableText.onOneLine($0) }).joined(separator: "\n")
+        lines += points.lines.map { Sentence($0) }
+        return ([Sentence(head)] + lines.map(\.onOneLine)).joined(separator: "\n  ")
     }
 
     private var promise: String {
@@ -46,8 +49,8 @@ struct HuntSummary {
         return setup.plan.keep.promise + (hasKnown ? ", apart from the known findings" : "")
     }
 
-    private func gaps(_ profile: Profile, _ points: PointSummary) -> [String] {
-        let further = profile.furtherKinds.map {
+    private func gaps(_ profile: Profile, _ points: PointSummary) -> [Sentence] {
+        let further: [Sentence] = profile.furtherKinds.map {
             $0 == .power
                 ? "power cuts, which lose data that was not synced to disk" : "a NAT that forgets its port mappings"
         }
@@ -55,8 +58,10 @@ struct HuntSummary {
         let betweenWrites =
             points.hasTriedFileCalls ? ["killing a node between two writes to a file, without a power cut"] : []
         let limits = betweenWrites + report.coverage.limitsOfFaults
-        return further + report.untried + report.coverage.gaps(profile, kindsInFindings: kindsInFindings)
+        let others =
+            report.coverage.gaps(profile, kindsInFindings: kindsInFindings)
             + [points.gap, limits.isEmpty ? nil : limits.joined(separator: "; ")].compactMap(\.self)
+        return further + report.untried + others.map { Sentence($0) }
     }
 
     /// Returns a key if hunt.yaml limits the search, and otherwise this hunt's command with more faults or more time.

@@ -157,7 +157,11 @@ final class HuntedCluster {
         guard eventCursor == 0, failure.reason == .startupTimedOut, let note = mesh.noteOnPorts else {
             return failure
         }
-        return Failure(failure.exitCode, failure.message, advice: failure.advice.map { "\($0)\n\(note)" } ?? note)
+        return Failure(
+            failure.exitCode,
+            failure.message,
+            advice: failure.advice.map { "\($0)\n\(note)" } ?? Sentence(note)
+        )
     }
 
     /// Kills the nodes of a cluster that no life uses, so that their heartbeats do not slow the others down.
@@ -216,7 +220,7 @@ final class HuntedCluster {
 
     /// Returns a sentence for each file in which the clients seem to store the data, because it lies in a node's folder,
     /// or because the nodes have changed no file. A power cut stops no client, and takes nothing from its files.
-    func sparedFilesOfClients(beside use: FileUse) -> Set<String> {
+    func sparedFilesOfClients(beside use: FileUse) -> Set<Sentence> {
         guard let (paths, since) = filesOfClients else { return [] }
         let layout = mesh.layout
         let data = paths.map(Directory.resolved).filter { path in
@@ -268,13 +272,13 @@ final class HuntedCluster {
         let error = lastError(of: call.node)
         client.cancelAll()
         let errors = client.processes.errorLines.map(\.text)
-        let ofClient = (ErrorLine.last(in: errors) ?? errors.last).flatMap {
-            call.answer.text.contains($0) ? nil : "the client's standard error: \(relative($0))"
+        let ofClient: Sentence? = (ErrorLine.last(in: errors) ?? errors.last).flatMap {
+            call.answer.text.contains($0) ? nil : "the client's standard error: \(relative(Sentence($0)))"
         }
         let interruption = (try? status())?.interruptions.first
-        let lines: [String?] = [
+        let lines: [Sentence?] = [
             "\(place)even without faults, \(flaw.problem)", "request: \(client.text(of: call))",
-            "\(call.node): \(call.answer.text)", ofClient, error, interruption,
+            "\(node: call.node): \(call.answer.sentence)", ofClient, error, interruption,
         ]
         let usual = plan.dialect.advice(on: call, afterWaiting: flaw.wait)
         let roles = call.isRead ? plan.traits.rolesOfReads : plan.traits.rolesOfWrites
@@ -285,7 +289,7 @@ final class HuntedCluster {
         return Failure(
             .configuration,
             lines.compactMap(\.self).joined(separator: "\n"),
-            advice: hint + (flaw.advice ?? usual)
+            advice: Sentence(hint + (flaw.advice ?? usual))
         )
     }
 
@@ -302,7 +306,7 @@ final class HuntedCluster {
     }
 
     /// Returns the latest crash of this node or of another, or else the latest error in the node's log.
-    private func lastError(of node: String) -> String? {
+    private func lastError(of node: String) -> Sentence? {
         // If the daemon does not answer, the log is still there.
         let crashes = (try? crashEvents()) ?? []
         let latest = crashes.last { $0.node == node } ?? crashes.last
@@ -313,9 +317,11 @@ final class HuntedCluster {
             let quote =
                 ErrorLine.aboveTrace(in: lines).map { "; the last error in its log: \($0)" }
                 ?? lines.last.map { "; its log ends with: \($0)" }
-            return "\(crashed) has crashed: \(relative(reason))" + relative(quote ?? "")
+            return "\(node: crashed) has crashed: \(relative(reason))" + relative(Sentence(quote ?? ""))
         }
-        return ErrorLine.last(in: lastLines(of: node)).map { "the last error in the node's log: \(relative($0))" }
+        return ErrorLine.last(in: lastLines(of: node)).map {
+            "the last error in the node's log: \(relative(Sentence($0)))"
+        }
     }
 
     func logPath(of node: Int) -> String { mesh.layout.logPath(of: NodeName.name(of: node)) }
@@ -325,32 +331,34 @@ final class HuntedCluster {
             .map { String($0.text.prefix(NodeAnswer.maxTextLength)) }
     }
 
-    private func relative(_ text: String) -> String {
-        ReadableText.onOneLine(text.replacing(mesh.layout.directory, with: "."))
+    private func relative(_ text: Sentence) -> Sentence {
+        let directory = mesh.layout.directory
+        return text.transformed { $0.replacing(directory, with: ".") }.onOneLine
     }
 
     /// Returns the traffic that faults have not reached, what the programs have used outside the copy, and their mistakes.
-    func remarks(from status: ClusterStatus) -> [String] {
+    func remarks(from status: ClusterStatus) -> [Sentence] {
         // All nodes run one program, so one breach of Maelstrom's protocol stands for the others.
-        let mistakes = status.nodes.filter { $0.protocolID != nil && $0.state == .ready }
-            .compactMap { node in node.reason.map { "\(node.name) \($0)" } }
+        let mistakes: [Sentence] = status.nodes.filter { $0.protocolID != nil && $0.state == .ready }
+            .compactMap { node in node.reason.map { "\(node: node.name) \($0)" } }
         // The remark has no figures, so that the hunt prints it only once.
-        let lateness =
+        let lateness: [Sentence] =
             status.lateness?.complaint == nil
             ? [] : ["this machine did not keep up with the network, so messages came late"]
         return Array(mistakes.prefix(1)) + lateness + status.unreached + status.caveats + client.remarks
     }
 
     /// Returns a note if some of these faults cannot reach the files in a node's working directory.
-    func noteOnUnreachedFiles(by kinds: [Fault.Kind]) -> String? {
+    func noteOnUnreachedFiles(by kinds: [Fault.Kind]) -> Sentence? {
         let outside = mesh.plan.foundingMembers.filter { !mesh.workingPath(of: $0).isWithin(mesh.layout.directory) }
         guard !outside.isEmpty, kinds.contains(where: \.beginsAtFileCalls) else { return nil }
+        let names = Sentence.few(outside.map { .node($0.name, role: $0.role?.name) })
         return "disk-error and faults at file calls reach only the files in the cluster's directory, "
-            + "and the `directory` of \(ReadableText.few(outside.map(\.nameWithRole))) lies outside it"
+            + "and the `directory` of \(names) lies outside it"
     }
 
     /// Returns why this machine or configuration does not allow a kind of fault; nil if it does.
-    func obstacle(to kind: Fault.Kind) throws(Failure) -> String? {
+    func obstacle(to kind: Fault.Kind) throws(Failure) -> Sentence? {
         for need in kind.needs {
             if let obstacle = try obstacle(to: need) { return obstacle }
         }
@@ -359,11 +367,12 @@ final class HuntedCluster {
                 "it could remove the last public node. The private nodes accept no incoming connections, "
                 + "so they could not reach each other"
         }
-        return kind.obstacle(among: nodes.count)
+        return kind.obstacle(among: nodes.count).map { Sentence($0) }
     }
 
-    private func obstacle(to need: Fault.Need) throws(Failure) -> String? {
-        let wireObstacle = mesh.plan.needsWireProcess ? nil : "cluster.yaml has `wire: off`"
+    private func obstacle(to need: Fault.Need) throws(Failure) -> Sentence? {
+        let wireObstacle: Sentence? = mesh.plan.needsWireProcess ? nil : "cluster.yaml has `wire: off`"
+        let copyObstacle = mesh.obstacle.map { Sentence($0) }
         switch need {
         case .links:
             guard wireObstacle == nil, nodes.count > 1 else {
@@ -371,16 +380,16 @@ final class HuntedCluster {
             }
             let network = ActiveFault.network(under: [.slightDelay], nodes: nodes)
             return try refusal(of: APICall(.setFaults, body: network.json.bytes()))
-        case .interceptedSyncs, .trackedWrites, .interceptedWrites: return wireObstacle ?? mesh.obstacle
+        case .interceptedSyncs, .trackedWrites, .interceptedWrites: return wireObstacle ?? copyObstacle
         case .clocks: return try refusal(of: APICall(.clock, on: nodeName(nodes[0]), ["seconds": 0]))
         case .changingMembers:
-            return mesh.plan.carrier.hasConnections ? mesh.obstacle : "Maelstrom's nodes are fixed at their start"
+            return mesh.plan.carrier.hasConnections ? copyObstacle : "Maelstrom's nodes are fixed at their start"
         // The profile, the kind and the setup check these without a daemon.
         case .datagrams, .nat, .nodes, .oldVersion, .commands: return nil
         }
     }
 
-    private func refusal(of call: APICall) throws(Failure) -> String? {
+    private func refusal(of call: APICall) throws(Failure) -> Sentence? {
         do {
             try ControlClient(mesh.layout, waiter).request(call)
             return nil

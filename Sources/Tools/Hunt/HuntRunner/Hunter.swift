@@ -1,5 +1,6 @@
 import Basics
 import CommandKit
+import ControlAPI
 import HuntModel
 import HuntSearch
 import HuntStories
@@ -11,7 +12,7 @@ final class Hunter {
     let setup: HuntSetup
     var profile: Profile
     /// What the survey has noted, and everything that ``newRemarks()`` has returned.
-    private(set) var remarks: [String] = []
+    private(set) var remarks: [Sentence] = []
     /// The life that has been accused, and whose cluster runs on in case it is only slow.
     private var suspect: Life?
     /// Lives that were cancelled before their stories began, the oldest first. Their starts serve other stories. They
@@ -60,7 +61,7 @@ final class Hunter {
             line.note("the network of cluster.yaml adds \(ReadableText.span(allowance)) to `settle`")
         }
         let surveyed = Result { () throws(Failure) in try Survey(of: cluster, profile, loop) }
-        if case .failure(let failure) = surveyed { try checkForRefusedWrite(in: cluster, after: failure.message) }
+        if case .failure(let failure) = surveyed { try checkForRefusedWrite(in: cluster, after: failure.message.plain) }
         let survey = try surveyed.get()
         profile = survey.findings.profile
         if setup.kinds.contains(.command) { try survey.tryCommands() }
@@ -97,7 +98,7 @@ final class Hunter {
         }
         let notes = survey.findings.notes + [cluster.noteOnUnreachedFiles(by: setup.kinds)].compactMap(\.self)
         remarks = notes
-        for note in try notes + newRemarks() { line.noteFinishedText(note) }
+        for note in try notes + newRemarks() { line.note(sentence: note) }
         let wantsSeveral = setup.isClusterCountFixed && setup.clusterCount > 1
         runsAlone = !wantsSeveral && hasSharedSocket
         guard runsAlone, !setup.isClusterCountFixed else { return }
@@ -107,7 +108,7 @@ final class Hunter {
 
     /// Returns what the copies have noticed since the last call: traffic that faults do not reach, and services of the
     /// machine that the programs use.
-    func newRemarks() throws(Failure) -> [String] {
+    func newRemarks() throws(Failure) -> [Sentence] {
         let before = remarks.count
         for cluster in pool.clusters {
             let status = try cluster.status()
@@ -115,7 +116,7 @@ final class Hunter {
             if status.hasSharedSocket || cluster.client.hasSharedSocket { hasSharedSocket = true }
             // A log whose name has the time or a pid would get a note from each cluster.
             guard let note = cluster.mesh.noteOnOutsideData(status) else { continue }
-            if notesOnOutsideData.insert(note.filter { !$0.isNumber }).inserted { remarks.append(note) }
+            if notesOnOutsideData.insert(note.filter { !$0.isNumber }).inserted { remarks.append(Sentence(note)) }
         }
         return Array(remarks[before...])
     }
@@ -203,9 +204,9 @@ final class Hunter {
             return false
         }
         guard pool.crowd.startFailed(beside: others) else { return false }
-        let reason = ReadableText.onOneLine(failure.message.replacing("\n", with: "; "))
+        let reason = failure.message.transformed { $0.replacing("\n", with: "; ") }.onOneLine
         let remedy = others > 0 ? ", with \(ReadableText.count(pool.crowd.width, "cluster")) at a time" : ""
-        line.noteFinishedText("retrying a run\(remedy): \(reason)")
+        line.note(sentence: "retrying a run\(remedy): \(reason)")
         return true
     }
 
@@ -256,11 +257,10 @@ final class Hunter {
         guard profile.lives == 0 || problem != nil else { return }
         let refusal = mesh.refusedWrite(besidesLogs: problem ?? "")
         if problem != nil, let failure = refusal.flatMap(mesh.failure) { throw failure }
-        guard !hasNotedCopy, let note = refusal.map(mesh.note) ?? (problem == nil ? nil : mesh.noteOnLinks) else {
-            return
-        }
+        let onLinks = problem == nil ? nil : mesh.noteOnLinks.map { Sentence($0) }
+        guard !hasNotedCopy, let note = refusal.map(mesh.note) ?? onLinks else { return }
         hasNotedCopy = true
-        line.noteFinishedText(note)
+        line.note(sentence: note)
     }
 
     // MARK: Slow is not broken
@@ -304,8 +304,8 @@ extension Life {
     /// What has gone wrong, if anything has.
     fileprivate var problem: String? {
         switch result {
-        case .failure(let failure): failure.message
-        case .success(let breach): breach?.text
+        case .failure(let failure): failure.message.plain
+        case .success(let breach): breach?.text.plain
         case nil: nil
         }
     }

@@ -49,7 +49,7 @@ final class Life {
     /// The verdict of each checker of the plan.
     private(set) var verdicts: [Verdict] = []
     /// Why a breach of this life accuses nobody: the supervisor may have made a call fail.
-    private(set) var interruption: String?
+    private(set) var interruption: Sentence?
     private(set) var observation = Observation()
     private(set) var settling: Settling
     /// The time from the reset to the story; nil if the cluster has not come so far.
@@ -130,7 +130,7 @@ final class Life {
         do {
             try step(try previous.get())
         } catch {
-            let subject = story.startsOld && start == nil ? "with the old version, " : ""
+            let subject: Sentence = story.startsOld && start == nil ? "with the old version, " : ""
             result = .failure(Failure(error.exitCode, subject + error.message, advice: error.advice))
         }
     }
@@ -287,9 +287,9 @@ final class Life {
         else { return }
         throw Failure(
             .configuration,
-            cluster.plan.prefix(forRequest: "client")
-                + "the client keeps exiting, so it is unknown whether \(call.node) works\n"
-                + "request: \(cluster.client.text(of: call))\n\(call.answer.text)",
+            Sentence(cluster.plan.prefix(forRequest: "client"))
+                + "the client keeps exiting, so it is unknown whether \(node: call.node) works\n"
+                + "request: \(cluster.client.text(of: call))\n\(call.answer.sentence)",
             advice:
                 "Fix the client. If the server causes this error, make the client catch the error "
                 + #"and answer {"outcome": "unknown"}"#

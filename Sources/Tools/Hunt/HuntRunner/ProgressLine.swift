@@ -1,5 +1,6 @@
 import Basics
 import CommandKit
+import ControlAPI
 import Posix
 
 /// Shows what the hunt is doing: on a terminal in one line that changes, and elsewhere in a line every ten seconds.
@@ -40,9 +41,9 @@ final class ProgressLine {
         console.note(text)
     }
 
-    func noteFinishedText(_ text: String) {
+    func note(sentence: Sentence) {
         clear()
-        console.noteFinishedText(text)
+        console.note(sentence: sentence)
     }
 
     /// Makes room for other output.

@@ -88,7 +88,7 @@ struct StoryFile {
     }
 
     func save(_ story: Story, _ evidence: Evidence) throws(Failure) {
-        try reporting(File.replace(path, with: Array(story.text(comments: evidence.sentences).utf8)))
+        try reporting(File.replace(path, with: Array(story.text(comments: evidence.plainSentences).utf8)))
         try save(evidence)
     }
 

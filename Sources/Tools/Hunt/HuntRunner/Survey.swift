@@ -70,7 +70,7 @@ struct Survey {
             throw Failure(
                 .configuration,
                 "\(place): even without faults, the command `\(name)` fails\n"
-                    + "\(nodeName(nodes[turn % nodes.count])): \(last.text)",
+                    + "\(node: nodeName(nodes[turn % nodes.count])): \(last.sentence)",
                 advice: "Start the cluster with `supervisor up`, and try the command by hand"
             )
         }

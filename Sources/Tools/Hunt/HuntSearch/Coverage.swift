@@ -12,12 +12,12 @@ package struct Coverage: Sendable {
         /// The reason as it stands in JSON and JUnit files, where scripts may depend on its first words.
         package let reason: String
         /// The reason as it is printed for people.
-        package let text: String
+        package let text: Sentence
         /// What the user can do about it.
-        package let advice: String?
+        package let advice: Sentence?
 
-        package init(_ reason: String, text: String? = nil, advice: String? = nil) {
-            (self.reason, self.text, self.advice) = (reason, text ?? reason, advice)
+        package init(_ reason: Sentence, text: Sentence? = nil, advice: Sentence? = nil) {
+            (self.reason, self.text, self.advice) = (reason.plain, text ?? reason, advice)
         }
     }
 
@@ -55,7 +55,7 @@ package struct Coverage: Sendable {
     /// The acknowledged writes of the lives with a leave or a wipe, and how many of them were excused.
     private var writesBesideRemovals = 0
     private var excusedWrites = 0
-    private var hookFailure: String?
+    private var hookFailure: Sentence?
     private var faultsAtFileCalls = 0
     /// How often each command has succeeded.
     private var commands: [String: Int] = [:]
@@ -63,17 +63,17 @@ package struct Coverage: Sendable {
     private var cutsWithLosses = 0
     private var hasTornFile = false
     /// A sentence for each changed file that the power cuts could not roll back, up to ``maxSparedFiles``.
-    private var sparedFiles: [String] = []
+    private var sparedFiles: [Sentence] = []
     private var typesAtFaults: Set<String> = []
     private var crashedLives = 0
     /// The first crash with each reason, and how many there were.
     private var crashes: [(first: History.Crash, count: Int)] = []
     /// For each checker, in how many lives it had no verdict, and why.
-    private var unchecked: [Int: (name: String, lives: Int, reason: String)] = [:]
+    private var unchecked: [Int: (name: String, lives: Int, reason: Sentence)] = [:]
     /// Also counts the lives that have broken a promise.
     private var checkedLives = 0
     /// The lives whose breach the supervisor may have caused, and how.
-    private var setAside: (lives: Int, reason: String)?
+    private var setAside: (lives: Int, reason: Sentence)?
 
     package init() {}
 
@@ -88,7 +88,7 @@ package struct Coverage: Sendable {
     }
 
     /// Notes a life whose breach accuses nobody. The program may still have that bug, so the hunt has no verdict.
-    package mutating func setAside(because reason: String) { setAside = ((setAside?.lives ?? 0) + 1, reason) }
+    package mutating func setAside(because reason: Sentence) { setAside = ((setAside?.lives ?? 0) + 1, reason) }
 
     /// - Parameter isOfFinding: whether the life looks like a finding. Its crashes are then reported, since they may have
     ///   another cause, but they do not make the verdict unknown.
@@ -133,7 +133,9 @@ package struct Coverage: Sendable {
     }
 
     package mutating func countSparedFiles(in history: History) {
-        sparedFiles = Array((sparedFiles + history.sparedFiles.sorted()).distinct.prefix(Self.maxSparedFiles))
+        sparedFiles = Array(
+            (sparedFiles + history.sparedFiles.sorted(on: \.plain)).distinct.prefix(Self.maxSparedFiles)
+        )
     }
 
     package mutating func countExcuses(in history: History) {
@@ -181,7 +183,7 @@ package struct Coverage: Sendable {
             )
         let needed = Self.minFaults[min(Set(profile.kinds).count, Self.minFaults.count - 1)]
         guard all.isEmpty, faultCount < needed else { return all }
-        let reason = "only \(ReadableText.count(faultCount, "fault")) had an effect"
+        let reason: Sentence = "only \(ReadableText.count(faultCount, "fault")) had an effect"
         return [Doubt(reason, advice: "That is too few for a verdict. Use --seconds to hunt for longer")]
     }
 
@@ -211,7 +213,7 @@ package struct Coverage: Sendable {
         let isTrafficAffected = faults.keys.contains { !$0.isOfNode }
         guard faults.isEmpty || !isTrafficAffected && idle >= Self.maxIdleLinkFaults else { return nil }
         guard idle > 0 else {
-            return Doubt(Self.noEffect, advice: "Hunt for longer, or with other --faults")
+            return Doubt(Sentence(Self.noEffect), advice: "Hunt for longer, or with other --faults")
         }
         let kinds = (profile.fairKinds ?? Fault.Kind.usual).filter(\.isOfNode).map(\.name)
         return Doubt(
@@ -362,21 +364,21 @@ package struct Coverage: Sendable {
     }
 
     /// A sentence for each reason for which nodes have crashed.
-    package var notesOnCrashes: [String] {
+    package var notesOnCrashes: [Sentence] {
         crashes.map { crash, count in
-            let subject = count == 1 ? "\(crash.node) has crashed" : "nodes have crashed \(ReadableText.times(count))"
+            let subject: Sentence =
+                count == 1 ? "\(node: crash.node) has crashed" : "nodes have crashed \(ReadableText.times(count))"
             return "\(subject) without being killed: \(crash.reason)"
         }
     }
 
     /// Returns a sentence for each promise that some lives could not check, unless ``doubts(_:)`` will name it.
-    package func notesOnUnchecked(isBroken: Bool) -> [String] {
-        unchecked.sorted(on: \.key).map(\.value).filter { $0.lives < checkedLives || isBroken }
-            .map {
-                "the promise `\($0.name)` was not checked in \($0.lives) of \(ReadableText.lives(checkedLives)): "
-                    + $0.reason
-            }
-            + (isBroken ? sparedFiles.map { "in a power cut, \($0)" } : [])
+    package func notesOnUnchecked(isBroken: Bool) -> [Sentence] {
+        let promises = unchecked.sorted(on: \.key).map(\.value).filter { $0.lives < checkedLives || isBroken }
+        let notes: [Sentence] = promises.map {
+            "the promise `\($0.name)` was not checked in \($0.lives) of \(ReadableText.lives(checkedLives)): \($0.reason)"
+        }
+        return isBroken ? notes + sparedFiles.map { "in a power cut, \($0)" } : notes
     }
 
     package func members(_ profile: Profile?) -> JSONObject {
@@ -398,7 +400,7 @@ package struct Coverage: Sendable {
                 "faults_at_file_calls": .integer(faultsAtFileCalls),
                 "commands": .object(runs), "untouched_types": .strings(untouchedTypes(profile)),
             ],
-            "crashes": .array(crashes.map { ["reason": .string($0.first.reason), "count": .integer($0.count)] }),
+            "crashes": .array(crashes.map { ["reason": .string($0.first.reason.plain), "count": .integer($0.count)] }),
         ]
     }
 

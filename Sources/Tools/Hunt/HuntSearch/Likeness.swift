@@ -1,3 +1,4 @@
+import ControlAPI
 import HuntModel
 import HuntStories
 
@@ -16,7 +17,7 @@ package struct Likeness: Sendable {
     package init(_ breach: Breach, in history: History, of story: Story, writes meaning: CheckerNeeds.Writes = .add) {
         loss = DataLoss(in: history, writes: meaning)
         let anomaly = loss.isEmpty ? breach.anomaly : nil
-        let words = NodeAnswer.words(of: history.forbidden?.text ?? "").filter { !$0.contains(where: \.isNumber) }
+        let words = NodeAnswer.words(of: history.forbidden?.text.plain ?? "").filter { !$0.contains(where: \.isNumber) }
         let marks = history.forbidden?.marks ?? []
         symptom = [breach.promise, anomaly?.commonName ?? ""] + (marks.isEmpty ? words.map(String.init) : marks)
         isAnomaly = anomaly != nil

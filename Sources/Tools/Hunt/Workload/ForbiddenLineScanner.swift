@@ -1,6 +1,7 @@
 import Basics
 import ClusterConfig
 import ClusterFiles
+import ControlAPI
 import EventLoop
 import HuntModel
 import Posix
@@ -40,7 +41,13 @@ package final class ForbiddenLineScanner {
         -> ForbiddenEvent?
     {
         if let found {
-            return ForbiddenEvent(.line, of: found.node, at: found.time - origin, text: found.line, marks: found.marks)
+            return ForbiddenEvent(
+                .line,
+                of: found.node,
+                at: found.time - origin,
+                text: Sentence(found.line),
+                marks: found.marks
+            )
         }
         guard rules.forbidsCrashes, let crash = try crashes().first else { return nil }
         return ForbiddenEvent(
@@ -48,7 +55,7 @@ package final class ForbiddenLineScanner {
             of: crash.node,
             at: crash.at,
             text: crash.reason,
-            marks: rules.marks(in: crash.reason)
+            marks: rules.marks(in: crash.reason.plain)
         )
     }
 

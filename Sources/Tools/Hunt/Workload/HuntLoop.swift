@@ -1,5 +1,6 @@
 import Basics
 import CommandKit
+import ControlAPI
 import EventLoop
 import Posix
 import Transport
@@ -36,7 +37,11 @@ package final class HuntLoop {
     package func watch(_ client: WorkloadClient, of plan: HuntPlan) {
         client.processes.reportMistake = { [weak self] problem, advice in
             guard let self, mistakeOfClient == nil else { return }
-            mistakeOfClient = Failure(.configuration, plan.prefix(forRequest: "client") + problem, advice: advice)
+            mistakeOfClient = Failure(
+                .configuration,
+                Sentence(plan.prefix(forRequest: "client") + problem),
+                advice: advice.map { Sentence($0) }
+            )
         }
     }
 

@@ -1,6 +1,7 @@
 import Basics
 import ClusterConfig
 import ClusterFiles
+import ControlAPI
 import EventLoop
 import HuntModel
 import HuntStories
@@ -74,7 +75,7 @@ package final class WorkloadClient {
     var loopback: Loopback { book.loopback }
 
     /// What the commands have met outside the copy.
-    package var remarks: [String] { book.remarks.map(\.text) }
+    package var remarks: [Sentence] { book.remarks.map(\.sentence) }
     /// Whether a command of hunt.yaml has used a Unix socket of the nodes outside the copy.
     package var hasSharedSocket: Bool { book.hasSharedSocket }
 
@@ -237,7 +238,7 @@ package final class WorkloadClient {
     }
 
     /// Returns the request of a call in one line, so that a user can try it by hand.
-    package func text(of call: Call) -> String {
+    package func text(of call: Call) -> Sentence {
         plan.dialect.text(of: call, at: nodes.first { $0.name == call.node } ?? nodes[0])
     }
 

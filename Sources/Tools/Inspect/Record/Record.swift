@@ -124,7 +124,7 @@ extension SavedRun {
         do throws(Failure) {
             return Tap(try EventStream(layout, waiter, after: cursor, follows: follows))
         } catch let error where error.exitCode == .failed {
-            note(error.message)
+            note(sentence: error.message)
             return nil
         }
     }
@@ -155,12 +155,12 @@ extension SavedRun {
         if invocation.wantsJSON {
             var document: JSONObject = ["file": .string(path), "bytes": .integer(bytes)]
             for (name, documents) in counts { document[name] = .integer(documents.documents.count) }
-            document["notes"] = .array((notes + omissions).map(JSONValue.string))
+            document["notes"] = .array((notes + omissions).map { .string($0.plain) })
             return try invocation.console.print(.object(document))
         }
         let nouns = ["message", "event", "log line"]
         let parts = zip(counts, nouns).map { ReadableText.count($0.0.1.documents.count, $0.1) }
         try invocation.console.print("\(path): \(ReadableText.list(parts)), \(ReadableText.byteCount(bytes))")
-        for note in notes + omissions { invocation.console.noteFinishedText(note) }
+        for note in notes + omissions { invocation.console.note(sentence: note) }
     }
 }

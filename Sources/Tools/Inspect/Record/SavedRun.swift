@@ -42,7 +42,7 @@ package struct SavedRun {
     private var earlier: [String: ClusterEvent] = [:]
     /// Messages that were only counted, or gone before they could be read.
     private var missed = 0
-    private(set) var notes: [String] = []
+    private(set) var notes: [Sentence] = []
 
     package init(since start: Timestamp? = nil, isSimulated: Bool = false) {
         self.start = start.map { "\($0)" }
@@ -50,7 +50,9 @@ package struct SavedRun {
     }
 
     /// Adds a sentence, without a full stop, that tells the reader of the page what is missing, or what is special.
-    package mutating func note(_ text: String) { notes.append(text) }
+    package mutating func note(_ text: String) { note(sentence: Sentence(text)) }
+
+    mutating func note(sentence: Sentence) { notes.append(sentence) }
 
     /// Counts messages that were dropped before they got here.
     mutating func omit(messages count: Int) { messages.dropped += count }
@@ -93,8 +95,14 @@ package struct SavedRun {
     ///
     /// - Parameter time: when the step begins, before any of its effects.
     package mutating func add(step text: String, atMicroseconds time: Int64) {
+        add(sentence: Sentence(text), atMicroseconds: time)
+    }
+
+    /// Adds a step that names nodes. The page prefers the sentence's ``Sentence/labelledText``, if it has one.
+    package mutating func add(sentence: Sentence, atMicroseconds time: Int64) {
         let time = Timestamp.text(microseconds: time)
-        let step: JSONObject = ["time": .string(time), "text": .string(text)]
+        var step: JSONObject = ["time": .string(time), "text": .string(sentence.plain)]
+        step["labelled_text"] = sentence.labelledText.map(JSONValue.string)
         steps.append(JSONValue.object(step).bytes())
     }
 
@@ -102,7 +110,7 @@ package struct SavedRun {
     package mutating func tell(finding: JSONValue) {
         self.finding = finding
         earlier[ClusterEvent.Kind.faults.rawValue] = nil
-        notes.removeAll { $0 == Self.unwatched }
+        notes.removeAll { $0.plain == Self.unwatched }
     }
 
     /// Returns whether something happened before the recording begins. Times in RFC 3339 compare as texts, whether they
@@ -128,7 +136,7 @@ package struct SavedRun {
         }
         var head: JSONObject = [
             "version": 1, "name": .string(status.name), "saved": .string("\(end)"),
-            "notes": .array(notes.map(JSONValue.string)), "config": .optional(configuration, JSONValue.string),
+            "notes": .array(notes.map { .string($0.plain) }), "config": .optional(configuration, JSONValue.string),
             "status": status.json,
         ]
         head["finding"] = finding
@@ -153,9 +161,9 @@ package struct SavedRun {
     }
 
     /// What is missing because there was too much of it; a sentence each.
-    var omissions: [String] {
+    var omissions: [Sentence] {
         let kinds = [(messages, "message"), (events, "event"), (logLines, "log line"), (steps, "step")]
-        let busy =
+        let busy: [Sentence] =
             missed > 0 ? ["\(ReadableText.count(missed, "message")) missing, because they were too many at once"] : []
         return busy
             + kinds.filter { $0.0.dropped > 0 }.map {

@@ -91,7 +91,7 @@ package struct SimulatedRun {
             event.kind = .faults
             event.partition = faults.partition
             event.message =
-                faults.isEmpty ? "healed: all links" : "set: \(faults.lines.prefix(3).joined(separator: "; "))"
+                faults.isEmpty ? "healed: all links" : "set: \(Array(faults.lines.prefix(3)).joined(separator: "; "))"
         case .mesh(let isFormed, let isConverged):
             event.kind = .mesh
             event.message = "\(isFormed ? "formed" : "not formed"), \(isConverged ? "converged" : "not converged")"
@@ -102,7 +102,7 @@ package struct SimulatedRun {
             event.mesh = MeshProgress(ready: ready, nodes: states.count, mesh: mesh)
         case .trouble(let text):
             event.kind = .supervisor
-            event.message = text
+            event.message = Sentence(text)
         }
         saved.add(event)
     }
@@ -112,7 +112,7 @@ package struct SimulatedRun {
         states[node] = state
         event.node = name
         event.state = state
-        event.message = "\(name): \(deed)"
+        event.message = "\(node: name): \(deed)"
     }
 
     /// Returns the faults that cut the same links as the partitions, which may overlap.

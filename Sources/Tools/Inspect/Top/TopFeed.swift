@@ -81,7 +81,7 @@ final class TopFeed {
         do throws(Failure) {
             return try EventStream(layout, waiter)
         } catch let error where error.exitCode == .failed {
-            silence = error.message
+            silence = error.message.plain
             return nil
         }
     }
@@ -93,7 +93,7 @@ final class TopFeed {
             operations.append(Operation(operation: operation, node: node, request: request))
             state.notice = TopState.Notice(text: "\(operation.rawValue) \(state.labels.label(of: node)) …")
         } catch {
-            state.notice = TopState.Notice(text: error.message, isFailure: true)
+            state.notice = TopState.Notice(text: error.message.plain, isFailure: true)
         }
     }
 
@@ -164,7 +164,7 @@ final class TopFeed {
                 let node = state.labels.label(of: operation.node)
                 state.notice = TopState.Notice(text: "\(operation.operation.deed) \(node)")
             } catch {
-                state.notice = TopState.Notice(text: error.message, isFailure: true)
+                state.notice = TopState.Notice(text: error.message.plain, isFailure: true)
             }
             return true
         }

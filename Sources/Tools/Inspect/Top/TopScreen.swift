@@ -236,7 +236,9 @@ struct TopScreen {
             let process = chosen.pid.map { "pid \($0)" } ?? "no process"
             notes.append(
                 "\(name): "
-                    + ([chosen.place, process] + StatusTable.remarks(on: chosen)).joined(separator: ", ")
+                    + ([chosen.place, process] + StatusTable.remarks(on: chosen).map { $0.text(with: labels) }).joined(
+                        separator: ", "
+                    )
             )
         }
         if shown.count < state.status.nodes.count {

@@ -75,7 +75,7 @@ struct MeshReader {
                     + "Not all nodes are linked, so others may have further ones"
             )
         }
-        for pool in status.otherPools { invocation.console.noteFinishedText(pool.note) }
+        for pool in status.otherPools { invocation.console.note(sentence: pool.note) }
     }
 
     private func status() throws(Failure) -> ClusterStatus { try ControlClient(layout, waiter).status() }

@@ -54,10 +54,10 @@ struct OriginalNodeTests {
         let plan = try plan(of: files, "template: ./node-1/\nworker: {command: [node, peer.js]}")
         #expect(plan.original == 1 && plan.basePort == 3000 && plan.worker.command == ["node", "peer.js"])
         let error = try #require(throws: APIError.self) { try self.plan(of: files, "template: node-1") }
-        #expect(error.message.contains("worker: {command: ["))
+        #expect(error.message.plain.contains("worker: {command: ["))
         let clash = try #require(throws: APIError.self) {
             try self.plan(of: ["index.js": "x", ".env": "PORT=3001"], "template: node-1\nbase_port: 5000")
         }
-        #expect(clash.message.contains("PORT=3001"))
+        #expect(clash.message.plain.contains("PORT=3001"))
     }
 }

@@ -12,7 +12,7 @@ import Testing
             try StateFolder.make(layout)
             #expect(symlink("../victim", "\(layout.stateFolder)/\(name)") == 0)
             let error = #expect(throws: APIError.self) { try StateFolder.make(layout) }
-            #expect(error?.message.hasPrefix("\(layout.stateFolder)/\(name) is a symbolic link") == true)
+            #expect(error?.message.plain.hasPrefix("\(layout.stateFolder)/\(name) is a symbolic link") == true)
         }
     }
 
@@ -33,7 +33,7 @@ import Testing
             try File.rename(layout.stateFolder, to: "\(layout.directory)/elsewhere")
             #expect(symlink("elsewhere", layout.stateFolder) == 0)
             let error = #expect(throws: APIError.self) { try StateFolder.make(layout) }
-            #expect(error?.message.hasPrefix("\(layout.stateFolder) is a symbolic link") == true)
+            #expect(error?.message.plain.hasPrefix("\(layout.stateFolder) is a symbolic link") == true)
         }
     }
 }

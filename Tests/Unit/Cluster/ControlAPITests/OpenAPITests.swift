@@ -53,6 +53,7 @@ import Testing
         node.isPending = true
         node.edited = ["seed.py"]
         node.label = "web"
+        node.reason = labelled
         node.keepsData = true
         node.published = [8004: 8000]
         (node.role, node.index, node.waitsFor) = ("peer", 1, ["node-2"])
@@ -66,10 +67,12 @@ import Testing
         (node.protocolID, status.sample, status.pipeTraffic) = ("n0", ["type": "read"], PipeTraffic())
         status.lateness = Lateness()
         status.wirePID = 2
+        (status.notes, status.unreached) = ([labelled], [labelled])
+        (status.caveats, status.interruptions) = ([labelled], [labelled])
         status.hasClient = true
         status.hasSharedSocket = true
         status.roles = [ClusterStatus.Role("peer")]
-        let otherPool = OtherPool(.keptFile, of: "node-3", transactions: 1, path: "/a", note: "")
+        let otherPool = OtherPool(.keptFile, of: "node-3", transactions: 1, path: "/a", note: labelled)
         status.otherPools = [otherPool]
         let progress = MeshProgress(ready: 1, nodes: 1, mesh: mesh)
         let event = ClusterEvent(
@@ -78,23 +81,24 @@ import Testing
             kind: .mesh,
             code: .gaveUp,
             node: "node-1",
-            message: "",
+            message: labelled,
             state: .ready,
             isDone: true,
             mesh: progress,
             partition: [],
-            crash: "exit code 3",
+            crash: labelled,
             exit: ClusterEvent.Exit(code: 3, isExplained: false),
             mistake: ClusterEvent.Mistake("has not answered init", advice: "Reply"),
             wave: Wave(of: "v1", from: "node-1", sentMilliseconds: 1)
         )
         let contact = FaultContact(from: "node-1", to: "node-2", effect: .cut)
         var names = NodeNames([], takenBack: ["node-1"], restarted: ["node-2"], keptPools: [keptPool])
-        names.notes = [""]
+        names.notes = [labelled]
         names.skippedJobs = ["seed"]
         var down = DownResult(stopped: [], left: [])
         down.kept = ["node-1"]
         var comparison = Comparison(file: "", configuredNodes: 1, template: "", build: nil, buildSeconds: 1)
+        comparison.problem = labelled
         comparison.roles = [Comparison.Role(name: "peer", nodes: 1, template: "")]
         let documents: [(String, JSONValue)] = [
             ("Status", status.json), ("Supervisor", daemon.json), ("Mesh", mesh.json), ("Node", node.json),
@@ -106,7 +110,7 @@ import Testing
             ("Comparison", comparison.json),
             ("ShellVariables", ShellVariables(environment: [:]).json), ("DownRequest", DownRequest(keep: true).json),
             ("NodeSurroundings", NodeSurroundings(directory: "/x", variables: [:]).json),
-            ("DownResult", down.json), ("Error", APIError(.conflict, "").json),
+            ("DownResult", down.json), ("Error", APIError(.conflict, labelled).json),
             ("PageAddress", PageAddress(url: nil, note: nil).json),
         ]
         for (name, document) in documents {
@@ -116,4 +120,7 @@ import Testing
     }
 }
 
-private let keptPool = KeptPool(node: "node-3", reason: "it was not running", path: "/a", command: "supervisor send")
+private let labelled = Sentence.node("node-1").labelled(
+    with: NodeLabels(entries: ["node-1": ("web", "web")], misnamedHosts: [:])
+)
+private let keptPool = KeptPool(node: "node-3", reason: labelled, path: "/a", command: "supervisor send")

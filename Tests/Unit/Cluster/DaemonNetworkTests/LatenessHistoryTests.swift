@@ -30,7 +30,9 @@ import Testing
         history.reported(messages(30, late: 0), now: .origin)
         let before = history.total
         history.reported(messages(10, late: 30), now: .origin)
-        #expect(history.notes(now: .origin).first?.contains("25 % of the messages came late, by about 30 ms") == true)
+        #expect(
+            history.notes(now: .origin).first?.plain.contains("25 % of the messages came late, by about 30 ms") == true
+        )
         #expect(history.notes(now: .origin + .seconds(5)) == [])
         #expect(history.total.since(before) == messages(10, late: 30))
         #expect(before.since(history.total) == before)

@@ -1,4 +1,5 @@
 import Basics
+import ControlAPI
 import Testing
 import WireModel
 
@@ -22,7 +23,7 @@ import WireModel
     }
 
     private func finding(isReverseOpen: Bool = false) -> String? {
-        history.finding(about: ends, isReverseOpen: isReverseOpen, now: at(40))
+        history.finding(about: ends, isReverseOpen: isReverseOpen, now: at(40))?.plain
     }
 
     @Test mutating func onlyRequestsLingerAndNotForEver() {

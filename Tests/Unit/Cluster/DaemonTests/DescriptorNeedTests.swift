@@ -10,7 +10,7 @@ import Testing
         let need = DescriptorNeed(560, of: ClusterPlan())
         try need.check(limit: need.count)
         let error = #expect(throws: APIError.self) { try need.check(limit: 1_024, isRoot: true) }
-        #expect(error?.message.hasSuffix("of this shell with: ulimit -n \(need.count)") == true)
+        #expect(error?.message.plain.hasSuffix("of this shell with: ulimit -n \(need.count)") == true)
     }
 
     /// Only root may raise the hard limit, and a running daemon keeps the one it was started with.
@@ -18,9 +18,9 @@ import Testing
         let need = DescriptorNeed(560, of: ClusterPlan())
         let raise = "sudo prlimit --pid $$ --nofile=\(need.count)"
         let start = #expect(throws: APIError.self) { try need.check(limit: 1_024, isRoot: false) }
-        #expect(start?.message.hasSuffix("this shell with: \(raise)") == true)
+        #expect(start?.message.plain.hasSuffix("this shell with: \(raise)") == true)
         let growth = #expect(throws: APIError.self) { try need.check(limit: 1_024, isInUse: true, isRoot: false) }
-        #expect(growth?.message.hasSuffix("supervisor down --keep && \(raise) && supervisor up 560") == true)
+        #expect(growth?.message.plain.hasSuffix("supervisor down --keep && \(raise) && supervisor up 560") == true)
     }
 
     /// The wire process has two sockets for each of 4,950 connections.

@@ -15,13 +15,13 @@ import Testing
 
     private func record(_ message: String, at path: String) {
         let log = EventLog(path)
-        log.record(.supervisor, message: message)
+        log.record(.supervisor, message: Sentence(message))
         log.flush()
     }
 
     private func messages(at path: String) throws -> [String]? {
         let left = try RecentEvents.left(at: path)
-        return left?.events(after: 0).map(\.message)
+        return left?.events(after: 0).map(\.message.plain)
     }
 
     @Test func cursorsGoOnWhereTheLastDaemonEnded() throws {
@@ -30,6 +30,18 @@ import Testing
             record("second", at: path)
             #expect(EventLog(path).events(after: 0).map(\.cursor) == [1, 2])
             #expect(EventLog(path).events(after: 1).map(\.message) == ["second"])
+        }
+    }
+
+    @Test func eventsGetTheLabelsOfTheEndOfTheirTurn() throws {
+        try withPath { path in
+            var entries = ["node-1": (label: "web", role: "web")]
+            let log = EventLog(path) { NodeLabels(entries: entries, misnamedHosts: [:]) }
+            log.record(.nodeAdded, node: "node-1", message: "\(node: "node-1"): created")
+            entries["node-1"]?.label = "web-1"
+            log.flush()
+            let stored = try #require(EventLog(path).events(after: 0).first).message
+            #expect(stored.plain == "node-1: created" && stored.labelledText == "web-1: created")
         }
     }
 

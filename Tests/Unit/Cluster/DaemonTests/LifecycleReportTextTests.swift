@@ -1,4 +1,5 @@
 import Basics
+import ControlAPI
 import Supervision
 import Testing
 
@@ -22,10 +23,18 @@ import Testing
         let missed = KillReason.startupTimedOut(.seconds(3)).missedDeadline
         let reason = FailureReason.crashLoop(restarts: 2, within: .seconds(30))
         let text = "gave up after 2 restarts in 30 s: not ready within 3 s (the limit set by health.startup)"
-        #expect(reason.text(after: missed) == text)
-        #expect(LifecycleReport.gaveUp(reason).message(about: "node-1", at: now, after: missed).hasSuffix(text))
+        #expect(reason.text(after: missed).plain == text)
+        #expect(LifecycleReport.gaveUp(reason).message(about: "node-1", at: now, after: missed).plain.hasSuffix(text))
         #expect(reason.text(after: nil) == "gave up after 2 restarts in 30 s")
         #expect(KillReason.requested.missedDeadline == nil)
+    }
+
+    @Test func theRefusalOfAStartKeepsItsNodes() {
+        let refusal: Sentence = "the hook `init` failed in \(node: "node-1")"
+        let report = LifecycleReport.gaveUp(.cannotStart(refusal.plain))
+        let labels = NodeLabels(entries: ["node-1": ("db", "db"), "node-2": ("web", "web")], misnamedHosts: [:])
+        let text = report.message(about: "node-2", at: now, refusal: refusal).text(with: labels)
+        #expect(text == "web: failed: cannot start: the hook `init` failed in db")
     }
 
     @Test(arguments: [

@@ -78,7 +78,9 @@ import Testing
             let state = Array(#"{"schema":99,"version":"7.1.0"}"#.utf8)
             try File.replace(layout.statePath, with: state)
             let error = try #require(throws: APIError.self) { try StateMigration(layout: layout).load() }
-            #expect(error.message.contains("supervisor 7.1.0") && error.message.contains("no data was lost"))
+            #expect(
+                error.message.plain.contains("supervisor 7.1.0") && error.message.plain.contains("no data was lost")
+            )
             #expect(try File.read(layout.statePath, limitInBytes: 99) == state)
         }
     }

@@ -124,7 +124,7 @@ import Testing
     @Test func foreignFolderInRangeIsNamed() {
         let error = #expect(throws: APIError.self) { try changes(.upTo(3), folders: [2: foreign]) }
         #expect(error?.code == .conflict)
-        #expect(error?.message.contains("/cluster/node-2") == true)
+        #expect(error?.message.plain.contains("/cluster/node-2") == true)
     }
 
     @Test func foreignFolderBeyondTheRangeIsNoMatter() throws {
@@ -133,14 +133,14 @@ import Testing
 
     @Test func moreNodesThanPortsAreRefused() {
         let error = #expect(throws: APIError.self) { try changes(.more(3), yaml: "nodes: 1\nbase_port: 65533") }
-        #expect(error?.message.contains("node-3") == true)
+        #expect(error?.message.plain.contains("node-3") == true)
     }
 
     @Test func theHookAddingNeedsMembers() {
         let error = #expect(throws: APIError.self) {
             try changes(.more(1), known: [1: .ready, 2: .failed], yaml: "hooks: {adding: [announce]}")
         }
-        #expect(error?.message.hasPrefix("cannot add nodes: node-2 has failed") == true)
+        #expect(error?.message.plain.hasPrefix("cannot add nodes: node-2 has failed") == true)
     }
 }
 

@@ -21,7 +21,7 @@ import Testing
         )
     }
 
-    private func state(_ state: NodeState, of node: String, _ message: String = "") -> ClusterEvent {
+    private func state(_ state: NodeState, of node: String, _ message: Sentence = "") -> ClusterEvent {
         ClusterEvent(cursor: 1, time: "", kind: .nodeState, node: node, message: message, state: state)
     }
 

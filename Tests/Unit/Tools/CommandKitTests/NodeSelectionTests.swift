@@ -29,7 +29,7 @@ extension Verb {
     ])
     func wrongRangesAreExplained(text: String, message: String) {
         let failure = #expect(throws: Failure.self) { try NodeSelection([text], of: .stop) }
-        #expect(failure?.message == message)
+        #expect(failure?.message.plain == message)
     }
 
     @Test(arguments: ["node-0", "node-", "0", "-1", "node-03", "nodes", "1001", ""])

@@ -41,26 +41,28 @@ import Testing
 
     @Test func aTimeoutCountsTheLinksOnlyIfSomeAreMissing() {
         var status = cluster([node(1, .starting), node(2), node(3)], isFormed: false)
-        #expect(Shortfall(status).timeout().message.contains("not formed; 0 of 1 link connected\n"))
+        #expect(Shortfall(status).timeout().message.plain.contains("not formed; 0 of 1 link connected\n"))
         status.mesh.links = 1
-        #expect(Shortfall(status).timeout().message.contains("not formed; 2 of 3 nodes ready\n  node-1 is starting"))
+        #expect(
+            Shortfall(status).timeout().message.plain.contains("not formed; 2 of 3 nodes ready\n  node-1 is starting")
+        )
         status.nodes[0].state = .ready
         status.mesh.hook = "ready"
-        #expect(Shortfall(status).timeout().message.contains("not formed; a hook is still running\n"))
+        #expect(Shortfall(status).timeout().message.plain.contains("not formed; a hook is still running\n"))
     }
 
     @Test(arguments: [true, false]) func aSlowStartNeedsTimeAndNoFix(isSlow: Bool) {
         var starting = node(1, .starting)
         starting.reason = "any text"
         starting.isSlowToStart = isSlow
-        let advice: String? = Shortfall(cluster([starting], isFormed: false)).timeout().advice
+        let advice: String? = Shortfall(cluster([starting], isFormed: false)).timeout().advice?.plain
         #expect(advice?.contains("Wait longer") == isSlow)
     }
 
     @Test(arguments: [nil, 0]) func aProgramWithoutPoolsMayConnectOnlyOnDemand(transactions: Int?) {
         var ready = node(1, .ready)
         ready.transactions = transactions
-        let advice: String? = Shortfall(cluster([ready], isFormed: false)).timeout().advice
+        let advice: String? = Shortfall(cluster([ready], isFormed: false)).timeout().advice?.plain
         #expect(advice?.contains("links: none") == (transactions == nil))
     }
 
@@ -68,8 +70,8 @@ import Testing
         var nodes = [node(1), node(2, .failed), node(3, .stopped), node(4, .paused)]
         nodes[1].reason = "gave up after 2 restarts in 30 s"
         let failure = Shortfall(cluster(nodes, isFormed: true)).failedNodes
-        #expect(failure?.message == "node-2 failed: gave up after 2 restarts in 30 s")
-        #expect(failure?.advice?.contains("supervisor start node-2") == true)
+        #expect(failure?.message.plain == "node-2 failed: gave up after 2 restarts in 30 s")
+        #expect(failure?.advice?.plain.contains("supervisor start node-2") == true)
         nodes.remove(at: 1)
         #expect(Shortfall(cluster(nodes, isFormed: true)).failedNodes == nil)
     }
@@ -78,8 +80,8 @@ import Testing
         var nodes = [node(1), node(2, .starting)]
         nodes[1].reason = "listens on 8099, not on its PORT 4002"
         let failure = Shortfall(cluster(nodes, isFormed: false)).timeout()
-        #expect(failure.message.contains("\n  node-2 is starting: listens on 8099, not on its PORT 4002"))
-        #expect(failure.advice?.contains("environment variable PORT") == true)
+        #expect(failure.message.plain.contains("\n  node-2 is starting: listens on 8099, not on its PORT 4002"))
+        #expect(failure.advice?.plain.contains("environment variable PORT") == true)
     }
 
     @Test func noLinksAreMissedBetweenNodesThatMakeNone() {
@@ -97,13 +99,13 @@ import Testing
         status.mesh.isConverged = nil
         status.nodes[1].transactions = nil
         #expect(!Shortfall(status).isConverged)
-        let message = Shortfall(status).unknownPools.message
+        let message = Shortfall(status).unknownPools.message.plain
         #expect(message.hasSuffix("node-2 keeps no JSON array of transactions in transactions.json"))
     }
 
     @Test func nodesAndMissingLinksAreNamed() {
         let nodes = [node(1, peers: ["node-3"]), node(2, .backoff), node(3, peers: ["node-1"]), node(4, peers: [])]
-        let lines = Shortfall(cluster(nodes, isFormed: false)).lines(includingPools: true)
+        let lines = Shortfall(cluster(nodes, isFormed: false)).lines(includingPools: true).map(\.plain)
         #expect(
             lines == [
                 "node-2 is waiting to restart", "node-1 is not connected to node-4",
@@ -122,7 +124,7 @@ import Testing
         let nodes = [node(1, peers: ["node-3"]), node(2, peers: []), node(3, peers: ["node-1"])]
         let mesh = MeshStatus(isFormed: false, isConverged: false, links: 1, linksExpected: 2, degree: 8)
         let status = ClusterStatus(name: "mesh", directory: "", supervisor: nil, mesh: mesh, nodes: nodes)
-        let lines = Shortfall(status).lines(includingPools: false)
+        let lines = Shortfall(status).lines(includingPools: false).map(\.plain)
         #expect(
             lines == [
                 "node-1 and 1 other node are linked with each other, but not with the rest", "node-2 has no links",
@@ -145,17 +147,17 @@ import Testing
         nodes[1].address = "ws://localhost:4002"
         nodes[2].address = "http://localhost:4003"
         nodes[3].address = "http://localhost:4004"
-        let links = Shortfall(cluster(nodes, isFormed: false)).lines(includingPools: true)
+        let links = Shortfall(cluster(nodes, isFormed: false)).lines(includingPools: true).map(\.plain)
         #expect(links == ["node-3 is not connected to node-4"])
         nodes[3].peers = ["node-2", "node-3"]
         nodes[2].peers = ["node-2", "node-4"]
-        let pools = Shortfall(cluster(nodes, isFormed: true)).lines(includingPools: true)
+        let pools = Shortfall(cluster(nodes, isFormed: true)).lines(includingPools: true).map(\.plain)
         #expect(pools == ["node-3 has 4 of 5 transactions"])
     }
 
     @Test func poolsThatAreBehindAreNamed() {
         let nodes = [node(1, transactions: 5), node(2, transactions: 3)]
-        let lines = Shortfall(cluster(nodes, isFormed: true)).lines(includingPools: true)
+        let lines = Shortfall(cluster(nodes, isFormed: true)).lines(includingPools: true).map(\.plain)
         #expect(lines == ["node-2 has 3 of 5 transactions"])
     }
 
@@ -166,33 +168,33 @@ import Testing
         ]
         var status = cluster(nodes, isFormed: false)
         try status.mesh.faults.divide(into: [["node-1"], ["node-2", "node-3"]])
-        let lines = Shortfall(status).lines(includingPools: true)
+        let lines = Shortfall(status).lines(includingPools: true).map(\.plain)
         #expect(
             lines == ["partitioned 1 | 2,3", "node-2 is not connected to node-3", "node-2 is not connected to node-4"]
         )
 
         status.nodes[1].peers = ["node-3", "node-4"]
         #expect(
-            Shortfall(status).lines(includingPools: true) == [
+            Shortfall(status).lines(includingPools: true).map(\.plain) == [
                 "partitioned 1 | 2,3", "node-1 has 5 transactions",
                 "node-2 has 3 transactions, 2 fewer than the node with the most; node-3 has 5 transactions",
                 "node-4 has 1 transaction, 4 fewer than the node with the most",
             ]
         )
-        #expect(Shortfall(status).timeout().advice?.contains("supervisor heal") == true)
+        #expect(Shortfall(status).timeout().advice?.plain.contains("supervisor heal") == true)
     }
 
     @Test func linksThatAreDownAreNotMissed() throws {
         var status = cluster([node(1, peers: []), node(2, peers: [])], isFormed: false)
         status.mesh.linksCut = 1
         try status.mesh.faults.takeDown("node-1", "node-2")
-        #expect(Shortfall(status).lines(includingPools: false) == ["1 – 2: down"])
+        #expect(Shortfall(status).lines(includingPools: false).map(\.plain) == ["1 – 2: down"])
         #expect(!Shortfall(status).isFormed && Shortfall(status).isAsFormedAsCanBe)
     }
 
     @Test func theAdviceIsWhatHelps() {
         let advice = { (nodes: [NodeStatus]) in
-            Shortfall(cluster(nodes, isFormed: false)).timeout().advice ?? ""
+            Shortfall(cluster(nodes, isFormed: false)).timeout().advice?.plain ?? ""
         }
         #expect(advice([node(1), node(2, .starting)]).contains("supervisor wait --timeout"))
         #expect(advice([node(1, .starting), node(2, .failed)]).contains("supervisor logs node-2"))
@@ -200,7 +202,7 @@ import Testing
 
     @Test func aLongListIsCutShort() {
         let nodes = (1...30).map { node($0, .starting) }
-        let lines = Shortfall(cluster(nodes, isFormed: false)).lines(includingPools: false)
+        let lines = Shortfall(cluster(nodes, isFormed: false)).lines(includingPools: false).map(\.plain)
         #expect(lines.count == 11)
         #expect(lines.last == "and 20 more")
     }

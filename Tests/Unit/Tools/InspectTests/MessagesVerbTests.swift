@@ -106,6 +106,6 @@ import Testing
 
     @Test func theReasonIsTold() {
         let failure = #expect(throws: Failure.self) { try passing("--grep", "a(b", from: []) }
-        #expect(failure?.message.hasPrefix("--grep takes a regular expression, not \"a(b\": Unmatched (") == true)
+        #expect(failure?.message.plain.hasPrefix("--grep takes a regular expression, not \"a(b\": Unmatched (") == true)
     }
 }

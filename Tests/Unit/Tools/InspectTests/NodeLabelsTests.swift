@@ -21,69 +21,36 @@ import Testing
         return NodeLabels(Dictionary(uniqueKeysWithValues: nodes))
     }
 
-    private func text(_ kind: ClusterEvent.Kind, _ message: String, of node: String? = nil) -> String {
-        TextFallback.message(
-            of: ClusterEvent(cursor: 1, time: "", kind: kind, node: node, message: message),
-            with: shop
-        )
+    @Test func aFailureHasLabelsExceptInWhatItQuotes() throws {
+        var status = clusterStatus(of: 3)
+        status.nodes[1].state = .failed
+        status.nodes[1].reason = "cannot reach \(node: "node-1")"
+        status.nodes[1].lastExit = LastExit(.code(1), at: "")
+        status.nodes[1].lastExit?.explanation = LastExit.Explanation("node-1 is away", advice: nil)
+        let failure = try #require(Shortfall(status).failedNodes).prefixed(with: "seed 1")
+        #expect(failure.message.plain == "seed 1: node-2 failed: cannot reach node-1\n    node-1 is away")
+        #expect(failure.message.text(with: shop) == "seed 1: web-1 failed: cannot reach db\n    node-1 is away")
+        #expect(failure.advice?.text(with: shop).hasPrefix("Find out why with: supervisor logs web-1\n") == true)
     }
 
-    @Test func aLabelMeansOnlyItsOwnNode() {
-        let labels = Self.labels(
-            "db",
-            "web",
-            "web",
-            "node",
-            "node",
-            "cache",
-            hosts: [1: "pg", 2: "www", 3: "www", 6: "db"]
-        )
-        #expect(
-            (1...6).map { labels.label(of: "node-\($0)") } == ["pg", "web-1", "web-2", "node-4", "node-5", "cache"]
-        )
+    @Test func aTimeoutHasLabelsInEachLine() {
+        var status = clusterStatus(of: 3)
+        status.nodes[2].state = .starting
+        let message = Shortfall(status).timeout(after: "the restart of \(node: "node-1")").message.text(with: shop)
+        #expect(message.hasPrefix("timed out: the mesh has not formed after the restart of db; "))
+        #expect(message.contains("\n  web-2 is starting"))
+        #expect(!message.contains("node-"))
     }
 
-    @Test func sentencesChangeButPathsKeysAndQuotedLogsDoNot() {
-        #expect(
-            TextFallback.labelling("node-1 to node-3 wait for node-1 (db).", with: shop)
-                == "db, web-1 and web-2 wait for db."
-        )
-        #expect(TextFallback.labelling("from node-1 to node-3", with: shop) == "from db to web-2")
-        let literal = "/a/node-1 overrides.node-1 node-1:80 node-1.json node-1: {port: 1} node-12\n    I am node-1"
-        #expect(TextFallback.labelling(literal, with: shop) == literal)
-    }
-
-    @Test(arguments: [
-        ([1, 2, 3, 5], "db, web-1, web-2 and web-4"), ([1, 3, 4, 5], "db, web-2, web-3 and web-4"),
-        ([1, 3, 4, 5, 7], "db, web-2, web-3, web-4 and web-6"),
-        ([1, 2, 3, 5, 6, 7], "db, web-1, web-2, web-4, web-5 and 1 more"),
-        ([1, 2, 3, 5, 7, 9, 11, 13], "db, web-1, web-2, web-4, web-6 and 3 more"),
-    ])
-    func aListWithARangeHasASingleAnd(numbers: [Int], expected: String) {
-        let webs = (2...13).map { ($0, NodeAliases(role: NodeRole("web", index: $0 - 1), hostName: nil)) }
-        let db = (1, NodeAliases(role: NodeRole("db", index: 1), hostName: nil))
-        let labels = NodeLabels(Dictionary(uniqueKeysWithValues: [db] + webs))
-        let names = numbers.map(NodeName.name)
-        #expect(labels.text(of: names) == expected)
-        #expect(TextFallback.labelling("\(NodeName.text(of: names)) wait", with: labels) == "\(expected) wait")
-    }
-
-    @Test func aClauseAfterARangeIsNotPartOfItsList() {
-        let text = "waits for node-1 to node-3, node-1 hangs and more"
-        #expect(TextFallback.labelling(text, with: shop) == "waits for db, web-1 and web-2, db hangs and more")
-    }
-
-    @Test func adviceUsesLabelsOnlyIfItIsGivenThem() {
-        let nodes = clusterStatus(of: 3).nodes.filter { $0.number != 2 }
-        #expect(Advice.start(nodes).offered("Type") == "Type: supervisor start node-1 node-3")
-        #expect(
-            Advice.remove(nodes, labels: shop).offered("Type")
-                == "Type (this deletes the data in db and web-2): supervisor remove db web-2"
-        )
-    }
-
-    @Test func nodesWithoutRolesKeepTheirRanges() {
-        #expect(NodeLabels().text(of: ["node-5", "node-1", "node-2", "node-3"]) == "node-1 to node-3 and node-5")
+    @Test func aSavedRunKeepsTheLabelledTexts() {
+        let note = (Sentence.node("node-1") + " is slow").labelled(with: shop)
+        var status = clusterStatus(of: 3)
+        status.notes = [note]
+        var run = SavedRun()
+        run.add(ClusterEvent(cursor: 1, time: "", kind: .warning, message: note))
+        let document = String(decoding: run.document(status, configuration: nil, savedAt: .now()), as: UTF8.self)
+        #expect(document.contains(#""message":"node-1 is slow","labelled_message":"db is slow""#))
+        #expect(document.contains(#""labelled_notes":["db is slow"]"#))
     }
 
     @Test func linesOfFaultsAreMadeWithLabels() throws {
@@ -93,24 +60,6 @@ import Testing
         #expect(faults.partitionLine(naming: NodeLabels().shortName) == "partitioned 1 | 2,3")
         let report = LinkReport(Faults(), [("node-1", "node-2"), ("client", "node-3")], among: 3, shop)
         #expect(report.lines == ["db – web-1: no fault", "client – web-2: no fault"])
-    }
-
-    @Test func aRemovedNodeDoesNotGetTheRoleOfItsSuccessor() {
-        var labels = shop
-        labels.removals["node-2"] = "2026-11-21T10:00:01.000Z"
-        #expect(labels.label(of: "node-2", at: "2026-11-21T10:00:01.000Z") == "node-2")
-        #expect(labels.label(of: "node-2", at: "2026-11-21T10:00:01.001000Z") == "web-1")
-    }
-
-    @Test func commandsAndPathsInAnEventStayUsable() {
-        #expect(text(.warning, "node-1: try start node-1", of: "node-1") == "db: try start db")
-        #expect(text(.warning, "node-1/.env is missing", of: "node-1") == "node-1/.env is missing")
-    }
-
-    @Test func faultsNameTheirNodes() {
-        #expect(text(.faults, "set: partitioned 1 | 2,3") == "set: partitioned db | web-1,web-2")
-        #expect(text(.faults, "set: 1 → 2: delayed by 3 ms") == "set: db → web-1: delayed by 3 ms")
-        #expect(text(.faults, "set: faults of 2 more links") == "set: faults of 2 more links")
     }
 
     @Test func aTerminalCutsLongRolesAndKeepsTheColumns() {

@@ -17,7 +17,7 @@ enum GrowthNotes {
         among existing: @autoclosure () -> [NodeSettings],
         in plan: ClusterPlan,
         haveSameFiles: (NodeSettings, NodeSettings) -> Bool
-    ) -> [String] {
+    ) -> [Sentence] {
         new.keepingLast(ofEach: \.role?.name).compactMap { node in
             guard !node.traits.comesWithSupervisor, !node.isJob, node.hooks.commands[.initialise] == nil,
                 node.maelstrom == nil,
@@ -27,7 +27,9 @@ enum GrowthNotes {
                 }),
                 haveSameFiles(twin, node)
             else { return nil }
-            return "\(node.name) starts with the same command and variables as \(twin.name). If they contain an id, "
+            return
+                "\(node: node.name) starts with the same command and variables as \(node: twin.name). "
+                + "If they contain an id, "
                 + "both nodes now have the same id\nTo give each node its own id, write "
                 + "\(role.name == nil ? "{{number}}" : "{{index}}") in place of the id's number in cluster.yaml"
         }
@@ -40,7 +42,7 @@ enum GrowthNotes {
     }
 
     /// Returns a warning for each added node whose own linked folder has files, for example from a removed node.
-    static func onLinkedData(of added: [NodeSettings], among all: [NodeSettings], in layout: Layout) -> [String] {
+    static func onLinkedData(of added: [NodeSettings], among all: [NodeSettings], in layout: Layout) -> [Sentence] {
         let withLinks = added.filter { !$0.templateLinks.isEmpty }
         if withLinks.isEmpty { return [] }
         let userCounts = Dictionary(all.flatMap { $0.links(in: layout) }.map { ($0.source, 1) }, uniquingKeysWith: +)
@@ -50,7 +52,7 @@ enum GrowthNotes {
             }
             guard let folder = used.first else { return nil }
             return
-                "\(node.name) starts with existing data, because its linked folder "
+                "\(node: node.name) starts with existing data, because its linked folder "
                 + "\(layout.name(of: folder)) already has files"
         }
     }
@@ -59,7 +61,7 @@ enum GrowthNotes {
     /// host names. The existing nodes keep their numbers, and so hide the change.
     ///
     /// - Parameter kept: the nodes that `keep_data` protects. They keep their numbers through `down`.
-    static func onOrder(in plan: ClusterPlan, after earlier: ClusterPlan, kept: [NodeSettings]) -> [String] {
+    static func onOrder(in plan: ClusterPlan, after earlier: ClusterPlan, kept: [NodeSettings]) -> [Sentence] {
         plan.roles.compactMap { role in
             let predecessors = [plan, earlier].map { $0.roleNames.prefix { $0 != role.name }.sorted() }
             guard !role.isJob, role.nodes > 0, predecessors[0] != predecessors[1],
@@ -92,8 +94,8 @@ enum GrowthNotes {
     }
 
     /// Says that a hook `ready` does not run again in a node, and how to run it by hand.
-    static func onSkipped(_ name: HookPlan.Name, in node: NodeSettings, keptStore: String, among all: [NodeSettings])
-        -> String
+    static func onSkipped(_ name: HookPlan.Name, in node: NodeSettings, keptStore: Sentence, among all: [NodeSettings])
+        -> Sentence
     {
         var hook = node
         hook.program = NodeProgram(command: node.hooks.commands[name] ?? [], key: "hooks.ready")
@@ -102,11 +104,11 @@ enum GrowthNotes {
         let owner = name == .readyOfRole ? node.role?.name ?? "" : "the cluster"
         return
             "not running the hook `ready` of \(owner) again, because it could overwrite the kept data of \(keptStore)\n"
-            + "To run the hook anyway, type: supervisor exec \(node.name) -- \(command.joined(separator: " "))"
+            + "To run the hook anyway, type: supervisor exec \(node: node.name) -- \(command.joined(separator: " "))"
     }
 
-    static func onMissingSetup(in nodes: [NodeSettings]) -> String {
-        "\(NodeName.text(of: nodes.map(\.name))) will not have the files that the hook `setup` created for the "
+    static func onMissingSetup(in nodes: [NodeSettings]) -> Sentence {
+        "\(nodes: nodes.map(\.name)) will not have the files that the hook `setup` created for the "
             + "other nodes. That hook runs only when a cluster is first created"
     }
 }

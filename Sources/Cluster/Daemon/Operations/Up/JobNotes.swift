@@ -9,9 +9,9 @@ struct JobNotes {
     let plan: UpPlan
 
     /// Records an event for each job that runs or is skipped, and returns the notes for the command.
-    func announce() -> [String] {
+    func announce() -> [Sentence] {
         let awaited = Set(plan.steps.flatMap(\.awaitedJobs))
-        var notes: [String] = []
+        var notes: [Sentence] = []
         for job in nodes.all where job.isJob {
             let role = job.role ?? ""
             if awaited.contains(job.number), job.isRunningJob {
@@ -31,14 +31,20 @@ struct JobNotes {
         return notes.distinct
     }
 
-    private func announceDecision(on job: Node) -> String? {
+    private func announceDecision(on job: Node) -> Sentence? {
         if let text = plan.jobs[job.number]?.announcement(of: job) {
-            events.record(.nodeState, node: job.name, message: "\(job.name): \(text)")
-            return text
+            events.record(.nodeState, node: job.name, message: "\(node: job.name): \(text)")
+            return Sentence(text)
         }
         if let obstacle = plan.skippedJobs[job.number] {
             // Commands that wait for the cluster learn from this event that they need not wait for the job.
-            events.record(.nodeState, node: job.name, message: "\(job.name): skipped", state: .stopped, isDone: true)
+            events.record(
+                .nodeState,
+                node: job.name,
+                message: "\(node: job.name): skipped",
+                state: .stopped,
+                isDone: true
+            )
             return obstacle.announcement(of: job)
         }
         let takenBack = plan.create.filter { $0.folder != .fromTemplate }.map(\.settings)

@@ -1,5 +1,6 @@
 import ClusterConfig
 import ClusterFiles
+import ControlAPI
 
 /// The remarks of `up` and `add` about the nodes and roles of one request.
 struct UpNotes {
@@ -9,12 +10,12 @@ struct UpNotes {
     let nodes: NodeRegistry
     let layout: Layout
 
-    var onRenames: [String] {
+    var onRenames: [Sentence] {
         configuration.renames.names.map { "the role \($0) was renamed to \($1), and its nodes keep their data" }
-            .sorted()
+            .sorted().map { Sentence($0) }
     }
 
-    var onTwins: [String] {
+    var onTwins: [Sentence] {
         GrowthNotes.onTwins(
             new.map(\.wanted),
             among: nodes.wanted,
@@ -24,7 +25,7 @@ struct UpNotes {
     }
 
     /// - Parameter earlier: the cluster.yaml with which the existing nodes were started; nil if there are none.
-    func onOrderOfRoles(after earlier: ClusterPlan?) -> [String] {
+    func onOrderOfRoles(after earlier: ClusterPlan?) -> [Sentence] {
         guard let earlier, earlier.roleNames != configuration.plan.roleNames, configuration.renames.names.isEmpty else {
             return []
         }

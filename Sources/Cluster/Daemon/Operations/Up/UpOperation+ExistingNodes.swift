@@ -11,6 +11,7 @@ extension UpOperation {
     /// Only the *changeable* nodes are compared with the files. They are the nodes that do not run, and in an update
     /// also the running ones. Each of them then either gets a new process, or takes what it can without one.
     func reconcile(_ request: AddNodes, _ mode: StartMode) throws(APIError) -> NodeNames {
+        // Steps 1 and 2: gather the facts, and compute the changes.
         let changeable = nodes.all.filter { mayChangeSettings(of: $0, request, mode) }
         let latest: LoadedConfiguration
         do {
@@ -23,14 +24,14 @@ extension UpOperation {
         // `keep_data` takes effect as soon as it is in the file, even if this request is refused below.
         for node in nodes.all { node.updateKeepDataMark(from: latest) }
         try updater.data.check(latest, for: changeable, among: nodes.all)
-
-        // Decide. Nothing is written yet, and no node is started or stopped.
         var planner = try readFoldersAndMakePlanner(
             for: latest,
             existing: describeNodes(giving: latest, to: changeable)
         )
         let additions = try planner.additions(for: request)
         let compared = try compare(changeable, with: latest, besides: additions, mode)
+
+        // Step 3: make a plan. Nothing is written yet, and no node is started or stopped.
         planner.noteChanges(reasonsToRestart(among: compared, mode))
         let reachesAllNodes = changeable.count == nodes.all.count
         let decision = try planAndCheck(
@@ -41,15 +42,24 @@ extension UpOperation {
             reachesAllNodes: reachesAllNodes
         )
 
-        // Act.
+        // Step 4: act.
+        return try carryOut(decision, for: compared, mode)
+    }
+
+    private func carryOut(_ decision: UpDecision, for compared: [ComparedNode], _ mode: StartMode) throws(APIError)
+        -> NodeNames
+    {
         try dropJobsThatAreNotDue(decision)
         let new = try createNodes(decision)
         let notStarting = compared.filter { !decision.plan.starts($0.node.number) }
         if mode == .update { try updater.forgetSparedFilesAndWarn(of: notStarting.filter { !$0.diff.isOutOfDate }) }
+
+        // The nodes that restart get their new settings and files, and the others what they can take while running.
         try prepareNextProcesses(of: compared, and: new, decision, mode)
         applyWithoutRestart(to: notStarting, decision, mode)
         putInForceIfAllowed(decision, mode)
-        return start(decision, new: new)
+
+        return beginStartsAndRestarts(decision, new: new)
     }
 
     /// A plain `up` starts the stopped nodes even if cluster.yaml cannot be applied, but it creates none.
@@ -66,7 +76,7 @@ extension UpOperation {
         try dropJobsThatAreNotDue(decision)
         for node in decision.existingToStart { node.clearAppliedChanges() }
         try updater.prepareWithPresentSettings(decision.existingToStart)
-        return start(decision, new: [])
+        return beginStartsAndRestarts(decision, new: [])
     }
 
     // MARK: Deciding

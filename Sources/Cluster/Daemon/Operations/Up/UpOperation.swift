@@ -83,7 +83,7 @@ final class UpOperation {
         try updater.prepare(withEarlierFolders(among: new, decision.plan), from: configuration, .plain)
         updater.putInForce(configuration)
 
-        return start(decision, new: new)
+        return beginStartsAndRestarts(decision, new: new)
     }
 
     // MARK: Deciding
@@ -163,7 +163,7 @@ final class UpOperation {
         }
         deleted.forget(new)
         for node in new {
-            events.record(.nodeAdded, node: node.name, message: "\(node.name): created", state: .created)
+            events.record(.nodeAdded, node: node.name, message: "\(node: node.name): created", state: .created)
         }
         return new
     }
@@ -183,8 +183,8 @@ final class UpOperation {
         zip(new, plan.create).filter { $1.folder != .fromTemplate }.map { node, _ in ComparedNode(unchanged: node) }
     }
 
-    /// Begins the starts and restarts, and returns the answer for the command.
-    func start(_ decision: UpDecision, new: [Node]) -> NodeNames {
+    /// Returns the answer for the command, without waiting for any node.
+    func beginStartsAndRestarts(_ decision: UpDecision, new: [Node]) -> NodeNames {
         let notes = prepareJobsAndHooks(decision, new: new)
         executor.begin(decision.plan.steps)
         // Marking a skipped job as done releases the roles that wait for it. That comes after the steps have begun, so
@@ -196,7 +196,7 @@ final class UpOperation {
     }
 
     /// Marks the jobs that the user has asked for, and the hooks that must not run again. Returns notes about both.
-    private func prepareJobsAndHooks(_ decision: UpDecision, new: [Node]) -> [String] {
+    private func prepareJobsAndHooks(_ decision: UpDecision, new: [Node]) -> [Sentence] {
         let plan = decision.plan
         for job in nodes.all where job.jobKind == .once {
             if let reason = plan.jobs[job.number] { job.setRequestedByName(reason == .requested) }
@@ -214,7 +214,7 @@ final class UpOperation {
 
     private func skippedJobs(of plan: UpPlan) -> [Node] { nodes.all.filter { plan.skippedJobs[$0.number] != nil } }
 
-    private func answer(to decision: UpDecision, new: [Node], notesOnJobsAndHooks: [String]) -> NodeNames {
+    private func answer(to decision: UpDecision, new: [Node], notesOnJobsAndHooks: [Sentence]) -> NodeNames {
         let plan = decision.plan
         var answer = NodeNames(
             (decision.existingToStart + new.filter { !$0.isDone }).map(\.name),

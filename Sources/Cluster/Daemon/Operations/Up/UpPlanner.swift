@@ -121,13 +121,13 @@ struct UpPlanner {
         if cluster.roles.isEmpty {
             throw APIError(.badRequest, "there is no role \(name): \(layout.configFile) has no `roles`")
         }
-        throw APIError(.badRequest, "there is no role \(name)" + NearestName.advice(name, in: cluster.roleNames))
+        throw APIError(.badRequest, "there is no role \(name)\(NearestName.advice(name, in: cluster.roleNames))")
     }
 
     private func needOfRole(_ problem: String, orElse other: String = "") -> APIError {
         let roles = "the cluster has the roles \(ReadableText.list(cluster.roleNames))"
         // The example must be a role that can grow. Its next published port may belong to another role, for instance.
-        var refusals: [String] = []
+        var refusals: [Sentence] = []
         for role in [cluster.largestRole] + cluster.memberRoles.reversed() {
             do {
                 _ = try additions(for: AddNodes(.more(1), role: role.name))
@@ -137,7 +137,7 @@ struct UpPlanner {
                 refusals.append(error.message)
             }
         }
-        let advice = "At the moment, no node can be added to any role: \(refusals[0])"
+        let advice: Sentence = "At the moment, no node can be added to any role: \(refusals[0])"
         return APIError(.badRequest, "\(roles); \(problem)\n\(advice)\(other)")
     }
 
@@ -291,8 +291,9 @@ struct UpPlanner {
         let (node, state) = (late.settings, late.state)
         throw APIError(
             .conflict,
-            "cannot add nodes: \(node.name) \(state.predicate), "
-                + "and the hook `adding` has to wait until all nodes are ready\nStart or remove \(node.name) first"
+            "cannot add nodes: \(node: node.name) \(state.predicate), "
+                + "and the hook `adding` has to wait until all nodes are ready\n"
+                + "Start or remove \(node: node.name) first"
         )
     }
 
@@ -327,7 +328,7 @@ struct UpPlanner {
                 "\nIf you do not need those files, delete them, and `up` will copy node-1 again: "
                 + "rm -r \(paths.joined(separator: " "))"
         }
-        throw APIError(.conflict, text)
+        throw APIError(.conflict, Sentence(text))
     }
 
     private func checkRange(of new: [Int]) throws(APIError) {
@@ -354,7 +355,7 @@ struct UpPlanner {
         throw APIError(
             .configuration,
             "the nodes would be unable to connect to each other, because all of them are private or behind a NAT; "
-                + (remedy ?? "first add a node without --private")
+                + Sentence(remedy ?? "first add a node without --private")
                 + (cluster.runsOwnPrograms
                     ? ". If the nodes meet at a server outside the cluster, write: mesh: {links: none}" : "")
         )

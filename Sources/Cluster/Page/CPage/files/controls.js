@@ -56,9 +56,9 @@ class Controls {
   }
 
   showConnection() {
-    const { trouble, silence, findings = [] } = this.source;
+    const { trouble, silence, findings = [], labelledFindings } = this.source;
     if (silence !== undefined) setText(byId('notes'), silence);      // a recording has notes of its own
-    setText(byId('findings'), silence ? '' : this.mesh.labelled(findings.join('\n')));   // they would repeat its reason
+    setText(byId('findings'), silence ? '' : labelledFindings?.join('\n') ?? this.mesh.labelled(findings.join('\n')));   // they would repeat its reason
     setText(byId('trouble'), trouble ?? '');
     document.body.classList.toggle('lost', trouble !== null);
   }

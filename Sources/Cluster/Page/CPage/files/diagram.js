@@ -413,10 +413,10 @@ class Diagram {
     this.upper.canvas.style.cursor = message ? 'pointer' : '';
     this.tip.hidden = !message;
     if (!message) return;
-    const fate = [...fatesOf(message), !message.lost && message.delayMs && `${milliseconds(message.delayMs)} late`].filter(Boolean).join(', ');
+    const fate = [...fatesOf(message, this.mesh), !message.lost && message.delayMs && `${milliseconds(message.delayMs)} late`].filter(Boolean).join(', ');
     const [from, to] = [message.from, message.to].map((name) => this.mesh.labelOf(name, message.time));
     const way = ` ${from} → ${to}${message.datagram ? ' by UDP' : ''} `;
-    this.tip.replaceChildren(element('b', {}, message.type), way, element('b', {}, this.mesh.labelled(fate)));
+    this.tip.replaceChildren(element('b', {}, message.type), way, element('b', {}, fate));
     this.tip.style.left = `${within(spot.x - 40, 0, this.width - this.tip.offsetWidth - 8)}px`;
     this.tip.style.top = `${spot.y - this.tip.offsetHeight - 12}px`;
   }

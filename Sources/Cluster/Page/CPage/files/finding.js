@@ -15,6 +15,7 @@
 //     findingmain.js       connects the parts
 //
 // Times are microseconds from the beginning of the story. docs/reference/histories.md explains most of the members below.
+// In a cluster with roles, a text that names nodes has a twin for people, such as `labelled_text` beside `text`.
 
 /**
  * @typedef {['append', string, string] | ['r', string, string[] | null]} TransactionStep
@@ -97,7 +98,7 @@
 class Finding {
   /** @param {any} run the document that SavedRun.swift writes */
   constructor(run) {
-    const { history, start, promise, story, command, headline } = run.finding;
+    const { history, start, promise, story, command, headline, labelled_headline } = run.finding;
     const origin = microsecondsOf(start);
     /** @type {(documents: any[], more: (document: any) => object) => any[]} */
     const read = (documents, more) => documents.map((one) => ({ ...one, ...more(one) })).sort(byBeginning);
@@ -113,13 +114,10 @@ class Finding {
     /** @type {{promise: string, text: string, values: string[], messages?: {cursor: number}[], anomaly?: Anomaly}} */
     this.breach = history.breach;
     const labels = new Map(run.status.nodes.map((/** @type {any} */ node) => [node.name, nodeLabel(node, run.status.nodes)]));
-    /** @type {(text: string) => string} turns the hunt's "node-4 (peer)" into "node-4" if a label will tell the role */
-    const withoutRoles = (text) =>
-      text.replace(/\b(node-\d+) \(([\w-]+)\)/g, (whole, node, role) => (labels.get(node) && history.roles?.[node] === role ? node : whole));
-    /** @type {(text: string) => string} replaces each node-N with the user's name for that node */
-    this.labelled = (text) => withLabels(withoutRoles(text), (/** @type {string} */ node) => labels.get(node) ?? node);
+    /** @type {(node: string) => string} returns the user's name for a node */
+    this.labelled = (node) => labels.get(node) ?? node;
     /** @type {string} the breach in words, with the nodes' labels */
-    this.headline = this.labelled(headline ?? this.breach.text);
+    this.headline = labelled_headline ?? headline ?? this.breach.text;
     // An excuse does not cover a value of the breach, such as one that only some members have kept.
     const excused = new Set(this.history.excused?.filter((value) => !this.breach.values.includes(value)));
     /** @type {PastCall[]} */
@@ -130,7 +128,7 @@ class Finding {
     this.finalReads = this.calls.filter(({ isFinal, kind }) => isFinal && kind === 'read');
     for (const call of this.finalReads) Object.assign(call, { lacked: lackedValues(call, this), clue: clueIn(call, this) });
     /** @type {PastFault[]} */
-    this.faults = read(history.faults, ({ text }) => ({ is: 'fault', text: this.labelled(text) }));
+    this.faults = read(history.faults, ({ text, labelled_text }) => ({ is: 'fault', text: labelled_text ?? text }));
     /** @type {PastCrash[]} */
     this.crashes = withoutRepeats(read(history.crashes, ({ at }) => ({ is: 'crash', began: at, ended: at, repeats: [] })));
     /** @type {{node: string, line: string, began: number}[]} */
@@ -162,7 +160,7 @@ class Finding {
     /** @type {NodePhase[][]} in the order of the nodes */
     this.phases = this.nodes.map((node) => phasesOf(node, this));
     this.hasKeys = this.history.lists || new Set(this.calls.map(({ key }) => key)).size > 1;
-    this.steps = this.#linkSteps(run.steps.map((/** @type {any} */ step) => ({ text: this.labelled(step.text), at: moment(step).began })));
+    this.steps = this.#linkSteps(run.steps.map((/** @type {any} */ step) => ({ text: step.labelled_text ?? step.text, at: moment(step).began })));
   }
 
   /**

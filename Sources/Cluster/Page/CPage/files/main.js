@@ -12,8 +12,8 @@ const SETTLING_MS = 3_000;               // after the end of a recorded run, in 
 // For tests and pictures: ?theme=dark&speed=0.2
 const parameters = new URLSearchParams(location.search);
 const saved = byId('run');
-const source = saved ? new Recording(saved) : new Stream();
 const mesh = new Mesh();
+const source = saved ? new Recording(saved) : new Stream(mesh);
 const hasStory = source.steps?.length > 0;
 const film = hasStory ? new StoryFilm(mesh, source) : new Film(source.isLive);
 const player = new Player(film, Number(parameters.get('speed') ?? 1));
@@ -63,7 +63,7 @@ async function act(verb, details) {
     const remark = await source.act(verb, verb === 'save' && lesson.isOn ? { run: lesson.tape.run } : details);
     if (remark) notify(remark);
   } catch (error) {
-    notify(error.message);
+    notify(error instanceof Refusal ? error.labelledMessage ?? mesh.labelled(error.message) : error.message);
   }
 }
 
@@ -91,7 +91,7 @@ function choose(id) {
 }
 
 function notify(text) {
-  byId('notice').textContent = mesh.labelled(text);
+  byId('notice').textContent = text;
   clearTimeout(notify.timer);
   notify.timer = setTimeout(() => { byId('notice').textContent = ''; }, 1000 * Math.max(NOTICE_SECONDS, text.length / NOTICE_CHARACTERS_PER_SECOND));
 }

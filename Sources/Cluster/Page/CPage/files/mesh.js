@@ -22,7 +22,7 @@ const UNKNOWN_ROLE = '?';            // of a node that was removed before the pa
 const nodeNumber = (name) => (name === CLIENT ? 0 : Number(name.slice(name.lastIndexOf('-') + 1)));
 const shortName = (name) => (name === CLIENT ? name : nodeNumber(name));
 const isImpaired = ({ delayMs, loss, rate, duplicate, reorder }) => delayMs > 0 || loss > 0 || rate > 0 || duplicate > 0 || reorder > 0;
-const fatesOf = (message) => (message.reason ? [`dropped: ${message.reason}`] : ['lost', 'duplicated', 'reordered'].filter((fate) => message[fate]));
+const fatesOf = (message, mesh) => (message.reason ? [`dropped: ${mesh.labelled(message.reason)}`] : ['lost', 'duplicated', 'reordered'].filter((fate) => message[fate]));
 
 class Mesh {
   constructor() {
@@ -117,8 +117,19 @@ class Mesh {
   // Returns the label, or in a cluster without roles the number.
   shortLabelOf(name) { return this.sites.get(name)?.label ?? String(shortName(name)); }
 
-  // Replaces the node names in a sentence of the daemon with labels. A sentence about a fault has bare numbers instead
-  // of names, as in "set: partitioned 2 | 1,3" or "healed: 1 – 2: down".
+  // Returns the reason in a node's facts, with labels.
+  reasonOf({ reason, labelledReason }) { return labelledReason ?? this.labelled(reason ?? ''); }
+
+  // Returns what a line of the log says after the name of its node, with labels.
+  textOf({ text, labelledText, drop, time }) {
+    if (!drop) return labelledText ?? this.labelled(text, time);
+    return `missed a ${drop.datagram ? 'datagram' : 'dial'} from ${this.labelOf(drop.from, time)}: ${this.labelled(drop.reason, time)}`;
+  }
+
+  // Searches a sentence for the names of nodes, and replaces them with labels. This is only for a sentence that comes
+  // without a field such as `labelled_message`, as those of older daemons and of older saved runs do, and for the reason
+  // of a dropped message, which has no such field. A sentence about a fault has bare numbers instead of names, as in
+  // "set: partitioned 2 | 1,3" or "healed: 1 – 2: down".
   labelled(text, time) {
     if (!this.hasLabels) return text;
     const numbers = /(?<=^(?:set|healed): (?:silently )?(?:partitioned )?)(?:client|[\d,|–→ ])+/;
@@ -266,7 +277,7 @@ class Mesh {
 
   #addFacts(event) {
     const { facts } = this.nodes.get(event.node), last = facts.at(-1);
-    const known = ['pid', 'host', 'port', 'listens', 'restarts', 'transactions', 'catchingUpTo', 'memoryBytes', 'reason', 'id', 'sent', 'received', 'nat', 'gateway', 'uplink', 'downlink'];
+    const known = ['pid', 'host', 'port', 'listens', 'restarts', 'transactions', 'catchingUpTo', 'memoryBytes', 'reason', 'labelledReason', 'id', 'sent', 'received', 'nat', 'gateway', 'uplink', 'downlink'];
     if (!last || known.some((name) => last[name] !== event[name])) insert(facts, event);
   }
 

@@ -108,7 +108,7 @@ class Panel {
 
   #ofNode({ node: name, time }) {
     const { state } = this.mesh.nodeAt(name, time);
-    const { id, pid, host, port, listens, memoryBytes, restarts, transactions, catchingUpTo, sent, received, reason } = this.mesh.factsAt(name, time);
+    const { id, pid, host, port, listens, memoryBytes, restarts, transactions, catchingUpTo, sent, received } = this.mesh.factsAt(name, time);
     const { nat, gateway, uplink, downlink } = this.mesh.factsAt(name, time);
     const { role, isJob, keepsData, published, region = 'none', wall } = this.mesh.sites.get(name) ?? {};
     const links = [...this.mesh.links.values()].filter(({ ends }) => ends.includes(name));
@@ -123,7 +123,7 @@ class Panel {
     const hasRow = (fact) => !isJob && this.mesh.nodes.get(name).facts.some((facts) => (facts[fact] ?? null) !== null);
     const bytes = (count) => (typeof count === 'number' ? byteCount(count) : '–');
     return {
-      title: this.mesh.labelOf(name), about: [name], text: this.mesh.labelled(reason ?? ''),
+      title: this.mesh.labelOf(name), about: [name], text: this.mesh.reasonOf(this.mesh.factsAt(name, time)),
       facts: [...role ? [['node', name], ['role', role]] : [], ['state', state], ['pid', pid ?? '–'], !isJob && ['port', port],
         ['memory', memoryBytes ? `${(memoryBytes / 1e6).toFixed(1)} MB` : '–'],
         !this.mesh.hasNoPools && !isJob && ['transactions', catchingUpTo ? `${transactions} of ${catchingUpTo}` : transactions], ['restarts', restarts], host && host !== 'localhost' && ['host', host],
@@ -166,14 +166,14 @@ class Panel {
   }
 
   #ofMessage({ message, time }) {
-    const { type, from, to, delayMs, latencyMs, bytes, lost, text, transaction, datagram } = message, fate = fatesOf(message).join(', ');
+    const { type, from, to, delayMs, latencyMs, bytes, lost, text, transaction, datagram } = message, fate = fatesOf(message, this.mesh).join(', ');
     return {
       title: type, about: [from, to], text,
       // A service is no node, so the list below lacks it.
       facts: [...Object.entries({ from, to }).filter(([, name]) => !this.mesh.nodes.has(name)),
         ['size', `${bytes} bytes`], datagram && ['sent as', 'UDP datagram'],
         !lost && latencyMs - delayMs > 2 * FLIGHT_MS && ['on its way', milliseconds(latencyMs)],
-        !lost && ['delay', delayMs ? milliseconds(delayMs) : 'none'], fate && ['fate', this.mesh.labelled(fate)]].filter(Boolean),
+        !lost && ['delay', delayMs ? milliseconds(delayMs) : 'none'], fate && ['fate', fate]].filter(Boolean),
       actions: transaction ? [['show how it spread', () => this.choose(transaction)]] : [],
       heading: 'From and to', items: this.#nodes([from, to], time),
     };
@@ -197,7 +197,7 @@ class Panel {
       lines = gathered(log.slice(0, lastAt(log, time) + 1).filter(matters)).slice(-SHOWN_LOG_LINES);
     }
     const subject = (line) => (node || !line.node ? '' : this.mesh.labelOf(line.node, line.time));
-    const textOf = (line) => (node ? line.text : this.mesh.labelled(line.text, line.time));
+    const textOf = (line) => (node ? line.text : this.mesh.textOf(line) + (line.alike ? `, and ${line.alike} more like it` : ''));
     list(this.log, newestFirst(lines), (line) => line.key ?? `${line.time} ${subject(line)} ${textOf(line)}`, (line) =>
       element('li', { 'data-level': line.level }, element('time', {}, line.time && !line.isRaw ? clockTime(line.time) : ''),
         element('span', {}, element('b', {}, subject(line)), ` ${textOf(line)}`)));
@@ -238,7 +238,7 @@ function newestFirst(lines) {
 function gathered(lines) {
   return runsOf(lines, (a, b) => a.kind === b.kind && b.time - a.time < RIGHT_AFTER_MS).flatMap((run) => {
     const [first] = run;
-    return run.length <= MOST_ALIKE ? run : [{ ...first, text: `${first.text}, and ${run.length - 1} more like it` }];
+    return run.length <= MOST_ALIKE ? run : [{ ...first, alike: run.length - 1 }];
   });
 }
 

@@ -11,8 +11,9 @@ class Recording {
     this.trouble = null;
     this.run = JSON.parse(element.textContent);
     this.steps = readSteps(this.run.steps ?? []);
-    const { unreached = [], caveats = [] } = this.run.status ?? {};
+    const { unreached = [], caveats = [], labelled_unreached: labelledUnreached, labelled_caveats: labelledCaveats } = this.run.status ?? {};
     this.findings = [...unreached, ...caveats];
+    this.labelledFindings = (labelledUnreached ?? labelledCaveats) && [...labelledUnreached ?? unreached, ...labelledCaveats ?? caveats];
   }
 
   subscribe(listener) {

@@ -7,7 +7,7 @@
 //
 //   node      node, state, reason; a job also has the states running and done
 //   facts     node, id, pid, host, port, listens, restarts, memoryBytes, transactions, sent, received, nat, gateway, uplink, downlink;
-//             null where unknown; catchingUpTo while the node fetches the pool of its peers
+//             null where unknown; catchingUpTo while the node fetches the pool of its peers; reason and labelledReason
 //   site      node, label, role, isJob, keepsData, published, region, wall (nat, firewall or null)
 //   roles     roles, each with name, after and job; none unless the cluster has several
 //   traffic   flows; see flows.js
@@ -19,7 +19,8 @@
 //   faults    partition (groups of nodes), slowMotion (every link takes a second longer), any
 //   verdict   formed, converged, isLinkless (some nodes need no links), lacksLinks, isSplit, hasNoPools, cannotSend; what the
 //             daemon says about the mesh as a whole
-//   log       node, level, text, kind, isWarning; lines of one kind can be gathered
+//   log       node, level, text, labelledText, kind, isWarning; lines of one kind can be gathered. A line about a dropped
+//             message has `drop` (from, datagram, reason) in place of a text
 //   missed    count; messages that cannot be shown. With `since`, nobody watched from then on
 
 const FLIGHT_MS = 0.1;            // how long a message takes on one machine; nobody measures it
@@ -84,10 +85,12 @@ class Reports {
     for (const node of nodes) {
       if (!this.states.has(node.name)) continue;
       const { name, pid, port, restarts, transactions, memory_bytes: memoryBytes, last_exit: exit } = node;
-      const reason = [node.reason, exit?.summary && `Last exit: ${exit.summary}`, exit?.advice].filter(Boolean).join('. ') || null;
+      const reason = explanation(node.reason, exit?.summary, exit?.advice);
+      const labelledReason = (node.labelled_reason ?? exit?.labelled_summary)
+        && explanation(node.labelled_reason ?? node.reason, exit?.labelled_summary ?? exit?.summary, exit?.advice);
       this.tell({
         event: 'facts', time: isOld(name) ? this.changed.get(name) : time, node: name, pid, host: node.host, port,
-        listens: socketsOf(node), restarts, transactions, catchingUpTo: node.catching_up_to, memoryBytes, reason,
+        listens: socketsOf(node), restarts, transactions, catchingUpTo: node.catching_up_to, memoryBytes, reason, labelledReason,
         id: node.id, sent: node.bytes_sent, received: node.bytes_received,
         nat: node.nat, gateway: node.gateway, uplink: node.uplink_bytes_per_second, downlink: node.downlink_bytes_per_second,
       });
@@ -142,7 +145,7 @@ class Reports {
     });
   }
 
-  event({ event, time: written, node, state, done, message, mesh, partition, wave }, earliest = 0) {
+  event({ event, time: written, node, state, done, message, labelled_message: labelled, mesh, partition, wave }, earliest = 0) {
     if (wave) return this.#tellWave(wave, earliest);
     const time = Math.max(earliest, timeOf(written));
     if (event === 'mesh') this.#tellVerdict(mesh, mesh.ready, time);
@@ -152,8 +155,11 @@ class Reports {
     if (partition) this.#setFaults({ ...this.faults, partition }, time);
     if (event === 'mesh') return;
     const text = message.replace(/^(node-\d+):? /, (start, name) => (name === node ? '' : start));
+    // The label that the daemon has written may not be the present one, but it is always one word.
+    const spaced = event === 'faults' ? labelled?.replace(/,(?! )/g, ', ') : labelled;   // as the headline writes a partition
+    const labelledText = text === message ? spaced : spaced?.replace(/^[\w.-]+:? /, '');
     const level = event === 'warning' ? 'error' : LEVELS[state] ?? 'info';
-    this.tell({ event: 'log', time, node, level, text, kind: state ?? `${event} ${text.split(':')[0]}`, isWarning: event === 'warning' });
+    this.tell({ event: 'log', time, node, level, text, labelledText, kind: state ?? `${event} ${text.split(':')[0]}`, isWarning: event === 'warning' });
   }
 
   #tellWave({ value, sent_ms: start, seen }, earliest) {
@@ -192,7 +198,7 @@ class Reports {
   #logDrop({ from, to, reason, datagram }, time) {
     if (time - this.drops.get(to) < DROP_LOG_EVERY_MS) return;
     this.drops.set(to, time);
-    this.tell({ event: 'log', time, node: to, level: 'info', kind: 'drop', text: `missed a ${datagram ? 'datagram' : 'dial'} from ${from}: ${reason}` });
+    this.tell({ event: 'log', time, node: to, level: 'info', kind: 'drop', drop: { from, datagram, reason } });
   }
 
   // A node sends the same text to one peer after the other, and parsing it is most of what a message costs.
@@ -289,6 +295,9 @@ class Reports {
 
 // The daemon calls a job `starting` while it runs, and `stopped` when it is done.
 const stateWord = ({ state, job, done, pid }) => (done ? 'done' : job && state === 'starting' && pid !== null ? 'running' : state);
+
+// Joins why a node is not ready with what is known of its last exit; null if there is nothing to say.
+const explanation = (reason, summary, advice) => [reason, summary && `Last exit: ${summary}`, advice].filter(Boolean).join('. ') || null;
 
 // Names a message without a type by the beginning of its text, or by its size and its first bytes.
 function nameOf({ text, readable, hex, bytes }) {

@@ -19,8 +19,9 @@ const TURN_MS = 1_000;
 const PEOPLE = ['ada', 'ben', 'cleo', 'dan', 'eve', 'finn', 'gus', 'hana'];
 
 class Stream {
-  constructor() {
+  constructor(mesh) {
     this.isLive = true;
+    this.mesh = mesh;             // has the labels for remarks
     this.held = [];               // what was told and is not shown yet
     this.stream = null;
     this.cursors = { events: 0, messages: 0 };
@@ -30,6 +31,7 @@ class Stream {
     this.trouble = 'Connecting';  // why nothing comes; null if all is well
     this.silence = '';            // why there are no messages
     this.findings = [];           // the notes of the status
+    this.labelledFindings = null; // the same with labels, if the daemon has sent them
     this.isDown = false;          // the cluster was taken down
     this.pass = null;
     this.isProven = false;        // the daemon has shown its proof since the stream last ended
@@ -63,7 +65,7 @@ class Stream {
       case 'add': return this.#changeNodes('POST', '/v1/nodes', JSON.stringify(details, ['up_to', 'role']));
       case 'kill': await this.#ask('POST', `/v1/nodes/${node}/kill${details.seconds ? `?for=${details.seconds}` : ''}`); break;
       case 'remove': return this.#changeNodes('DELETE', `/v1/nodes/${node}`);
-      case 'rebind': await this.#ask('POST', `/v1/nodes/${node}/rebind`); return `The NAT of ${node} has forgotten its mappings`;
+      case 'rebind': await this.#ask('POST', `/v1/nodes/${node}/rebind`); return `The NAT of ${this.mesh.labelOf(node)} has forgotten its mappings`;
       case 'send': return this.#send(node, details.data ?? JSON.stringify((await this.#askJSON('/v1/status')).sample) ?? anyPayment());
       case 'save': save(`${byId('name').textContent}.html`, await (details.run ? this.pageWith(details.run) : this.recording())); return;
       case 'heal': await this.#ask('DELETE', '/v1/faults'); break;
@@ -78,16 +80,17 @@ class Stream {
 
   // Adds or removes nodes, and returns the notes of the answer.
   async #changeNodes(method, path, body) {
-    const { notes = [] } = JSON.parse(await this.#ask(method, path, body));
+    const { notes = [], labelled_notes: labelled } = JSON.parse(await this.#ask(method, path, body));
     this.#askStatus();
-    return notes.join('\n');
+    return labelled?.join('\n') ?? this.mesh.labelled(notes.join('\n'));
   }
 
   async #send(node, data) {
     const receipt = JSON.parse(await this.#ask('POST', `/v1/transactions${node ? `?node=${node}` : ''}`, data));
     this.#askStatus();
-    if (receipt.reply) return `${receipt.node} answers ${JSON.stringify(receipt.reply)}`;
-    return receipt.duplicate && `Already stored: ${receipt.node} has this transaction`;
+    const label = this.mesh.labelOf(receipt.node);
+    if (receipt.reply) return `${label} answers ${JSON.stringify(receipt.reply)}`;
+    return receipt.duplicate && `Already stored: ${label} has this transaction`;
   }
 
   // The status, with the pools as they are at this moment.
@@ -284,6 +287,7 @@ class Stream {
   #readStatus(status, time, faultsSince) {
     this.reports.status(status, time, faultsSince);
     this.findings = status.notes;
+    this.labelledFindings = status.labelled_notes;
     const everyMs = status.nodes.some((node) => node.catching_up_to) ? PROGRESS_EVERY_MS : STATUS_EVERY_MS;
     this.#askStatusIn(Math.max(everyMs, 10 * STATUS_MS_PER_NODE * status.nodes.length));
   }
@@ -346,9 +350,10 @@ class Stream {
 // What the daemon says against a request.
 class Refusal extends Error {
   constructor(status, text) {
-    let message = text;
-    try { message = JSON.parse(text).error.message; } catch { /* Plain text. */ }
+    let message = text, labelled;
+    try { ({ message, labelled_message: labelled } = JSON.parse(text).error); } catch { /* Plain text. */ }
     super(message);
+    this.labelledMessage = labelled;
     this.status = status;
   }
 }

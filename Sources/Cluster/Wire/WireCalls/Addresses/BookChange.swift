@@ -57,6 +57,19 @@ package struct Detour: Equatable, Sendable {
 
 /// Something that users have to know about the traffic of some nodes.
 package struct Remark: Hashable, Sendable {
+    /// A piece of a remark's text. A ``Sentence`` could not travel between the processes with its nodes as values.
+    package enum Part: Hashable, Sendable {
+        case text(String)
+        case node(String)
+
+        var sentence: Sentence {
+            switch self {
+            case .text(let text): Sentence(text)
+            case .node(let name): .node(name)
+            }
+        }
+    }
+
     package let text: String
     /// The remark ends with a process of these nodes.
     let nodes: [Int]
@@ -64,6 +77,23 @@ package struct Remark: Hashable, Sendable {
     package let limitsFaults: Bool
     /// Whether it names a Unix socket outside a temporary copy. A hunt then runs only one copy at a time.
     let isAboutSharedSocket: Bool
+    /// The pieces of ``text``; nil if the remark has passed through a process of an older version.
+    var parts: [Part]?
+
+    package var sentence: Sentence { parts?.map(\.sentence).joined(separator: "") ?? TextFallback.sentence(text) }
+}
+
+extension Remark.Part {
+    fileprivate init(_ fields: FieldReader) throws(DocumentError) {
+        self = fields.has("node") ? .node(try fields.string("node")) : .text(try fields.string("text"))
+    }
+
+    fileprivate var json: JSONValue {
+        switch self {
+        case .text(let text): ["text": .string(text)]
+        case .node(let name): ["node": .string(name)]
+        }
+    }
 }
 
 /// A change of the ``SocketBook``. The daemon and the wire process send these to each other to keep their books equal.
@@ -124,7 +154,8 @@ extension BookChange {
                 text: text,
                 nodes: nodes,
                 limitsFaults: try fields.bool("limits"),
-                isAboutSharedSocket: try fields.optional("shared_socket", fields.bool) ?? false
+                isAboutSharedSocket: try fields.optional("shared_socket", fields.bool) ?? false,
+                parts: try fields.optional("parts", fields.objects)?.map(Remark.Part.init)
             )
             self = .remark(remark)
         case "rebound": self = .rebound(node: try fields.integer("node"))
@@ -172,6 +203,7 @@ extension BookChange {
             [
                 "change": "remark", "text": .string(remark.text), "nodes": .array(remark.nodes.map(JSONValue.integer)),
                 "limits": .bool(remark.limitsFaults), "shared_socket": .bool(remark.isAboutSharedSocket),
+                "parts": .optional(remark.parts) { .array($0.map(\.json)) },
             ]
         case .rebound(let node): ["change": "rebound", "node": .integer(node)]
         case .crossed(let id, let crossing):

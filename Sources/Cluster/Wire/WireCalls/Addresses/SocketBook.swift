@@ -233,15 +233,27 @@ package final class SocketBook {
         changed(change)
     }
 
-    /// Records a remark, unless it is known.
+    /// Records a remark that names no node, unless it is known.
     package func remark(_ text: String, on nodes: [Int], limitsFaults: Bool = true, isAboutSharedSocket: Bool = false) {
+        remark([.text(text)], on: nodes, limitsFaults: limitsFaults, isAboutSharedSocket: isAboutSharedSocket)
+    }
+
+    /// Records a remark, unless it is known.
+    package func remark(
+        _ parts: [Remark.Part],
+        on nodes: [Int],
+        limitsFaults: Bool = true,
+        isAboutSharedSocket: Bool = false
+    ) {
+        let text = parts.map(\.sentence.plain).joined()
         let alike = remarks.filter { $0.limitsFaults == limitsFaults }
         guard alike.count < Self.maxRemarks, !alike.contains(where: { $0.text == text }) else { return }
         let remark = Remark(
             text: text,
             nodes: nodes,
             limitsFaults: limitsFaults,
-            isAboutSharedSocket: isAboutSharedSocket
+            isAboutSharedSocket: isAboutSharedSocket,
+            parts: parts
         )
         record(.remark(remark))
     }
@@ -276,7 +288,10 @@ package final class SocketBook {
         case .connected(let detour): detours.insert(detour)
         case .boundUnixSocket(let node, let path): if unixSockets.count < Self.maxOthers { unixSockets[path] = node }
         case .usedOutsideServer(let node, let address): members[node]?.outsideServers.insert(address)
-        case .remark(let remark): if !remarks.contains(remark) { remarks.append(remark) }
+        case .remark(let remark):
+            if !remarks.contains(where: { $0.text == remark.text && $0.nodes == remark.nodes }) {
+                remarks.append(remark)
+            }
         case .exited(let node): closeSockets(of: node)
         case .removed(let node):
             closeSockets(of: node)

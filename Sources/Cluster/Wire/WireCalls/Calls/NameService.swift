@@ -142,11 +142,13 @@ package struct NameService {
         }
     }
 
+    private var subject: Remark.Part { asker.map { .node(NodeName.name(of: $0)) } ?? .text("a command") }
+
     private func remark(_ reason: String) {
         let text =
-            "\(asker.map(NodeName.name) ?? "a command") cannot look up nodes by name \(reason). "
+            " cannot look up nodes by name \(reason). "
             + "Use the placeholder {{host}} instead of a node's name"
-        book.remark(text, on: asker.map { [$0] } ?? [], limitsFaults: false)
+        book.remark([subject, .text(text)], on: asker.map { [$0] } ?? [], limitsFaults: false)
     }
 
     /// Returns the answer to a DNS query about a node; nil for any other datagram.
@@ -167,8 +169,8 @@ package struct NameService {
         if let hosts { return query.answer(addresses: aliases.byNode.nodes(named: name).map(hosts.address)) }
         if NodeName.number(ofName: name) == nil {
             // The remark has to outlast the node, which may crash of the failed look-up.
-            let text = "\(asker.map(NodeName.name) ?? "a command") has looked up the host name `\(name)`, but "
-            book.remark(text + RoleName.adviceOnSharedHosts, on: [], limitsFaults: false)
+            let text = " has looked up the host name `\(name)`, but "
+            book.remark([subject, .text(text + RoleName.adviceOnSharedHosts)], on: [], limitsFaults: false)
         }
         return nil
     }

@@ -249,10 +249,11 @@ extension SocketCalls {
         if let other = book.node(atUnixSocket: absolute), other != node {
             let place = ReadableText.harmless(File.split(absolute).name)
             let text =
-                "\(name) talks to \(NodeName.name(of: other)) over the Unix socket `\(place)`. "
+                " over the Unix socket `\(place)`. "
                 + "Network faults do not affect Unix sockets"
+                + (isShared ? ". The temporary cluster also uses the same socket name as your own cluster" : "")
             book.remark(
-                text + (isShared ? ". The temporary cluster also uses the same socket name as your own cluster" : ""),
+                [.node(name), .text(" talks to "), .node(NodeName.name(of: other)), .text(text)],
                 on: [node, other]
             )
         }

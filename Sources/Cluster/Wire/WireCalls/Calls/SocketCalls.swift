@@ -166,12 +166,11 @@ package final class SocketCalls {
     /// Tells the user of a UDP socket on which only `sendto` is intercepted.
     private func remarkOnUnwatchedSocket() {
         guard let node else { return }
-        book.remark(
-            "network faults may miss some UDP traffic of \(name). The node has a UDP socket whose "
-                + "file descriptor is outside the range that the supervisor intercepts. "
-                + "The supervisor does not see what the node sends on that socket with `write`, `send` or `sendmsg`",
-            on: [node]
-        )
+        let cause =
+            ". The node has a UDP socket whose "
+            + "file descriptor is outside the range that the supervisor intercepts. "
+            + "The supervisor does not see what the node sends on that socket with `write`, `send` or `sendmsg`"
+        book.remark([.text("network faults may miss some UDP traffic of "), .node(name), .text(cause)], on: [node])
     }
 
     // MARK: A socket's addresses

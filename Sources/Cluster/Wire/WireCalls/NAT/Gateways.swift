@@ -110,7 +110,8 @@ package final class Gateways {
 
     func remark(on node: Int, _ text: String) {
         let kind = book.gateway(of: node) == nil ? "firewall" : "NAT"
-        book.remark("the \(kind) of \(NodeName.name(of: node)) \(text)", on: [node], limitsFaults: false)
+        let parts: [Remark.Part] = [.text("the \(kind) of "), .node(NodeName.name(of: node)), .text(" \(text)")]
+        book.remark(parts, on: [node], limitsFaults: false)
     }
 }
 

@@ -47,8 +47,8 @@ final class PortForwarder: EventSource {
         failures += 1
         guard failures == Self.failuresBeforeRemark, let node = wire.book.aliases.published[address.port ?? 0]?.node
         else { return }
-        let text = "\(NodeName.name(of: node)) could not be reached at \(address) for a while: \(error)"
-        wire.book.remark(text, on: [node], limitsFaults: false)
+        let text = " could not be reached at \(address) for a while: \(error)"
+        wire.book.remark([.node(NodeName.name(of: node)), .text(text)], on: [node], limitsFaults: false)
     }
 
     override func ready(_ readiness: Readiness) {

@@ -1,4 +1,5 @@
 import Basics
+import ControlAPI
 import HuntStories
 
 /// Checks durability. Every node must hold each acknowledged write once, and no refused or invented value. An
@@ -43,8 +44,8 @@ struct AcknowledgedChecker: Checker {
         guard let (write, value, lacking, _) = lost.first else { return nil }
         let verb = lacking.count == 1 ? "lacks" : "lack"
         let isGone = lacking.count == reads.holders.count && reads.isComplete
-        let subject = isGone ? "no node has" : "\(ReadableText.few(lacking.map(\.node))) \(verb)"
-        var text = "\(subject) \(Self.name(ofValue: value)), which \(write.node) had acknowledged"
+        let subject: Sentence = isGone ? "no node has" : "\(Sentence.few(lacking.map { .node($0.node) })) \(verb)"
+        var text: Sentence = "\(subject) \(Self.name(ofValue: value)), which \(node: write.node) had acknowledged"
         if lost.count > 1 {
             let values = ReadableText.few(lost.map(\.value))
             let writes = history.calls.count { !$0.isRead && $0.isAcknowledged }
@@ -69,10 +70,10 @@ struct AcknowledgedChecker: Checker {
         // Where only the leader serves reads, nobody has seen what the others had at the beginning.
         let wasSeen = !history.habits.contains(.readsAtLeaderOnly)
         let event = history.startedEmpty[read.node].map { $0 == .join ? "it joined" : "it was wiped" }
-        let text =
+        let text: Sentence =
             event == nil && wasSeen
-            ? "\(read.node) has lost \(value), which was written before the story's first step"
-            : "\(read.node) lacks \(value), which was written before \(event ?? "the story")"
+            ? "\(node: read.node) has lost \(value), which was written before the story's first step"
+            : "\(node: read.node) lacks \(value), which was written before \(event ?? "the story")"
         return Breach(of: name, .convergence, text, witnesses: [read], values: [value])
     }
 
@@ -86,8 +87,11 @@ struct AcknowledgedChecker: Checker {
             }
             guard let stray else { continue }
             let refused = history.calls.filter { $0.value == stray }
-            let origin = refused.first.map { "although its write was refused (\($0.node): \($0.answer.text))" }
-            let text = "\(read.node) has \(Self.name(ofValue: stray)), \(origin ?? "which no client has written")"
+            let origin: Sentence =
+                refused.first.map {
+                    "although its write was refused (\(node: $0.node): \($0.answer.sentence))"
+                } ?? "which no client has written"
+            let text: Sentence = "\(node: read.node) has \(Self.name(ofValue: stray)), \(origin)"
             return Breach(of: name, .convergence, text, witnesses: refused + [read], values: [stray])
         }
         return nil

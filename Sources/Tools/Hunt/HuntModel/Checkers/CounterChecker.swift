@@ -1,4 +1,5 @@
 import Basics
+import ControlAPI
 import HuntStories
 
 /// Checks that every node counts all acknowledged increments, and no more than clients may have made.
@@ -18,7 +19,7 @@ struct CounterChecker: Checker {
         for read in reads.holders.flatMap(\.reads) {
             guard let count = Int128(read.found ?? "0") else {
                 return .unknown(
-                    "an answer of \(read.node) is not one whole number (found: \(ReadableText.few(read.answer.values)))"
+                    "an answer of \(node: read.node) is not one whole number (found: \(ReadableText.few(read.answer.values)))"
                 )
             }
             let writes = history.calls.filter { $0.mayHaveWritten && $0.key == read.key }
@@ -30,11 +31,11 @@ struct CounterChecker: Checker {
             let excused = all - owed.count(where: \.1)
             tallies[read.key] = (min(excused, max(0, all - max(0, Int(clamping: count)))), all)
             guard let reason = Sums(of: owed).reason(against: count) else { continue }
-            let text = "\(read.node) reports a count of \(count), although \(reason)"
+            let text: Sentence = "\(node: read.node) reports a count of \(count), although \(reason)"
             let start = earlier.isEmpty ? "" : ". That sum includes an amount that the hunt added before step 1"
             let spared =
                 history.excused.isEmpty ? "" : ". Changes that only a removed node may have had are not counted"
-            return .broken(Breach(of: name, .convergence, text + start + spared, witnesses: writes + [read]))
+            return .broken(Breach(of: name, .convergence, text + Sentence(start + spared), witnesses: writes + [read]))
         }
         let (lost, all) = tallies.values.reduce((0, 0)) { ($0.0 + $1.lost, $0.1 + $1.all) }
         return .mostlyExcused(lost: lost, of: all) ?? reads.withoutBreach

@@ -1,3 +1,5 @@
+import ControlAPI
+
 /// Checks convergence: that all nodes hold the same values, each equally often and no more often than it was written.
 struct EqualChecker: Checker {
     /// Whether the order of the values counts, as in a log.
@@ -18,7 +20,8 @@ struct EqualChecker: Checker {
             ?? (isOrdered ? pairs.compactMap { otherOrder($0, $1, history) }.first : nil)
         if let breach { return .broken(breach) }
         guard pairs.isEmpty, !reads.isComplete else { return reads.withoutBreach }
-        let subject = reads.holders.count == 1 ? "only \(all[0].node) answers reads" : "no two nodes answer for one key"
+        let subject: Sentence =
+            reads.holders.count == 1 ? "only \(node: all[0].node) answers reads" : "no two nodes answer for one key"
         let cause = history.after.contains { $0.answer.redirectedTo != nil } ? " (the others redirect)" : ""
         return .unknown("\(subject)\(cause), so there is nothing to compare")
     }
@@ -29,19 +32,21 @@ struct EqualChecker: Checker {
             return nil
         }
         let (more, fewer) = ofOne[value] ?? 0 > ofOther[value] ?? 0 ? (one, other) : (other, one)
-        let rest =
-            fewer.answer.values.contains(value) ? " more often than \(fewer.node)" : ", and \(fewer.node) has not"
-        return breach("\(more.node) has \(value)\(rest)", about: [value], reads: [more, fewer], history)
+        let rest: Sentence =
+            fewer.answer.values.contains(value)
+            ? " more often than \(node: fewer.node)" : ", and \(node: fewer.node) has not"
+        return breach("\(node: more.node) has \(value)\(rest)", about: [value], reads: [more, fewer], history)
     }
 
     private func otherOrder(_ one: Call, _ other: Call, _ history: History) -> Breach? {
         let (ofOne, ofOther) = (one.answer.values, other.answer.values)
         guard let place = ofOne.indices.first(where: { ofOne[$0] != ofOther[$0] }) else { return nil }
-        let text = "\(one.node) has \(ofOne[place]) in place \(place + 1), where \(other.node) has \(ofOther[place])"
+        let text: Sentence =
+            "\(node: one.node) has \(ofOne[place]) in place \(place + 1), where \(node: other.node) has \(ofOther[place])"
         return breach(text, about: [ofOne[place], ofOther[place]], reads: [one, other], history)
     }
 
-    private func breach(_ text: String, about values: [String], reads: [Call], _ history: History) -> Breach {
+    private func breach(_ text: Sentence, about values: [String], reads: [Call], _ history: History) -> Breach {
         let writes = history.calls.filter { $0.value.map(values.contains) == true }
         return Breach(of: name, .convergence, text, witnesses: writes + reads, values: values)
     }

@@ -1,4 +1,5 @@
 import Basics
+import ControlAPI
 import HuntStories
 
 /// Checks that the history is linearizable: that each key behaves like one variable, at which every request takes effect
@@ -13,7 +14,7 @@ struct LinearizabilityChecker: Checker {
     func verdict(on observation: Observation) -> Verdict {
         let history = observation.history
         let calls = history.bindingCalls
-        var doubt: String?
+        var doubt: Sentence?
         for (key, calls) in Dictionary(grouping: calls, by: \.key).sorted(on: \.key) {
             let isFirst = key == ClientRequest.key(1)
             let register = Register(
@@ -34,7 +35,7 @@ struct LinearizabilityChecker: Checker {
         let isObserved = calls.contains {
             $0.outcome == .mismatch || $0.isAcknowledged && ($0.isRead || $0.operation.expected != nil)
         }
-        let lack =
+        let lack: Sentence =
             history.excused.isEmpty ? "no read was answered" : "a removed node may have had the only copy of each key"
         return (doubt ?? (isObserved && !restsOnExcuses(history) ? nil : lack)).map(Verdict.unknown) ?? .kept
     }
@@ -58,8 +59,8 @@ struct LinearizabilityChecker: Checker {
             guard let write = writes[read.key], let value = write.value, history.bindingCalls.contains(read) else {
                 continue
             }
-            let text =
-                "\(read.node) has no value for \(read.key) (\(read.answer.text)), although \(value) was acknowledged"
+            let text: Sentence =
+                "\(node: read.node) has no value for \(read.key) (\(read.answer.sentence)), although \(value) was acknowledged"
             return Breach(of: name, .convergence, text, witnesses: [write, read], values: [value])
         }
         return nil
@@ -84,7 +85,7 @@ struct LinearizabilityChecker: Checker {
             claimed == register.initial
             || origin.map { $0.isAcknowledged && $0.ended < call.began } == true
             || proofs.contains { $0.found == claimed }
-        let reason: String
+        let reason: Sentence
         if call.outcome == .mismatch {
             reason = "although the key had exactly that value"
         } else if let rival = setters.first(where: { $0.isRival(of: call) })?.value {
@@ -93,19 +94,23 @@ struct LinearizabilityChecker: Checker {
             reason = "although \(held) had " + (claimed == nil ? "been written" : "replaced it")
         } else if wasThere, let read = before.last(where: { $0.found.map(register.unconfirmed.contains) == true }) {
             // No call has written that value, since it is from before the story.
-            reason = "although \(read.node) had already answered with \(history.name(of: read.found, at: call.key))"
+            reason =
+                "although \(node: read.node) had already answered with \(history.name(of: read.found, at: call.key))"
             witnesses = [read]
         } else if origin != nil || claimed.map(register.unconfirmed.contains) == true {
             reason =
                 "although the key held \(setters.isEmpty ? history.name(of: register.initial, at: call.key) : held)"
         } else if let refused = before.last(where: { claimed != nil && $0.value == claimed }) {
-            (reason, witnesses) = ("although its write had failed (\(refused.node): \(refused.answer.text))", [refused])
+            (reason, witnesses) = (
+                "although its write had failed (\(node: refused.node): \(refused.answer.sentence))", [refused]
+            )
         } else if claimed == nil, let initial = register.initial {
             (reason, witnesses) = ("although \(initial) was written before the story's first step", [])
         } else {
             (reason, witnesses) = ("which no client had written", [])
         }
-        let text = "\(call.node) \(deed(of: call, with: history.name(of: claimed, at: call.key))), \(reason)"
+        let text: Sentence =
+            "\(node: call.node) \(deed(of: call, with: history.name(of: claimed, at: call.key))), \(reason)"
         let subjects = [claimed].compactMap(\.self) + values
         return Breach(of: name, .safety, text, witnesses: witnesses + [call], values: subjects)
     }

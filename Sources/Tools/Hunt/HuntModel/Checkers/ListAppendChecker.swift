@@ -1,5 +1,6 @@
 import Basics
 import ClusterConfig
+import ControlAPI
 import HuntStories
 
 // Transactions append unique values to lists, and read whole lists. A read of [v1 v2] shows that v1's transaction came
@@ -109,7 +110,7 @@ struct ListAppendChecker: Checker {
             writer.isAcknowledged
             ? "its transaction was acknowledged"
             : "a reader has seen its transaction take effect (the commit was never acknowledged)"
-        let text =
+        let text: Sentence =
             "lost append: no node shows \(lost.value) in \(TransactionStep.listName(of: key)), although \(proof)"
         return Breach(of: name, .convergence, text, witnesses: [writer, read], values: [lost.value])
     }

@@ -1,3 +1,5 @@
+import ControlAPI
+
 /// A line in a log, or a crash, that `never` in hunt.yaml forbids.
 package struct ForbiddenEvent: Equatable, Sendable {
     package enum Kind: String, Sendable { case line, crash }
@@ -7,11 +9,11 @@ package struct ForbiddenEvent: Equatable, Sendable {
     /// The time in the story; negative while the cluster starts. For a line, this is when the hunt read it.
     package let at: Duration
     /// The line, or the reason for the crash.
-    package let text: String
+    package let text: Sentence
     /// What `alike` has found in the text, to tell findings apart.
     package let marks: [String]
 
-    package init(_ kind: Kind, of node: String, at: Duration, text: String, marks: [String] = []) {
+    package init(_ kind: Kind, of node: String, at: Duration, text: Sentence, marks: [String] = []) {
         self.kind = kind
         self.node = node
         self.at = at
@@ -36,12 +38,14 @@ package struct NeverChecker: Checker {
 
     package func verdict(on observation: Observation) -> Verdict {
         guard let event = observation.history.forbidden else {
-            return observation.unreadLog.map { .unknown("\($0) wrote its log faster than the hunt could read it") }
+            return observation.unreadLog.map {
+                .unknown("\(node: $0) wrote its log faster than the hunt could read it")
+            }
                 ?? .kept
         }
         let deed = event.kind == .line ? "has logged" : "has crashed"
         let time = event.at < .zero && !observation.history.faults.isEmpty ? "before any fault, " : ""
-        var breach = Breach(of: name, .safety, "\(time)\(event.node) \(deed): \(event.text)")
+        var breach = Breach(of: name, .safety, "\(time)\(node: event.node) \(deed): \(event.text)")
         breach.isUsersVerdict = true
         return .broken(breach)
     }

@@ -22,8 +22,8 @@ package struct OneSenderChecker: Checker {
             let first = firsts[value] ?? message
             firsts[value] = first
             if first.from == message.from { continue }
-            let text =
-                "\(first.from) and \(message.from) both send the message \(type) with `\(member)` set to \(value), "
+            let text: Sentence =
+                "\(node: first.from) and \(node: message.from) both send the message \(type) with `\(member)` set to \(value), "
                 + "although only one node may send it with that value"
             var breach = Breach(of: name, .safety, text)
             breach.messages = [first, message]

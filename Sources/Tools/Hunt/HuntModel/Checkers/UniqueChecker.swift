@@ -1,4 +1,5 @@
 import Basics
+import ControlAPI
 
 /// Checks that no two acknowledged requests have got the same id.
 struct UniqueChecker: Checker {
@@ -12,11 +13,13 @@ struct UniqueChecker: Checker {
         for call in calls.sorted(on: \.ended) {
             for id in call.answer.values {
                 if id == observation.history.initial {
-                    let text = "\(call.node) gives out the id \(id), which a client had got before the story"
+                    let text: Sentence =
+                        "\(node: call.node) gives out the id \(id), which a client had got before the story"
                     return .broken(Breach(of: name, .safety, text, witnesses: [call], values: [id]))
                 }
                 guard let first = owners.updateValue(call, forKey: id) else { continue }
-                let text = "the id \(id) is given out twice: first by \(first.node), and later by \(call.node)"
+                let text: Sentence =
+                    "the id \(id) is given out twice: first by \(node: first.node), and later by \(node: call.node)"
                 return .broken(Breach(of: name, .safety, text, witnesses: [first, call], values: [id]))
             }
         }

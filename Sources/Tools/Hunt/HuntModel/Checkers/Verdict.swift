@@ -6,7 +6,7 @@ package enum Verdict: Equatable, Sendable {
     case kept
     case broken(Breach)
     /// The observation could not have shown a breach, or is too large to check. The text says why.
-    case unknown(String)
+    case unknown(Sentence)
 
     init(_ breach: Breach?) { self = breach.map(Verdict.broken) ?? .kept }
 
@@ -28,7 +28,7 @@ package struct Breach: Equatable, Sendable {
     /// The name of the promise in reports, such as `acknowledged`.
     package let promise: String
     package let property: Property
-    package var text: String
+    package var text: Sentence
     /// The calls that show the breach.
     package let witnesses: [Call]
     /// The values that the breach is about.
@@ -60,7 +60,7 @@ package struct Breach: Equatable, Sendable {
     package init(
         of promise: String,
         _ property: Property,
-        _ text: String,
+        _ text: Sentence,
         witnesses: [Call] = [],
         values: [String] = []
     ) {

@@ -1,3 +1,5 @@
+import ControlAPI
+
 /// Checks that the cluster takes a write again after healing.
 struct WritesChecker: Checker {
     let name = "writes"
@@ -8,7 +10,7 @@ struct WritesChecker: Checker {
         // A follower refuses in any case, so the answer of a node that has tried says more.
         let telling = writes.first { $0.outcome == .unknown } ?? writes.first
         guard let telling, !writes.contains(where: \.isAcknowledged) else { return .kept }
-        let text = "no node takes a write again (\(telling.node): \(telling.answer.text))"
+        let text: Sentence = "no node takes a write again (\(node: telling.node): \(telling.answer.sentence))"
         return .broken(Breach(of: name, .availability(node: nil), text, witnesses: writes))
     }
 }

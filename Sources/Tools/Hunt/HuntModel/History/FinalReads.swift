@@ -1,4 +1,5 @@
 import Basics
+import ControlAPI
 
 /// What the nodes hold in the end, by their reads after healing.
 struct FinalReads {
@@ -65,7 +66,7 @@ struct FinalReads {
         else {
             return nil
         }
-        let text = "\(read.node) does not answer a read (\(read.answer.text))"
+        let text: Sentence = "\(node: read.node) does not answer a read (\(read.answer.sentence))"
         return Breach(of: Self.promiseOfAnswers, .availability(node: read.node), text, witnesses: [read])
     }
 
@@ -76,9 +77,9 @@ struct FinalReads {
     }
 
     /// Why the reads may not show all that the nodes hold; nil if they do.
-    var incompleteness: String? {
+    var incompleteness: Sentence? {
         if let read = unanswered.first(where: \.answer.isTooLarge) {
-            return "a read at \(read.node) is too large for the hunt (\(read.answer.text))"
+            return "a read at \(node: read.node) is too large for the hunt (\(read.answer.sentence))"
         }
         return pageSize.map {
             "each read shows exactly \($0) values, so the program may limit its answers to that many values"
@@ -111,8 +112,8 @@ struct FinalReads {
             for value in read.answer.values {
                 let written = writes[value, default: []].count + (history.earlier.contains(value) ? 1 : 0)
                 guard let count = copies[value], written > 0, count > written else { continue }
-                let text =
-                    "\(read.node) has the value \(value) \(ReadableText.times(count)), "
+                let text: Sentence =
+                    "\(node: read.node) has the value \(value) \(ReadableText.times(count)), "
                     + "although that value was written only \(ReadableText.times(written))"
                     + (value == history.initial && written == 1 ? ", before the story's first step" : "")
                 return Breach(

@@ -1,4 +1,5 @@
 import Basics
+import ControlAPI
 import HuntStories
 
 /// Sums up the bursts of a life.
@@ -56,7 +57,7 @@ extension History {
         let told = acknowledged.count == count ? "all" : acknowledged.isEmpty ? "none" : "\(acknowledged.count)"
         var answer = NodeAnswer(
             acknowledged.isEmpty ? .unknown : .acknowledged,
-            ReadableText.few(nodes.isEmpty ? [burst[0].node] : nodes)
+            sentence: .few((nodes.isEmpty ? [burst[0].node] : nodes).map { .node($0) })
         )
         answer.gist =
             burst[0].step?.transactions.map {

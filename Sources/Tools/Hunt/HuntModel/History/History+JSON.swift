@@ -13,7 +13,13 @@ extension History {
     ///   - keep: the name of the promise.
     ///   - breach: marks its witnesses.
     ///   - rename: changes the names of nodes in what is said about faults.
-    package func json(keep: String, breach: Breach? = nil, renaming rename: (String) -> String = { $0 }) -> JSONValue {
+    ///   - labels: only for a page, whose faults then have a `labelled_text`.
+    package func json(
+        keep: String,
+        breach: Breach? = nil,
+        renaming rename: (String) -> String = { $0 },
+        labels: NodeLabels = NodeLabels()
+    ) -> JSONValue {
         // A counter has thousands of witnesses.
         let witnesses = Dictionary(grouping: breach?.witnesses ?? [], by: \.began)
         func documents(_ calls: [Call]) -> JSONValue {
@@ -24,7 +30,7 @@ extension History {
         var members: JSONObject = [
             "keep": .string(keep), "habits": .strings(habits.map(\.rawValue).sorted()),
             "earlier": .strings(earlier.sorted()), "initial": .optional(initial, JSONValue.string),
-            "calls": documents(calls), "faults": .array(faults.map { $0.json(renaming: rename) }),
+            "calls": documents(calls), "faults": .array(faults.map { $0.json(renaming: rename, labels: labels) }),
             "crashes": .array(crashes.map(\.json)),
             "healed": .optional(healed, JSONValue.microseconds), "after": documents(after),
         ]
@@ -174,24 +180,28 @@ extension Call {
 }
 
 extension History.Crash {
-    fileprivate var json: JSONValue { ["node": .string(node), "at": .microseconds(at), "reason": .string(reason)] }
+    fileprivate var json: JSONValue {
+        ["node": .string(node), "at": .microseconds(at), "reason": .string(reason.plain)]
+    }
 }
 
 extension ForbiddenEvent {
     fileprivate var json: JSONValue {
-        ["kind": .string(kind.rawValue), "node": .string(node), "at": .microseconds(at), "text": .string(text)]
+        ["kind": .string(kind.rawValue), "node": .string(node), "at": .microseconds(at), "text": .string(text.plain)]
     }
 
     fileprivate init(_ fields: FieldReader) throws(DocumentError) {
         guard let kind = Kind(rawValue: try fields.string("kind")) else { throw fields.bad("kind", "line or crash") }
         let at = Duration.microseconds(try fields.integer("at", in: Int.min...Int.max))
-        self.init(kind, of: try fields.string("node"), at: at, text: try fields.string("text"))
+        self.init(kind, of: try fields.string("node"), at: at, text: Sentence(try fields.string("text")))
     }
 }
 
 extension Breach {
     fileprivate var json: JSONValue {
-        var members: JSONObject = ["promise": .string(promise), "text": .string(text), "values": .strings(values)]
+        var members: JSONObject = [
+            "promise": .string(promise), "text": .string(text.plain), "values": .strings(values),
+        ]
         members["anomaly"] = anomaly?.json
         if !messages.isEmpty { members["messages"] = .array(messages.map(\.json)) }
         return .object(members)

@@ -1,4 +1,5 @@
 import Basics
+import ControlAPI
 import HuntStories
 
 /// Tells a life in words.
@@ -10,7 +11,7 @@ extension History {
     ///   - writes: decides the verb for a write.
     ///   - singlesOut: whether each witness gets a sentence of its own.
     package func sentences(witnesses: [Call] = [], writes: CheckerNeeds.Writes = .add, singlesOut: Bool = false)
-        -> [Sentence]
+        -> [ToldStep]
     {
         let all = condensed(writes: writes).calls
         let calls = all.filter { !$0.isOfBurst && ($0.outcome != .refused || witnesses.contains($0)) }.sorted(
@@ -18,25 +19,25 @@ extension History {
         )
         let starts = (calls + all.filter(\.isOfBurst)).map(\.began) + faults.map(\.time.lowerBound)
         let lastStart = max(starts.max() ?? .zero, forbidden?.at ?? .zero)
-        var sentences: [Sentence] = version.map { [Sentence(at: .zero, "all nodes run the \($0) version")] } ?? []
+        var sentences: [ToldStep] = version.map { [ToldStep(at: .zero, "all nodes run the \($0) version")] } ?? []
         sentences += faults.sentences(lastStart: lastStart) { occasion(of: $0, among: all, writes) }
         sentences += delayedCalls
         for burst in all where burst.isOfBurst {
             guard let gist = burst.answer.gist else { continue }
             if let shape = burst.step?.transactions, !shape.isRandom {
                 let verb = burst.step?.count == 1 ? "sends" : "repeats"
-                let text = "a client \(verb) a transaction at \(burst.node): \(shape.text)"
-                sentences.append(Sentence(at: burst.began, text, .burst))
+                let text: Sentence = "a client \(verb) a transaction at \(node: burst.node): \(shape.text)"
+                sentences.append(ToldStep(at: burst.began, text, .burst))
                 continue
             }
             let length = ReadableText.span(burst.ended - burst.began)
-            let text = "clients \(gist.asked) at \(burst.answer.text) in \(length), \(gist.told)"
-            sentences.append(Sentence(at: burst.began, text, .burst))
+            let text: Sentence = "clients \(gist.asked) at \(burst.answer.sentence) in \(length), \(gist.told)"
+            sentences.append(ToldStep(at: burst.began, text, .burst))
         }
         // Skip a forbidden crash here, because the last sentence of the finding tells it.
-        var told = Set([forbidden].compactMap { $0?.kind == .crash ? $0 : nil }.map { [$0.node, $0.text] })
-        sentences += crashes.filter { told.insert([$0.node, $0.reason]).inserted }.map {
-            Sentence(at: $0.at, "\($0.node) crashes: \($0.reason)", .crash)
+        var told = Set([forbidden].compactMap { $0?.kind == .crash ? $0 : nil }.map { [$0.node, $0.text.plain] })
+        sentences += crashes.filter { told.insert([$0.node, $0.reason.plain]).inserted }.map {
+            ToldStep(at: $0.at, "\(node: $0.node) crashes: \($0.reason)", .crash)
         }
         let namesKeys = !habits.contains(.replacesValues) || writes == .replace
         let hasKeys = namesKeys && Set(calls.map(\.key)).count > 1
@@ -45,22 +46,21 @@ extension History {
         for group in Self.groups(of: calls, between: borders, except: singles) {
             let first = calls[group.lowerBound]
             let open = calls[..<group.lowerBound].last { $0.overlaps(first) && (!hasKeys || $0.key == first.key) }
-            let client =
+            let client: Sentence =
                 open.map { "while \(subject(of: $0, writes)) is still in progress, another client" } ?? "a client"
             let occasion = healed.map { first.began > $0 } == true ? "after the story, " : ""
-            let text =
-                "\(occasion)\(client) \(deed(of: calls[group], writes))"
-                + (hasKeys && first.answer.gist == nil && !first.operation.isTransaction ? " (key \(first.key))" : "")
+            let key = hasKeys && first.answer.gist == nil && !first.operation.isTransaction ? " (key \(first.key))" : ""
+            let text: Sentence = "\(occasion)\(client) \(deed(of: calls[group], writes))\(key)"
             let reads = calls[group].count(where: \.isRead)
-            let topic: Sentence.Topic =
+            let topic: ToldStep.Topic =
                 singles.contains(first) ? .witness : .requests(writes: group.count - reads, reads: reads)
-            sentences.append(Sentence(at: first.began, text, topic))
+            sentences.append(ToldStep(at: first.began, text, topic))
         }
         return sentences.sorted(on: \.at)
     }
 
     /// Names the writes that a fault has interrupted. Their sentence comes first, and already tells how they ended.
-    private func occasion(of fault: PastFault, among calls: [Call], _ writes: CheckerNeeds.Writes) -> String {
+    private func occasion(of fault: PastFault, among calls: [Call], _ writes: CheckerNeeds.Writes) -> Sentence {
         let start = fault.time.lowerBound
         let open = calls.filter { !$0.isRead && $0.outcome != .refused && $0.began < start && start < $0.ended }
         if open.contains(where: \.isOfBurst) { return "during the burst, " }
@@ -69,10 +69,18 @@ extension History {
     }
 
     /// Adds a node's role where a sentence first names it, as in "node-1 (tracker) is killed", if there are several roles.
-    /// The text after a colon quotes the program, so it stays as it is.
-    package func namingRoles(in sentence: String) -> String {
-        var unnamed = Set(roles.values).count > 1 ? roles : [:]
-        return sentence.split(separator: " ", omittingEmptySubsequences: false).map { word -> String in
+    /// The text after a colon quotes the program, so it stays as it is. A label tells the role by itself.
+    package func namingRoles(in sentence: Sentence) -> Sentence {
+        guard Set(roles.values).count > 1 else { return sentence }
+        return Sentence { [roles] labels in
+            let text = labels.isEmpty ? sentence.plain : sentence.text(with: labels)
+            return Self.adding(roles.filter { labels.role(of: $0.key) == nil }, to: text)
+        }
+    }
+
+    private static func adding(_ roles: [String: String], to text: String) -> String {
+        var unnamed = roles
+        return text.split(separator: " ", omittingEmptySubsequences: false).map { word -> String in
             let name = word.last.map(",;:".contains) == true ? word.dropLast() : word
             let role = unnamed.removeValue(forKey: String(name))
             if word.last == ":" { unnamed = [:] }
@@ -127,16 +135,16 @@ extension History {
         return groups
     }
 
-    private func subject(of call: Call, _ writes: CheckerNeeds.Writes) -> String {
+    private func subject(of call: Call, _ writes: CheckerNeeds.Writes) -> Sentence {
         guard let value = call.value, writes.storesValues, call.answer.gist == nil else {
-            return "the \(call.isRead ? "read" : "request") at \(call.node)"
+            return "the \(call.isRead ? "read" : "request") at \(node: call.node)"
         }
         return "the write of \(value)"
     }
 
-    private func deed(of calls: ArraySlice<Call>, _ writes: CheckerNeeds.Writes) -> String {
+    private func deed(of calls: ArraySlice<Call>, _ writes: CheckerNeeds.Writes) -> Sentence {
         let call = calls[calls.startIndex]
-        if let gist = call.answer.gist { return "asks \(call.node): \(gist.asked). The answer is: \(gist.told)" }
+        if let gist = call.answer.gist { return "asks \(node: call.node): \(gist.asked). The answer is: \(gist.told)" }
         let object = calls.count == 1 ? "it" : "them"
         let answer =
             switch call.outcome {
@@ -147,19 +155,21 @@ extension History {
             }
         switch (call.operation, writes) {
         case (.read, _):
-            return "reads \(call.isAcknowledged ? name(of: call.found, at: call.key) : "in vain") at \(call.node)"
+            return "reads \(call.isAcknowledged ? name(of: call.found, at: call.key) : "in vain") at \(node: call.node)"
         case (.cas(let from, let to), _):
             return
-                "\(call.isAcknowledged ? "changes" : "tries to change") \(name(of: from, at: call.key)) to \(to) at \(call.node), which \(answer)"
-        case (.transaction, _): return "sends a transaction to \(call.node), which \(answer): \(call.stepList.text)"
+                "\(call.isAcknowledged ? "changes" : "tries to change") \(name(of: from, at: call.key)) to \(to) at \(node: call.node), which \(answer)"
+        case (.transaction, _):
+            return "sends a transaction to \(node: call.node), which \(answer): \(call.stepList.text)"
         case (.write, .count):
-            return "sends \(ReadableText.count(calls.count, "increment")) to \(call.node), which \(answer)"
+            return "sends \(ReadableText.count(calls.count, "increment")) to \(node: call.node), which \(answer)"
         case (.write, .identify):
             let ids = calls.flatMap(\.answer.values)
-            return "asks \(call.node) for \(calls.count == 1 ? "an id" : "\(calls.count) ids"), and gets "
-                + (ids.isEmpty ? "none" : ReadableText.few(ids))
+            let result = ids.isEmpty ? "none" : ReadableText.few(ids)
+            return
+                "asks \(node: call.node) for \(calls.count == 1 ? "an id" : "\(calls.count) ids"), and gets \(result)"
         case (.write, _):
-            return "writes \(ReadableText.few(calls.compactMap(\.value))) to \(call.node), which \(answer)"
+            return "writes \(ReadableText.few(calls.compactMap(\.value))) to \(node: call.node), which \(answer)"
         }
     }
 }

@@ -8,9 +8,9 @@ package struct History: Sendable {
     package struct Crash: Equatable, Sendable {
         package let node: String
         package let at: Duration
-        package let reason: String
+        package let reason: Sentence
 
-        package init(of node: String, at: Duration, reason: String) {
+        package init(of node: String, at: Duration, reason: Sentence) {
             self.node = node
             self.at = at
             self.reason = reason
@@ -38,9 +38,9 @@ package struct History: Sendable {
     /// The first call on a file that one of them has waited for.
     package private(set) var missingCall: (call: FileCall, nth: Int)?
     /// The calls that a trap has delayed although its fault never began, in words.
-    package var delayedCalls: [Sentence] = []
+    package var delayedCalls: [ToldStep] = []
     /// A sentence for each changed file from which a power cut could not take the unsynchronised data.
-    package var sparedFiles: Set<String> = []
+    package var sparedFiles: Set<Sentence> = []
     /// When the hunt began to watch an operation, and which node had each title then.
     package var watch: (since: Duration, nodes: [(title: Title, number: Int)])?
     /// The nodes that a fault has started without data, each with the first such fault: a join or a wipe.
@@ -60,7 +60,7 @@ package struct History: Sendable {
     /// From the beginning of the first removal with such writes to the end of the last.
     var removals: ClosedRange<Duration>?
     /// Why a join or a leave has failed even after healing. Nobody knows the members then, so only safety is checked.
-    package var hookFailure: String?
+    package var hookFailure: Sentence?
 
     /// When all faults were over, and all requests of the story were answered.
     package var healed: Duration?

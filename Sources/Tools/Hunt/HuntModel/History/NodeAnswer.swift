@@ -1,4 +1,5 @@
 import Basics
+import ControlAPI
 import JSON
 
 /// How a request has ended, as far as its client can know.
@@ -59,7 +60,9 @@ package struct NodeAnswer: Equatable, Sendable {
     /// What each step of a transaction has read.
     package var lists: [[String]] = []
     /// What the node answered or what went wrong, as one short line.
-    package var text: String
+    package private(set) var text: String
+    /// The ``text``, if these are our own words, which may name nodes.
+    private var ownWords: Sentence?
     /// The answer before hunt.yaml's rules were applied. Nil if the node did not answer, or if no such rules exist.
     package var raw: Raw?
     /// False if the node could not be reached, or has not answered in time.
@@ -94,6 +97,15 @@ package struct NodeAnswer: Equatable, Sendable {
         let line = start.split(whereSeparator: \.isWhitespace).joined(separator: " ")
         self.text = ReadableText.onOneLine(line) + (start.endIndex < text.endIndex ? "…" : "")
     }
+
+    /// Creates an answer in our own words, not in those of the program.
+    package init(_ outcome: Outcome, sentence: Sentence) {
+        self.init(outcome, sentence.plain)
+        ownWords = sentence.transformed { NodeAnswer(outcome, $0).text }
+    }
+
+    /// The ``text`` for people. What the program has written stays as it is.
+    package var sentence: Sentence { ownWords ?? Sentence(text) }
 
     /// Shortens the beginning of a long answer, which may be a greeting, to make room for the line that says what is wrong.
     private static func skippingToError(in text: String, isFailure: Bool) -> String {

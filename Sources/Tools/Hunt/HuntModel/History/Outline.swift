@@ -1,4 +1,5 @@
 import Basics
+import ControlAPI
 import HuntStories
 
 /// Tells a life in a limited number of lines, by leaving out the steps that are least likely to have caused its breach.
@@ -23,9 +24,9 @@ package struct Outline {
 
     private let history: History
     private let breach: Breach
-    private let all: [Sentence]
+    private let all: [ToldStep]
 
-    private init(_ history: History, _ breach: Breach, _ all: [Sentence]) {
+    private init(_ history: History, _ breach: Breach, _ all: [ToldStep]) {
         self.history = history
         self.breach = breach
         self.all = all
@@ -38,8 +39,8 @@ package struct Outline {
         upTo breach: Breach,
         writes: CheckerNeeds.Writes,
         within lines: Int
-    ) -> [Sentence] {
-        func steps(singlesOut: Bool) -> [Sentence] {
+    ) -> [ToldStep] {
+        func steps(singlesOut: Bool) -> [ToldStep] {
             history.sentences(witnesses: breach.witnesses, writes: writes, singlesOut: singlesOut)
                 .filter { $0.at <= breach.time ?? $0.at }
         }
@@ -47,7 +48,7 @@ package struct Outline {
         return whole.count <= lines ? whole : Outline(history, breach, steps(singlesOut: true)).sentences(within: lines)
     }
 
-    private func sentences(within lines: Int) -> [Sentence] {
+    private func sentences(within lines: Int) -> [ToldStep] {
         var chosen: Set<Int> = []
         for place in candidates {
             // An effect would be read as that of another fault.
@@ -61,11 +62,11 @@ package struct Outline {
     }
 
     /// Returns the chosen sentences, with a line for each run of the others.
-    private func told(_ chosen: Set<Int>) -> [Sentence] {
-        var result: [Sentence] = []
+    private func told(_ chosen: Set<Int>) -> [ToldStep] {
+        var result: [ToldStep] = []
         var start = 0
         for place in chosen.sorted() + [all.count] {
-            if let text = summary(of: all[start..<place]) { result.append(Sentence(at: all[start].at, text)) }
+            if let text = summary(of: all[start..<place]) { result.append(ToldStep(at: all[start].at, Sentence(text))) }
             if place < all.count { result.append(all[place]) }
             start = place + 1
         }
@@ -73,7 +74,7 @@ package struct Outline {
     }
 
     /// Returns nil if the sentences tell no step, but only the effects and ends of faults.
-    private func summary(of run: ArraySlice<Sentence>) -> String? {
+    private func summary(of run: ArraySlice<ToldStep>) -> String? {
         var nouns: [String] = []
         for sentence in run {
             switch sentence.topic {
@@ -154,6 +155,6 @@ extension PastFault {
     fileprivate var hasDestroyedData: Bool { !losses.isEmpty || kind == .wipe || kind == .leave }
 }
 
-extension Sentence.Topic {
+extension ToldStep.Topic {
     fileprivate var explainedFault: Int? { if case .effect(let fault) = self { fault } else { nil } }
 }

@@ -1,5 +1,6 @@
 import Basics
 import ClusterConfig
+import ControlAPI
 import JSON
 
 /// A breach of isolation, with its names and its proof.
@@ -107,7 +108,7 @@ package struct Anomaly: Error, Equatable, Sendable {
         var breach = Breach(
             of: level.rawValue,
             .safety,
-            level > .readCommitted ? "\(text); \(kept)" : text,
+            Sentence(level > .readCommitted ? "\(text); \(kept)" : text),
             witnesses: transactions
         )
         breach.anomaly = self
@@ -130,9 +131,9 @@ package struct Anomaly: Error, Equatable, Sendable {
     // MARK: The proof
 
     /// A sentence for each transaction, and then for each step of the cycle.
-    package var sentences: [String] {
-        let introductions = transactions.enumerated().map { place, call in
-            let node = call.node == Call.unnamedNode ? "" : " at \(call.node)"
+    package var sentences: [Sentence] {
+        let introductions = transactions.enumerated().map { place, call -> Sentence in
+            let node: Sentence = call.node == Call.unnamedNode ? "" : " at \(node: call.node)"
             let outcome =
                 switch call.outcome {
                 case .acknowledged: "commits"
@@ -141,10 +142,10 @@ package struct Anomaly: Error, Equatable, Sendable {
                 }
             // The client's own words may show that it has taken a timeout for a refusal.
             let isTelling = !call.isAcknowledged && !call.answer.text.isEmpty
-            let reason = isTelling ? " (\(call.answer.text))" : ""
+            let reason: Sentence = isTelling ? " (\(call.answer.sentence))" : ""
             return "transaction \(label(place))\(node) \(outcome)\(reason): \(lines(of: call).joined(separator: ", "))"
         }
-        return (introductions + cycle.indices.map(sentence)).map(ReadableText.onOneLine)
+        return (introductions + cycle.indices.map { Sentence(sentence($0)) }).map(\.onOneLine)
     }
 
     /// Without a cycle, a list itself is the proof, so more of it is shown.

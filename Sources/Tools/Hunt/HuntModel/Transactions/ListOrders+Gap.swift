@@ -1,4 +1,5 @@
 import Basics
+import ControlAPI
 import HuntStories
 
 /// A history without anomalies proves nothing if the transactions that could show one have all failed, for example
@@ -14,7 +15,7 @@ extension ListOrders {
     private static let minFailures = 10
 
     /// Why these transactions could not have shown an anomaly; nil if they could.
-    var gap: String? {
+    var gap: Sentence? {
         if let reason = failedStep ?? failedKind { return reason }
         let hasRead = calls.contains { $0.isAcknowledged && $0.steps.contains(where: \.isRead) }
         guard hasRead else { return "no committed transaction includes a read" }
@@ -23,21 +24,21 @@ extension ListOrders {
     }
 
     /// Describes a repeated `txn` step of the story that has always failed. A single failure may be the story's aim.
-    private var failedStep: String? {
+    private var failedStep: Sentence? {
         for shape in calls.compactMap(\.step?.transactions).distinct where !shape.isRandom {
             let failed = failures { $0.step?.transactions == shape }
             guard failed.count > 1, let first = failed.first else { continue }
-            return "the transaction \"\(shape.text)\" was never acknowledged (\(first.answer.text))"
+            return "the transaction \"\(shape.text)\" was never acknowledged (\(first.answer.sentence))"
         }
         return nil
     }
 
-    private var failedKind: String? {
+    private var failedKind: Sentence? {
         for kind in Self.neededKinds {
             let failed = failures(where: kind.includes)
             guard let first = failed.first, first.isOfBurst || failed.count >= Self.minFailures else { continue }
-            let answer = first.answer.text
-            let reason = answer.isEmpty ? "" : ". The first such transaction ended with `\(answer)`"
+            let answer = first.answer.sentence
+            let reason: Sentence = answer.isEmpty ? "" : ". The first such transaction ended with `\(answer)`"
             return "your program acknowledged no transaction with \(kind.steps)\(reason)"
         }
         return nil

@@ -1,4 +1,5 @@
 import Basics
+import ControlAPI
 import HuntStories
 import JSON
 import MaelstromModel
@@ -32,7 +33,8 @@ struct EchoChecker: Checker {
             guard let trip = call.answer.roundTrips.first, let sent = trip.request["echo"],
                 let echo = trip.success?["echo"], echo != sent
             else { continue }
-            let text = "\(call.node) returns \(echo.text().prefix(NodeAnswer.maxTextLength)) for \(sent.text())"
+            let text: Sentence =
+                "\(node: call.node) returns \(echo.text().prefix(NodeAnswer.maxTextLength)) for \(sent.text())"
             return .broken(Breach(of: name, .safety, text, witnesses: [call]))
         }
         return calls.isEmpty ? .unknown("no request was answered") : .kept

@@ -1,4 +1,5 @@
 import Basics
+import ControlAPI
 import JSON
 import MaelstromModel
 
@@ -227,7 +228,7 @@ struct LogChecker: Checker {
 
     private typealias Entry = KafkaLog.Entry
 
-    private func breach(_ text: String, _ calls: [Call], leniency: String? = nil) -> Breach {
+    private func breach(_ text: Sentence, _ calls: [Call], leniency: String? = nil) -> Breach {
         var breach = Breach(
             of: name,
             .safety,
@@ -242,7 +243,9 @@ struct LogChecker: Checker {
     private func stray(in log: KafkaLog, _ history: History) -> Breach? {
         for entry in log.polls.flatMap(\.entries)
         where !history.earlier.contains(Notation.story.text(of: entry.message)) {
-            var found: String { "\(entry.call.node) returns the message \(entry.message.text()) at \(entry.place)" }
+            var found: Sentence {
+                "\(node: entry.call.node) returns the message \(entry.message.text()) at \(entry.place)"
+            }
             guard let send = log.attempts[entry.name]?.call else {
                 return breach(
                     "\(found), but no client has sent that message to that key",
@@ -251,7 +254,7 @@ struct LogChecker: Checker {
                 )
             }
             if send.outcome == .refused {
-                return breach("\(found), although \(send.node) had refused that message", [send, entry.call])
+                return breach("\(found), although \(node: send.node) had refused that message", [send, entry.call])
             }
         }
         return nil
@@ -261,17 +264,17 @@ struct LogChecker: Checker {
     private func conflict(among entries: [Entry], _ byOffset: [String: [Int: Entry]]) -> Breach? {
         var byMessage: [[String]: Entry] = [:]
         for entry in entries {
-            var claim: String { "\(entry.call.node) has the value \(entry.message.text()) at \(entry.place)" }
+            var claim: Sentence { "\(node: entry.call.node) has the value \(entry.message.text()) at \(entry.place)" }
             if let first = byOffset[entry.key]?[entry.offset], first.name != entry.name {
                 return breach(
-                    "two different messages have the same offset: \(claim), but \(first.call.node) had the value "
+                    "two different messages have the same offset: \(claim), but \(node: first.call.node) had the value "
                         + "\(first.message.text()) there",
                     [first.call, entry.call]
                 )
             }
             if let first = byMessage.updateValue(entry, forKey: entry.name), first.offset != entry.offset {
                 return breach(
-                    "one message has two offsets: \(claim), but \(first.call.node) has also reported that value "
+                    "one message has two offsets: \(claim), but \(node: first.call.node) has also reported that value "
                         + "at offset \(first.offset)",
                     [first.call, entry.call]
                 )
@@ -285,14 +288,14 @@ struct LogChecker: Checker {
         for poll in log.polls {
             if let first = poll.entries.first, first.offset < poll.start {
                 return breach(
-                    "\(first.call.node) returns \(first.place), "
+                    "\(node: first.call.node) returns \(first.place), "
                         + "although the poll asked only for messages from offset \(poll.start) on",
                     [first.call]
                 )
             }
             if let (one, next) = zip(poll.entries, poll.entries.dropFirst()).first(where: { $0.offset >= $1.offset }) {
                 return breach(
-                    "\(next.call.node) returns \(next.place) after offset \(one.offset), "
+                    "\(node: next.call.node) returns \(next.place) after offset \(one.offset), "
                         + "although the offsets in a poll must increase",
                     [next.call]
                 )
@@ -308,8 +311,8 @@ struct LogChecker: Checker {
             guard let (skipped, next) = zip(due, poll.entries).first(where: { $0.offset != $1.offset }) else {
                 continue
             }
-            let text =
-                "\(next.call.node) skips a message. A client polls from offset \(poll.start), "
+            let text: Sentence =
+                "\(node: next.call.node) skips a message. A client polls from offset \(poll.start), "
                 + "and the answer jumps ahead to offset \(next.offset). It leaves out \(skipped.place), "
                 + "which has the value \(skipped.message.text())"
             let isAtBeginning = poll.start == 0 && next.offset == poll.entries[0].offset
@@ -330,8 +333,8 @@ struct LogChecker: Checker {
                 let before = latest[client, default: [:]].updateValue(send, forKey: send.key),
                 before.offset > send.offset
             else { continue }
-            let text =
-                "\(send.call.node) puts the message \(send.message.text()) at \(send.place), "
+            let text: Sentence =
+                "\(node: send.call.node) puts the message \(send.message.text()) at \(send.place), "
                 + "before the same client's earlier message at offset \(before.offset)"
             return breach(text, [before.call, send.call])
         }
@@ -346,8 +349,8 @@ struct LogChecker: Checker {
                 continue
             }
             let limit = committed.map { "an offset above \($0)" } ?? "any offset"
-            let text =
-                "\(call.node) lists offset \(offset) of key \(key) as committed, "
+            let text: Sentence =
+                "\(node: call.node) lists offset \(offset) of key \(key) as committed, "
                 + "although no client has committed \(limit) for that key"
             return breach(text, [missed.call, call], leniency: "Maelstrom never checks committed offsets")
         }
@@ -359,9 +362,9 @@ struct LogChecker: Checker {
         guard log.dueListings.count >= Self.minMissedCommits, log.listings.allSatisfy({ $0.offset <= 0 }),
             let (key, commit, listing) = log.dueListings.last
         else { return nil }
-        let text =
+        let text: Sentence =
             "no node ever lists a committed offset above 0, "
-            + "although \(commit.node) had acknowledged a `commit_offsets` request for key \(key)"
+            + "although \(node: commit.node) had acknowledged a `commit_offsets` request for key \(key)"
         return breach(text, [commit, listing], leniency: "Maelstrom never checks committed offsets")
     }
 
@@ -375,9 +378,9 @@ struct LogChecker: Checker {
                 ?? .unknown("no poll follows the send of the message \(first.message.text()) to key \(first.key)")
         }
         let rest = lost.count > 1 ? "; \(lost.count) of \(log.sends.count) acknowledged messages are missing" : ""
-        let text =
+        let text: Sentence =
             "no node returns the message \(first.message.text()), "
-            + "which \(first.call.node) had acknowledged at \(first.place)\(rest)"
+            + "which \(node: first.call.node) had acknowledged at \(first.place)\(rest)"
         return .broken(Breach(of: name, .convergence, text, witnesses: [first.call] + reads))
     }
 }

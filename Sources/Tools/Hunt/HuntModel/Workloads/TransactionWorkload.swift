@@ -1,5 +1,6 @@
 import Basics
 import ClusterConfig
+import ControlAPI
 import JSON
 import MaelstromModel
 
@@ -181,7 +182,7 @@ struct IsolationChecker: Checker {
         return hasSeenValue ? .kept : .unknown("no read has returned a value")
     }
 
-    private func breach(_ text: String, _ calls: [Call], leniency: String? = nil) -> Breach {
+    private func breach(_ text: Sentence, _ calls: [Call], leniency: String? = nil) -> Breach {
         var breach = Breach(of: name, .safety, text, witnesses: calls)
         breach.leniency = leniency
         return breach
@@ -191,16 +192,15 @@ struct IsolationChecker: Checker {
         let isSame = transaction.asked.elementsEqual(transaction.done) {
             ($0.isWrite, $0.key) == ($1.isWrite, $1.key) && (!$0.isWrite || $0.value == $1.value)
         }
-        let text =
-            "\(transaction.call.node) answers the transaction \(Step.text(of: transaction.asked)) with steps that "
+        if isSame { return nil }
+        let text: Sentence =
+            "\(node: transaction.call.node) answers the transaction \(Step.text(of: transaction.asked)) with steps that "
             + "differ from the requested ones"
-        return isSame
-            ? nil
-            : breach(
-                text,
-                [transaction.call],
-                leniency: "Maelstrom does not compare the steps of a reply with those of its request"
-            )
+        return breach(
+            text,
+            [transaction.call],
+            leniency: "Maelstrom does not compare the steps of a reply with those of its request"
+        )
     }
 
     /// Finds a transaction that writes a key, and then reads null from it.
@@ -210,7 +210,7 @@ struct IsolationChecker: Checker {
             if step.isWrite { written[step.key] = step.value }
             guard step.value == nil, let value = written[step.key] else { continue }
             return breach(
-                "a transaction at \(transaction.call.node) reads null from key \(step.key), "
+                "a transaction at \(node: transaction.call.node) reads null from key \(step.key), "
                     + "after its own write of the value \(value) to that key",
                 [transaction.call],
                 leniency: "Maelstrom may overlook a transaction that does not see its own write"
@@ -230,9 +230,9 @@ struct IsolationChecker: Checker {
         for writer in all {
             for write in writer.done where write.isWrite {
                 guard let reads = lost[write.key] else { continue }
-                let text =
+                let text: Sentence =
                     "no node has a value for key \(write.key), "
-                    + "although \(writer.call.node) had acknowledged a write of the value \(write.value ?? "")"
+                    + "although \(node: writer.call.node) had acknowledged a write of the value \(write.value ?? "")"
                 var breach = Breach(of: name, .convergence, text, witnesses: [writer.call] + reads)
                 breach.leniency = "Maelstrom does not check the final values"
                 return breach
@@ -244,8 +244,8 @@ struct IsolationChecker: Checker {
     private func wrongRead(_ read: Step, by reader: Transaction, from writer: Transaction?, _ history: History)
         -> Breach?
     {
-        var found: String {
-            "a transaction at \(reader.call.node) reads the value \(read.value ?? "") from key \(read.key)"
+        var found: Sentence {
+            "a transaction at \(node: reader.call.node) reads the value \(read.value ?? "") from key \(read.key)"
         }
         guard let writer else {
             let isOfWarmUp = read.value.flatMap { Int($0) }.map {
@@ -265,7 +265,7 @@ struct IsolationChecker: Checker {
         }
         if writer.call.outcome == .refused {
             return breach(
-                "\(found), although \(writer.call.node) refused the transaction that wrote that value (anomaly G1a)",
+                "\(found), although \(node: writer.call.node) refused the transaction that wrote that value (anomaly G1a)",
                 [writer.call, reader.call]
             )
         }
@@ -280,7 +280,7 @@ struct IsolationChecker: Checker {
     private func cycle(in graph: DependencyGraph, of all: [Transaction], _ deed: String) -> Breach? {
         graph.cycle().map { edges in
             let keys = Set(edges.map(\.key)).sorted()
-            let text =
+            let text: Sentence =
                 "\(edges.count) transactions form a cycle on \(keys.count == 1 ? "key" : "keys") "
                 + "\(ReadableText.few(keys)): \(deed)"
             return breach(text, edges.map { all[$0.to].call })
@@ -301,8 +301,8 @@ struct IsolationChecker: Checker {
             }
             guard let edges = graph.cycle() else { continue }
             let keys = edges.map(\.key)
-            let text =
-                "the final values of keys \(ReadableText.few(keys)) at \(node) cannot result from any order of the "
+            let text: Sentence =
+                "the final values of keys \(ReadableText.few(keys)) at \(node: node) cannot result from any order of the "
                 + "\(edges.count) transactions that wrote them (anomaly G0)"
             let shown = reads.filter { $0.asked.contains { keys.contains($0.key) } }.map(\.call)
             var breach = Breach(of: name, .convergence, text, witnesses: edges.map { all[$0.to].call } + shown)

@@ -2,6 +2,7 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import CommandKit
+import ControlAPI
 import HuntModel
 import Inspect
 import JSON
@@ -52,7 +53,7 @@ struct TestFolder {
             try RunFile.replace("\(folder)/\(Self.page)", withFinding: page)
             saved.page = "\(shown)/\(Self.page)"
         } catch {
-            setup.invocation.console.note("cannot save the test's files: \(error.message)")
+            setup.invocation.console.note(sentence: "cannot save the test's files: \(error.message)")
         }
         return saved
     }

@@ -85,7 +85,7 @@ final class TestNodeMonitor: EventSource {
             // A fault of ours, such as the exit of the wire process, must not count against the program.
             trouble = .failure(Failure(.unknown, "the test cannot go on: \(event.message)"))
         } else if event.kind == .warning {
-            say(setup.renamed(event.message))
+            say(setup.renamed(event.message.plain))
         }
     }
 
@@ -97,10 +97,10 @@ final class TestNodeMonitor: EventSource {
             return Mishap(node: node, text: "\(node) \(mistake.problem)", advice: mistake.advice)
         }
         let status = try cluster.status().nodes.first { $0.name == name }
-        guard let reason = event.crash else {
+        guard let reason = event.crash?.plain else {
             let advice =
                 "A script needs a first line such as #!/usr/bin/env python3. A compiled program has to be built for this machine"
-            return Mishap(node: node, text: "\(node) \(status?.reason ?? event.message)", advice: advice)
+            return Mishap(node: node, text: "\(node) \((status?.reason ?? event.message).plain)", advice: advice)
         }
         guard status?.lastExit?.cause != .code(0) else {
             return Mishap(

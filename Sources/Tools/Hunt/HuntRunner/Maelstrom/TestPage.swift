@@ -59,10 +59,10 @@ struct TestPage {
             for line in logs.lines(until: call, among: witnesses, count: Self.logLines) { run.add(line) }
         }
         for sentence in history.sentences(witnesses: witnesses, writes: checker.needs.writes) {
-            run.add(step: setup.renamed(sentence.text), atMicroseconds: microseconds(at: sentence.at))
+            run.add(step: setup.renamed(sentence.text.plain), atMicroseconds: microseconds(at: sentence.at))
         }
         run.add(
-            step: ReadableText.onOneLine(breach.text),
+            step: ReadableText.onOneLine(breach.text.plain),
             atMicroseconds: microseconds(at: witnesses.map(\.ended).max() ?? .zero)
         )
         let promises = [

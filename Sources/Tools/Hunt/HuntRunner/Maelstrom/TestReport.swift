@@ -2,6 +2,7 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import CommandKit
+import ControlAPI
 import HuntModel
 import JSON
 import MaelstromModel
@@ -57,8 +58,8 @@ struct TestReport {
         if let mishap = result.mishap { return mishap.text }
         switch result.ending.verdict {
         case .kept: return result.record.workload.checker.promise
-        case .broken(let breach): return ReadableText.onOneLine(breach.text)
-        case .unknown(let reason): return ReadableText.onOneLine(reason)
+        case .broken(let breach): return ReadableText.onOneLine(breach.text.plain)
+        case .unknown(let reason): return ReadableText.onOneLine(reason.plain)
         }
     }
 
@@ -88,7 +89,7 @@ struct TestReport {
     }
 
     private var proof: [String] {
-        let reasoning = result.breach?.anomaly?.sentences ?? []
+        let reasoning = result.breach?.anomaly?.sentences.map(\.plain) ?? []
         return [(reasoning + remarks).map { "  \($0)" }, timeline.isEmpty ? [] : [""] + timeline, excerpts].flatMap(
             \.self
         )
@@ -116,7 +117,10 @@ struct TestReport {
         }
         let groups =
             faults.suffix(Self.maxFaults).map {
-                ($0.time.lowerBound, [row(style(.caution, setup.renamed($0.active.beginning)), at: $0.time.lowerBound)])
+                (
+                    $0.time.lowerBound,
+                    [row(style(.caution, setup.renamed($0.active.beginning.plain)), at: $0.time.lowerBound)]
+                )
             } + witnesses.map { ($0.began, rows(of: $0)) }
         let omitted = (result.breach?.witnesses.count ?? 0) - witnesses.count
         let rest = "and \(ReadableText.count(omitted, "more request")), marked in \(TestFolder.history)"
@@ -272,7 +276,7 @@ struct TestReport {
             "messages_per_request": .optional(perRequest, JSONValue.decimal),
             "stable_latency_seconds": latencies.isEmpty
                 ? .null : ["median": quantile(0.5), "p95": quantile(0.95), "p99": quantile(0.99), "max": quantile(1)],
-            "faults": .strings(result.history.faults.map { setup.renamed($0.active.beginning) }),
+            "faults": .strings(result.history.faults.map { setup.renamed($0.active.beginning.plain) }),
             "logs": text(saved.logs), "history": text(saved.history), "page": text(saved.page),
         ]
     }

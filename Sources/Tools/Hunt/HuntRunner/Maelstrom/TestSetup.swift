@@ -1,6 +1,7 @@
 import Basics
 import ClusterConfig
 import CommandKit
+import ControlAPI
 import HuntModel
 import MaelstromModel
 import Posix
@@ -218,7 +219,7 @@ struct TestSetup {
         guard [.transactions, .listAppend].contains(plan.workload) else { return }
         let named = words(of: Self.models)
         let levels = IsolationLevel.allCases.filter { $0 <= plan.workload.maxIsolation }.map(\.rawValue)
-        let advice =
+        let advice: Sentence =
             "Add --consistency-models \(levels.joined(separator: " or "))"
             + (plan.workload == .listAppend ? "" : "\nTo check a stronger model, use -w txn-list-append")
         if named.isEmpty, plan.isolation < .strictSerializable {

@@ -1,5 +1,6 @@
 import Basics
 import ClusterConfig
+import ControlAPI
 import HuntModel
 import HuntStories
 
@@ -98,7 +99,7 @@ package struct FirstWrite: Sendable {
                     "\nIf \(old) just happens to appear in the answer and is not a stored value, "
                     + "add `each` to `read` in hunt.yaml, with a pattern that matches only stored values"
             }
-            let problem = "a new cluster already holds the value \(old), so it seems to start with old data"
+            let problem: Sentence = "a new cluster already holds the value \(old), so it seems to start with old data"
             var flaw = Flaw(problem: problem, call: read, advice: advice)
             flaw.isOldData = true
             throw flaw
@@ -117,7 +118,7 @@ package struct FirstWrite: Sendable {
     }
 
     /// Returns what is wrong with a life of this one write, and the call that shows it.
-    private func flaw(_ write: Call, _ reads: [Call]) -> (String, Call)? {
+    private func flaw(_ write: Call, _ reads: [Call]) -> (Sentence, Call)? {
         var life = start.history
         life.earlier.remove(latestValue)
         (life.calls, life.after) = ([write], reads)
@@ -125,7 +126,7 @@ package struct FirstWrite: Sendable {
         // An attempt that has timed out may replace the latest value, and the story must know the value that it begins with.
         let earlier = keep.needs.writes == .replace ? life.earlier : []
         if keep.needs.finalReads, let behind = answered.first(where: { earlier.isSuperset(of: $0.answer.values) }) {
-            return ("a read does not show the write that \(write.node) has acknowledged", behind)
+            return ("a read does not show the write that \(node: write.node) has acknowledged", behind)
         }
         switch keep.verdict(on: Observation(life)) {
         case .kept: return nil

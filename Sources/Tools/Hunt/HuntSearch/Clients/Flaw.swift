@@ -1,8 +1,9 @@
+import ControlAPI
 import HuntModel
 
 /// A way in which a program does not do what hunt.yaml says, even without faults.
 package struct Flaw: Error, Sendable {
-    package let problem: String
+    package let problem: Sentence
     /// The call that shows the problem.
     package let call: Call
     /// Nil for the usual advice.
@@ -12,7 +13,7 @@ package struct Flaw: Error, Sendable {
     /// Whether a new cluster has shown data from before its start.
     package var isOldData = false
 
-    package init(problem: String, call: Call, advice: String? = nil, wait: Duration? = nil) {
+    package init(problem: Sentence, call: Call, advice: String? = nil, wait: Duration? = nil) {
         (self.problem, self.call, self.advice, self.wait) = (problem, call, advice, wait)
     }
 }

@@ -1,4 +1,5 @@
 import Basics
+import ControlAPI
 import HuntModel
 import HuntStories
 
@@ -7,7 +8,7 @@ import HuntStories
 /// If an answer is ambiguous, this type assumes that the program is correct, and suggests a line for hunt.yaml.
 package struct SurveyFindings: Sendable {
     package var profile: Profile
-    package private(set) var notes: [String] = []
+    package private(set) var notes: [Sentence] = []
     private let needs: CheckerNeeds
     private let traits: DialectTraits
     /// The values of the survey that may have been stored.
@@ -30,7 +31,7 @@ package struct SurveyFindings: Sendable {
         }
         profile.missingKeyAnswer = read.answer
         note(
-            "a read of a missing key fails (\(read.answer.text))",
+            "a read of a missing key fails (\(read.answer.sentence))",
             "if this error always has that meaning",
             "missing",
             read,
@@ -60,7 +61,7 @@ package struct SurveyFindings: Sendable {
         profile.habits.insert(.readsAtLeaderOnly)
         let verb = failed.count == 1 ? "serves" : "serve"
         notes.append(
-            "\(ReadableText.few(failed.map(\.node))) \(verb) no reads (\(refusal.answer.text)), "
+            "\(Sentence.few(failed.map { .node($0.node) })) \(verb) no reads (\(refusal.answer.sentence)), "
                 + "so the hunt checks only the nodes that do"
         )
     }
@@ -79,7 +80,7 @@ package struct SurveyFindings: Sendable {
         }
         if wrong.outcome != .mismatch {
             note(
-                "a compare-and-set (`cas`) that expects the wrong value fails (\(wrong.answer.text))",
+                "a compare-and-set (`cas`) that expects the wrong value fails (\(wrong.answer.sentence))",
                 "if this error always has that meaning",
                 "mismatch",
                 wrong,
@@ -99,8 +100,8 @@ package struct SurveyFindings: Sendable {
         if profile.hasLeader,
             let write = survey.rounds.last?.first(where: { $0.outcome == .unknown && $0.answer.isFromNode })
         {
-            let finding =
-                "a write at a follower fails (\(write.answer.text)), and the hunt assumes that it may still take effect"
+            let finding: Sentence =
+                "a write at a follower fails (\(write.answer.sentence)), and the hunt assumes that it may still take effect"
             note(finding, "if such a write never takes effect", "no", write, writes)
         }
         for write in writes { sawWrite(write) }
@@ -136,14 +137,14 @@ package struct SurveyFindings: Sendable {
         {
             profile.habits.insert(.repeatsValues)
             notes.append(
-                "a read repeats values (\(read.answer.text)), so the hunt cannot detect duplicated writes. "
+                "a read repeats values (\(read.answer.sentence)), so the hunt cannot detect duplicated writes. "
                     + "To check for them, make `each` in hunt.yaml match each value only once"
             )
         }
         if !traits.hasExactReads, let word = reads.flatMap(\.answer.values).first(where: { !ClientRequest.isValue($0) })
         {
             profile.habits.insert(.showsOtherWords)
-            let finding =
+            let finding: Sentence =
                 "the pattern `each` also matches \(ReadableText.onOneLine(word)), "
                 + "so the hunt may miss values that nobody wrote"
             if needs.lastingWrites { notes.append("\(finding). To check for them, make it match only stored values") }
@@ -158,18 +159,19 @@ package struct SurveyFindings: Sendable {
         }
         guard needs.lastingWrites else { return }
         profile.habits.insert(.replacesValues)
+        let effect =
+            traits.writesKeys ? "each write gets a key of its own" : "the nodes have to keep only the latest value"
         notes.append(
-            "a write replaces the value before it, so "
-                + (traits.writesKeys
-                    ? "each write gets a key of its own" : "the nodes have to keep only the latest value")
+            "a write replaces the value before it, so \(effect)"
                 + "; to check that reads return the latest write, set `keep: register` in hunt.yaml"
         )
     }
 
-    private mutating func note(_ finding: String, _ condition: String, _ key: String, _ call: Call, _ others: [Call]) {
+    private mutating func note(_ finding: Sentence, _ condition: String, _ key: String, _ call: Call, _ others: [Call])
+    {
         let successes = others.filter(\.isAcknowledged).map(\.answer)
         let line = traits.isAdjustable ? call.answer.matchingLine(key, unlike: successes) : nil
         let remedy = line.map { "; \(condition), add `\($0)` to `\(call.operation.name)` in hunt.yaml" }
-        notes.append(finding + (remedy ?? ""))
+        notes.append(finding + Sentence(remedy ?? ""))
     }
 }

@@ -101,27 +101,29 @@ package struct ActiveFault: Equatable, Sendable {
 
 /// The sentences about a fault, and the phrases from which its kind builds them.
 extension ActiveFault {
-    package var beginning: String {
-        (message == nil || kind.needsTrigger ? "" : "while \(subject) is on its way, ") + kind.beginning(self)
+    package var beginning: Sentence {
+        let occasion: Sentence = message == nil || kind.needsTrigger ? "" : "while \(subject) is on its way, "
+        return occasion + kind.beginning(self)
     }
 
-    var ending: String? { kind.ending?(self) }
+    var ending: Sentence? { kind.ending?(self) }
 
-    /// The name of the first node.
+    /// The name of the first node, for requests to the daemon.
     var node: String { nodeName(nodes[0]) }
-    var names: String { ReadableText.list(nodes.map(nodeName)) }
+    var firstNode: Sentence { mention(nodes[0]) }
+    var names: Sentence { .list(nodes.map(mention)) }
 
     /// The nodes with their titles, as in "the leader node-1 and node-3".
-    var who: String {
-        if fault.titles.isEmpty || isSubstitute { return nodes.count == 1 ? node : "all nodes" }
+    var who: Sentence {
+        if fault.titles.isEmpty || isSubstitute { return nodes.count == 1 ? firstNode : "all nodes" }
         if fault.titles.count != nodes.count { return names }
-        return ReadableText.list(zip(nodes, fault.titles).map { ($1 == .leader ? "the leader " : "") + nodeName($0) })
+        return .list(zip(nodes, fault.titles).map { $1 == .leader ? "the leader \(mention($0))" : mention($0) })
     }
 
     /// The call at which the fault has begun, as in " just before it renames snapshot.new"; empty without one.
-    var moment: String {
+    var moment: Sentence {
         guard let call, let trigger = fault.trigger, let operation = trigger.fileCall?.operation else { return "" }
-        let subject = nodes == [call.from] ? "it" : nodeName(call.from)
+        let subject = nodes == [call.from] ? "it" : mention(call.from)
         let verb = operation == .unlink ? "deletes" : "\(operation.rawValue)s"
         let details = [
             trigger.isAcrossSectors ? "an append has crossed a sector boundary" : nil,
@@ -132,20 +134,20 @@ extension ActiveFault {
         let file = call.name == "." ? "its folder" : call.name
         let target = trigger.fileCall?.newFile.map { " to \(call.newFile ?? $0)" } ?? ""
         let timing = trigger.isAfterCall ? "just after" : "just before"
-        let action = "\(subject) \(verb) \(file)\(target)"
+        let action: Sentence = "\(subject) \(verb) \(file)\(target)"
         return " \(timing) \(action)\(place)"
     }
 
-    var way: String { nodes.isEmpty ? "between all nodes" : "from \(node) to \(nodeName(nodes[1]))" }
-    var linksRecover: String { "messages \(way) pass as usual again" }
-    var subject: String { message.map { "\(nodeName($0.from))'s \($0.name) to \(nodeName($0.to))" } ?? "a message" }
+    var way: Sentence { nodes.isEmpty ? "between all nodes" : "from \(firstNode) to \(mention(nodes[1]))" }
+    var linksRecover: Sentence { "messages \(way) pass as usual again" }
+    var subject: Sentence { message.map { "\(mention($0.from))'s \($0.name) to \(mention($0.to))" } ?? "a message" }
     var datagrams: String { traffic == .messages ? "messages" : "datagrams" }
 
     var version: ProgramVersion? { oldNodes.map { $0.contains(nodes[0]) ? .old : .new } }
 
-    var versions: String {
+    var versions: Sentence {
         guard let oldNodes, !oldNodes.isEmpty else { return "now all nodes have the new version" }
-        return "now \(ReadableText.few(oldNodes.map(nodeName))) \(oldNodes.count == 1 ? "has" : "have") the old version"
+        return "now \(Sentence.few(oldNodes.map(mention))) \(oldNodes.count == 1 ? "has" : "have") the old version"
     }
 
     var length: String {
@@ -155,3 +157,6 @@ extension ActiveFault {
 }
 
 package func nodeName(_ node: Int) -> String { NodeName.name(of: node) }
+
+/// Names a node in a sentence.
+func mention(_ node: Int) -> Sentence { .node(nodeName(node)) }

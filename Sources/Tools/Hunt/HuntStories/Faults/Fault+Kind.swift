@@ -1,3 +1,5 @@
+import ControlAPI
+
 // The faults of the hunt:
 //
 //     Fault.Kind     defines a kind of fault; each has a file in Kinds/ and a place in `allCases`
@@ -30,8 +32,8 @@ extension Fault {
         package let weight: @Sendable (any FaultProfile) -> Int
         let effect: Effect
         /// The two sentences that tell the fault in a story. A fault that is over at once has no ending.
-        let beginning: @Sendable (ActiveFault) -> String
-        let ending: (@Sendable (ActiveFault) -> String)?
+        let beginning: @Sendable (ActiveFault) -> Sentence
+        let ending: (@Sendable (ActiveFault) -> Sentence)?
     }
 
     /// Something that a cluster or its machine has to offer before a fault is possible.

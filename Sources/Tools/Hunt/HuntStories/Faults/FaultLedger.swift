@@ -41,13 +41,13 @@ package struct FaultLedger: Sendable {
     /// The data that the latest orders take away. The caller then makes a `Removal`, and clears this.
     package var loss: Loss?
     /// The error of a hook that has kept failing without faults.
-    package private(set) var hookFailure: String?
+    package private(set) var hookFailure: Sentence?
     package private(set) var records: [Int: PastFault] = [:]
     /// The numbers of the active faults, the latest last.
     private var active: [Int] = []
     package private(set) var restarts = 0
     /// The files that power cuts have spared, a sentence each.
-    package private(set) var sparedFiles: Set<String> = []
+    package private(set) var sparedFiles: Set<Sentence> = []
 
     package init(_ profile: any FaultProfile, startsOld: Bool = false) {
         self.profile = profile

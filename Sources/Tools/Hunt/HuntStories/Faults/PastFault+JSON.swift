@@ -3,13 +3,15 @@ import ControlAPI
 import JSON
 
 extension PastFault {
-    package func json(renaming rename: (String) -> String) -> JSONValue {
+    /// - Parameter labels: if there are any, the document also has the text for people.
+    package func json(renaming rename: (String) -> String, labels: NodeLabels) -> JSONValue {
         var members: JSONObject = [
             "kind": .string(kind.jsonName), "name": .string(kind.name), "effect": .string(kind.effect.name),
             "nodes": .strings(active.nodes.map(nodeName).map(rename)),
             "began": .microseconds(time.lowerBound), "ended": .microseconds(time.upperBound), "met": .bool(hadEffect),
-            "text": .string(rename(beginning)),
+            "text": .string(rename(beginning.plain)),
         ]
+        members["labelled_text"] = beginning.labelled(with: labels).labelledText.map(JSONValue.string)
         if kind.losesWrites { members["lost"] = .array(losses.map(\.json)) }
         members["held"] = race.map { .array($0.holds.map(\.json)) }
         members["passed"] = race.map { .array($0.passes.map { $0.message.json(at: $0.at) }) }

@@ -1,7 +1,8 @@
 import Basics
+import ControlAPI
 
 /// One line in the account of a life.
-package struct Sentence: Sendable {
+package struct ToldStep: Sendable {
     /// What the sentence tells. A fault is given by its place among the life's faults.
     package enum Topic: Equatable, Sendable {
         case fault(Int)
@@ -15,10 +16,10 @@ package struct Sentence: Sendable {
     }
 
     package let at: Duration
-    package var text: String
+    package var text: Sentence
     package let topic: Topic
 
-    package init(at: Duration, _ text: String, _ topic: Topic = .remark) {
+    package init(at: Duration, _ text: Sentence, _ topic: Topic = .remark) {
         self.at = at
         self.text = text
         self.topic = topic
@@ -30,12 +31,12 @@ extension [PastFault] {
     /// - Parameters:
     ///   - lastStart: when the last step of the life began.
     ///   - occasion: returns the words that open a fault's sentence.
-    package func sentences(lastStart: Duration, occasion: (PastFault) -> String) -> [Sentence] {
+    package func sentences(lastStart: Duration, occasion: (PastFault) -> Sentence) -> [ToldStep] {
         let beginnings = enumerated().flatMap { place, fault in
             let start = fault.time.lowerBound
-            let losses = (fault.sentencesOnLosses + fault.sentencesOnSectors).map { (at: start, text: $0) }
-            return [Sentence(at: start, occasion(fault) + fault.beginning, .fault(place))]
-                + (losses + moves(of: fault)).map { Sentence(at: $0.at, $0.text, .effect(ofFault: place)) }
+            let losses = (fault.sentencesOnLosses + fault.sentencesOnSectors).map { (at: start, text: Sentence($0)) }
+            return [ToldStep(at: start, occasion(fault) + fault.beginning, .fault(place))]
+                + (losses + moves(of: fault)).map { ToldStep(at: $0.at, $0.text, .effect(ofFault: place)) }
         }
         // An end is worth a sentence only if something follows it, and no fault like it goes on.
         let ends = enumerated().filter { _, fault in
@@ -50,12 +51,12 @@ extension [PastFault] {
         }
         return beginnings
             + ends.compactMap { place, fault in
-                fault.ending.map { Sentence(at: fault.time.upperBound, $0, .ending(ofFault: place)) }
+                fault.ending.map { ToldStep(at: fault.time.upperBound, $0, .ending(ofFault: place)) }
             }
     }
 
     /// Returns a sentence for each run of moves in which a race has let one sender's messages through.
-    private func moves(of fault: PastFault) -> [(at: Duration, text: String)] {
+    private func moves(of fault: PastFault) -> [(at: Duration, text: Sentence)] {
         var runs: [(first: RaceRecord.Pass, receivers: [Int])] = []
         for pass in fault.race?.passes ?? [] where !mayBeLost(pass, in: fault) {
             guard let (first, receivers) = runs.last,
@@ -68,8 +69,8 @@ extension [PastFault] {
             if !receivers.contains(pass.message.to) { runs[runs.count - 1].receivers.append(pass.message.to) }
         }
         return runs.map { first, receivers in
-            let subject = "\(nodeName(first.message.from))'s \(first.message.name)"
-            let deed = "\(subject) is let through to \(ReadableText.list(receivers.map(nodeName)))"
+            let subject: Sentence = "\(mention(first.message.from))'s \(first.message.name)"
+            let deed: Sentence = "\(subject) is let through to \(Sentence.list(receivers.map(mention)))"
             return (first.at, deed + (first.areSeveral ? ", together with what followed it" : ""))
         }
     }
@@ -89,11 +90,11 @@ extension [PastFault] {
 extension PastFault {
     private static let maxToldLosses = 4
 
-    var beginning: String { active.beginning + (kind == .command && !hadEffect ? ", without success" : "") }
+    var beginning: Sentence { active.beginning + (kind == .command && !hadEffect ? ", without success" : "") }
 
-    fileprivate var ending: String? {
+    fileprivate var ending: Sentence? {
         kind.changesMembers && (isStuck || !hadEffect)
-            ? "\(active.node) does not finish its \(kind.name)" : active.ending
+            ? "\(active.firstNode) does not finish its \(kind.name)" : active.ending
     }
 
     fileprivate var sentencesOnSectors: [String] {

@@ -10,7 +10,7 @@ package struct MemberChange: Sendable {
         /// No hook fails, but a node does not get ready. The checkers will name that node.
         case stuck
         /// Nobody knows whether the program counts the node as a member.
-        case failed(String)
+        case failed(Sentence)
     }
 
     /// A hook must fail twice after healing, because its first attempt may have started during a fault.

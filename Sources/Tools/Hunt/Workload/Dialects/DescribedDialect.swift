@@ -49,7 +49,7 @@ struct DescribedDialect: Dialect {
                 exchange.fail(error.message)
             }
         case _ where !node.listeningPorts.contains(port.number):
-            exchange.fail("\(node.name) is private and takes no connections")
+            exchange.fail("\(node: node.name) is private and takes no connections")
         case .http(let method, let target, let body):
             let call = HTTPCall(
                 method: method,
@@ -77,8 +77,10 @@ struct DescribedDialect: Dialect {
         }
     }
 
-    func text(of call: Call, at node: NodeSettings) -> String {
-        guard let request = request(for: call.operation) else { return "a \(call.operation.name) at \(node.name)" }
+    func text(of call: Call, at node: NodeSettings) -> Sentence {
+        guard let request = request(for: call.operation) else {
+            return "a \(call.operation.name) at \(node: node.name)"
+        }
         let port = node.port(named: request.port)
         let values = RequestText.values(of: call.operation, key: call.key, node: node, port: port)
         let words =
@@ -90,7 +92,7 @@ struct DescribedDialect: Dialect {
             }
         // The values of headers may be secret.
         let headers = request.headers.isEmpty ? [] : ["(with \(ReadableText.list(request.headers.map(\.name))))"]
-        return ReadableText.onOneLine((words + headers).filter { !$0.isEmpty }.joined(separator: " "))
+        return Sentence((words + headers).filter { !$0.isEmpty }.joined(separator: " ")).onOneLine
     }
 
     func advice(on call: Call, afterWaiting wait: Duration?) -> String {

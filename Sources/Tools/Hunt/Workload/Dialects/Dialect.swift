@@ -1,5 +1,6 @@
 import Basics
 import ClusterConfig
+import ControlAPI
 import HuntModel
 
 /// The way in which the clients of a hunt talk to nodes. ``HuntPlan`` chooses one, and no other code asks which it is.
@@ -12,7 +13,7 @@ package protocol Dialect {
     /// Returns the operation that a node gets for one of a story. A counter, for example, gets an amount instead of the value.
     func operation(sentFor operation: ClientOperation, key: String) -> ClientOperation
     /// Returns the request of a call in one line, so that a user can try it by hand.
-    func text(of call: Call, at node: NodeSettings) -> String
+    func text(of call: Call, at node: NodeSettings) -> Sentence
     /// Returns what to do about a call that has failed without any fault.
     ///
     /// - Parameter wait: how long the hunt has tried; nil if more time cannot help.

@@ -1,6 +1,7 @@
 import Basics
 import ClusterConfig
 import ClusterFiles
+import ControlAPI
 import Glibc
 import HuntModel
 import JSON
@@ -37,8 +38,9 @@ final class GossipDialect: Dialect {
         write(value, at: request.node, from: client, for: exchange)
     }
 
-    func text(of call: Call, at node: NodeSettings) -> String {
-        let request = call.isRead ? "a read of \(node.name)/transactions.json" : "a TRANSACTION to \(node.name)"
+    func text(of call: Call, at node: NodeSettings) -> Sentence {
+        let request: Sentence =
+            call.isRead ? "a read of \(node.name)/transactions.json" : "a TRANSACTION to \(node: node.name)"
         guard node.workingDirectory != node.name else { return request }
         return "\(request) (its pool is read in its own folder, not in its `directory`)"
     }
@@ -54,7 +56,7 @@ final class GossipDialect: Dialect {
     private func write(_ value: String, at node: NodeSettings, from client: WorkloadClient, for exchange: Exchange) {
         if node.role != nil { canBeChecked = false }
         guard node.listeningPorts.contains(node.port) else {
-            return exchange.fail("\(node.name) is private and takes no connections")
+            return exchange.fail("\(node: node.name) is private and takes no connections")
         }
         exchange.limit(to: WorkloadLimits.requestTime + client.extraTime)
         let port = NodePort(node.port, of: node, client.loopback)

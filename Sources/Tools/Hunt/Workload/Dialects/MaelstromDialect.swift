@@ -1,4 +1,5 @@
 import ClusterConfig
+import ControlAPI
 import HuntModel
 import HuntStories
 import MaelstromLines
@@ -38,9 +39,9 @@ struct MaelstromDialect: Dialect {
         workload.request(for: operation, key: key).operation
     }
 
-    func text(of call: Call, at node: NodeSettings) -> String {
-        call.answer.roundTrips.last.map { "\($0.request.text()) to \(node.name)" }
-            ?? "a \(call.operation.name) at \(node.name)"
+    func text(of call: Call, at node: NodeSettings) -> Sentence {
+        call.answer.roundTrips.last.map { "\($0.request.text()) to \(node: node.name)" }
+            ?? "a \(call.operation.name) at \(node: node.name)"
     }
 
     func advice(on call: Call, afterWaiting wait: Duration?) -> String { adviceToTryByHand(afterWaiting: wait) }

@@ -1,5 +1,6 @@
 import Basics
 import ClusterConfig
+import ControlAPI
 import HuntModel
 
 /// Sends all requests through the user's own program, which `client` in hunt.yaml names.
@@ -47,10 +48,10 @@ struct ProgramDialect: Dialect {
         client.processes.submit(job)
     }
 
-    func text(of call: Call, at node: NodeSettings) -> String {
+    func text(of call: Call, at node: NodeSettings) -> Sentence {
         let request = ClientMessage(call.operation, key: call.key, needs).request.text()
         let command = plan.texts.map { ReadableText.forShell($0.filled(with: values(at: node))) }.joined(separator: " ")
-        return ReadableText.onOneLine("echo \(ReadableText.forShell(request)) | \(command)")
+        return Sentence(ReadableText.onOneLine("echo \(ReadableText.forShell(request)) | \(command)"))
     }
 
     func advice(on call: Call, afterWaiting wait: Duration?) -> String {

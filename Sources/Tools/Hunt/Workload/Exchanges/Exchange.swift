@@ -1,3 +1,4 @@
+import ControlAPI
 import HuntModel
 import Basics
 import EventLoop
@@ -81,10 +82,10 @@ package final class Exchange {
     }
 
     /// Finishes without an answer from the node.
-    func fail(_ reason: String, isTooLarge: Bool = false) {
+    func fail(_ reason: Sentence, isTooLarge: Bool = false) {
         // An answer that is too large has been cut off, so a remark about its form would mislead.
-        let text = reason + (isTooLarge ? "" : remark.map { "; \($0)" } ?? "")
-        var answer = NodeAnswer(isSent ? .unknown : .refused, text)
+        let addition = isTooLarge ? "" : remark.map { "; \($0)" } ?? ""
+        var answer = NodeAnswer(isSent ? .unknown : .refused, sentence: reason + Sentence(addition))
         answer.isTooLarge = isTooLarge
         answer.isFromNode = remark != nil
         answer.unmatchedKey = unmatchedKey

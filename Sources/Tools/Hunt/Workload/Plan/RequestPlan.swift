@@ -39,6 +39,6 @@ struct RequestPlan {
         guard let objection = values["id"].flatMap(PrintedID.objection),
             PrintedID.scripts(in: command).contains(where: { texts[$0].uses("id") })
         else { return command }
-        throw APIError(.configuration, objection)
+        throw APIError(.configuration, Sentence(objection))
     }
 }

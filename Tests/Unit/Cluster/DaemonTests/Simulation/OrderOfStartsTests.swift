@@ -80,6 +80,16 @@ import Testing
         #expect(steps == ["start [1]"])
     }
 
+    @Test func aRemovedNodeKeepsItsLabelForItsLastEvents() throws {
+        let cluster = try up(nil, roles)
+        let shard = try #require(cluster.parts.nodes["3"])
+        cluster.requests.remove([shard], keepingFolders: false, isForced: true) { _, _ in }
+        settle(cluster)
+        let removal = try #require(cluster.parts.events.unwritten.first { $0.kind == .nodeRemoved })
+        #expect(removal.labelled(with: cluster.parts.nodes.labels).message.labelledText == "shard-2: removed")
+        #expect(cluster.parts.nodes.labels.label(of: "node-2") == "shard")
+    }
+
     @Test func downStopsTheRolesInReverseOrder() throws {
         let cluster = try up(nil, roles)
         cluster.shutdown.request(keepingData: true) { _ in }

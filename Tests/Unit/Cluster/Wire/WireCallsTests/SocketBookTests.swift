@@ -1,4 +1,5 @@
 import ClusterConfig
+import ControlAPI
 import Posix
 import TestSupport
 import Testing
@@ -152,5 +153,16 @@ extension SocketBook {
         #expect(other.leads("127.0.0.1:2380") == book.leads("127.0.0.1:2380"))
         #expect(other.node(atUnixSocket: "/run/a") == 3)
         #expect(other.remarks.map(\.text) == ["a remark"])
+    }
+
+    @Test func aRemarkKeepsItsNodesOnTheWayToAnotherBook() throws {
+        let book = SocketBook.ofThree()
+        book.remark([.node("node-3"), .text(" uses the name node-3 for a socket")], on: [3])
+        let other = SocketBook()
+        for change in book.contents { other.apply(try BookChange(change.json)) }
+        let sentence = try #require(other.remarks.first).sentence
+        let labels = NodeLabels(entries: ["node-3": ("web", "web")], misnamedHosts: [:])
+        #expect(sentence.plain == "node-3 uses the name node-3 for a socket")
+        #expect(sentence.text(with: labels) == "web uses the name node-3 for a socket")
     }
 }

@@ -55,7 +55,7 @@ import Testing
                 breach.map({ !$0.witnesses.isEmpty && $0.witnesses.allSatisfy(calls.contains) }) ?? true
             else {
                 Issue.record(
-                    "\(breach?.text ?? "no breach") in \(seen.history.json(keep: checker.name).text(.compact))"
+                    "\(breach?.text.plain ?? "no breach") in \(seen.history.json(keep: checker.name).text(.compact))"
                 )
                 return
             }

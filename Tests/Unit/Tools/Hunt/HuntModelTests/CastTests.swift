@@ -59,7 +59,7 @@ import Testing
         #expect(try nodes(of: "wipe db") == [3])
         #expect(try nodes(of: "wipe web") == nil)
         var profile = profile
-        #expect(profile.untriedKinds.contains { $0.hasPrefix("wipe in web") })
+        #expect(profile.untriedKinds.contains { $0.plain.hasPrefix("wipe in web") })
         profile.cast.workingElsewhere.insert("db")
         #expect(!profile.kinds.contains(.wipe))
     }

@@ -1,3 +1,4 @@
+import ControlAPI
 import Testing
 
 @testable import HuntModel
@@ -12,7 +13,7 @@ import Testing
         var seen = observation([call(0...1, found: "v0", at: 2), call(2...3, found: "v10000")], initial: "v10000")
         seen.history.earlier.insert("v0")
         let text = "node-1 answers a read with the initial value, although node-2 had already answered with v0"
-        #expect(breach("register", seen)?.text == text)
+        #expect(breach("register", seen)?.text.plain == text)
     }
 
     @Test func lostWritesAreCountedAndTheFirstHasItsWitnesses() {
@@ -20,7 +21,7 @@ import Testing
         let seen = observation(calls, holding: ["v1 v2 v3", "v2"])
         let breach = breach("acknowledged", seen)
         #expect(
-            breach?.text
+            breach?.text.plain
                 == "node-2 lacks v1, which node-1 had acknowledged; 2 of 3 acknowledged writes are missing (v1 and v3)"
         )
         #expect(breach?.witnesses == [calls[0], seen.history.after[1]] && breach?.values == ["v1", "v3"])
@@ -57,7 +58,7 @@ import Testing
     ])
     func aBreachIsNamed(promise: String, holdings: [String], text: String) {
         let calls = [call(0...1, write: "v1"), call(2...3, write: "v2", .refused)]
-        #expect(breach(promise, observation(calls, holding: holdings, initial: "v0"))?.text == text)
+        #expect(breach(promise, observation(calls, holding: holdings, initial: "v0"))?.text.plain == text)
     }
 
     @Test(arguments: [
@@ -82,7 +83,7 @@ import Testing
     @Test(arguments: Checkers.named.filter(\.needs.finalReads).map(\.name))
     func aNodeThatDoesNotAnswerIsUnavailable(_ promise: String) {
         let breach = breach(promise, observation(holding: ["", nil]))
-        #expect(breach?.text == "node-2 does not answer a read (timed out)")
+        #expect(breach?.text.plain == "node-2 does not answer a read (timed out)")
         #expect(breach?.promise == "answers" && breach?.property == .availability(node: "node-2"))
     }
 
@@ -136,14 +137,14 @@ import Testing
         let first = call(0...5, write: "v1", from: "v0")
         let both = observation([first, call(1...6, write: "v2", from: "v0", at: 2)], initial: "v0")
         #expect(
-            breach("register", both)?.text
+            breach("register", both)?.text.plain
                 == "node-2 lets v2 replace the initial value, although v1 replaces it at the same time"
         )
         let late = observation([first, call(6...7, write: "v2", from: "v0", at: 2)], initial: "v0")
-        #expect(breach("register", late)?.text.hasSuffix("although v1 had replaced it") == true)
+        #expect(breach("register", late)?.text.plain.hasSuffix("although v1 had replaced it") == true)
         let neither = observation([call(0...5, write: "v1", from: "v0", .mismatch)], initial: "v0")
         #expect(
-            breach("register", neither)?.text
+            breach("register", neither)?.text.plain
                 == "node-1 rejects a compare-and-set that expects the initial value, although the key had exactly that value"
         )
     }
@@ -178,7 +179,7 @@ import Testing
     @Test func anIdThatRepeatsIsNamed() {
         let calls = [call(0...1, write: "v1", found: "17"), call(2...3, write: "v2", found: "17", at: 2)]
         let breach = breach("unique", observation(calls))
-        #expect(breach?.text == "the id 17 is given out twice: first by node-1, and later by node-2")
+        #expect(breach?.text.plain == "the id 17 is given out twice: first by node-1, and later by node-2")
         #expect(breach?.witnesses == calls)
         #expect(self.breach("unique", observation([calls[0]], initial: "17"))?.witnesses == [calls[0]])
     }
@@ -192,7 +193,7 @@ import Testing
         seen.messages.append(append(from: "node-3", term: 2))
         let breach = checker.verdict(on: seen).breach
         #expect(
-            breach?.text == "node-2 and node-3 both send the message APPEND with `data.term` set to 2, "
+            breach?.text.plain == "node-2 and node-3 both send the message APPEND with `data.term` set to 2, "
                 + "although only one node may send it with that value"
         )
         #expect(breach?.messages == seen.messages.suffix(2))

@@ -111,7 +111,7 @@ private func failure(_ operation: ClientOperation, _ text: String) -> Call {
         try findings.sawMissingKey(failure(.read, "HTTP 500 k9 not found"))
         findings.sawReads([call(0...1), failure(.read, answer)])
         #expect(findings.profile.habits.contains(.readsAtLeaderOnly) == isHabit)
-        #expect(findings.notes[0].contains("add `missing: 'not found'` to `read`"))
+        #expect(findings.notes[0].plain.contains("add `missing: 'not found'` to `read`"))
     }
 
     @Test func oneOddReadDoesNotDecideWhoServesReads() {

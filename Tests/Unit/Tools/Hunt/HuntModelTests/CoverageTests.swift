@@ -42,7 +42,7 @@ import Testing
         coverage.count([.kept], of: [AcknowledgedChecker()])
         #expect(coverage.doubts(nil).isEmpty)
         #expect(
-            coverage.notesOnUnchecked(isBroken: false)
+            coverage.notesOnUnchecked(isBroken: false).map(\.plain)
                 == ["the promise `acknowledged` was not checked in 1 of 2 runs: no read"]
         )
     }

@@ -33,7 +33,7 @@ import Testing
             """
         )
         let verdict = AcknowledgedChecker().verdict(on: Observation(history))
-        #expect(verdict.breach?.text == "b has lost v0, which was written before the story's first step")
+        #expect(verdict.breach?.text.plain == "b has lost v0, which was written before the story's first step")
     }
 
     @Test(arguments: [

@@ -50,12 +50,12 @@ import Testing
     ])
     func anAnomalyHasItsNamesAndFewestTransactions(_ text: String, _ name: String, _ count: Int) throws {
         let breach = try #require(verdict(history(text)).breach)
-        #expect(breach.text.hasPrefix(name) && breach.witnesses.count == count, "\(breach.text)")
+        #expect(breach.text.plain.hasPrefix(name) && breach.witnesses.count == count, "\(breach.text.plain)")
     }
 
     @Test func eachStepOfACycleIsASentence() {
         #expect(
-            verdict(history("x= y+1 | y= x+2")).breach?.anomaly?.sentences == [
+            verdict(history("x= y+1 | y= x+2")).breach?.anomaly?.sentences.map(\.plain) == [
                 "transaction A at node-1 commits: read x = [], append 1 to y",
                 "transaction B at node-1 commits: read y = [], append 2 to x",
                 "A read x without 2, so A came before B", "B read y without 1, so B came before A",
@@ -65,7 +65,7 @@ import Testing
 
     @Test func aCycleThatLooksLikeWriteSkewNamesTheSharedList() {
         #expect(
-            verdict(history("x= y+1 | y= y+2 x+3")).breach?.anomaly?.sentences.last
+            verdict(history("x= y+1 | y= y+2 x+3")).breach?.anomaly?.sentences.last?.plain
                 == "B read y without 1, so B came before A; both appended to that key, so they must not overlap"
         )
     }

@@ -18,7 +18,7 @@ import Testing
         try Story(parsing: "nodes \(nodes)\n0ms " + steps.replacing(", ", with: "\n0ms ")).faults
     }
 
-    private func progress(isComplete: Bool = false, failure: String? = nil) -> HookProgress {
+    private func progress(isComplete: Bool = false, failure: Sentence? = nil) -> HookProgress {
         HookProgress(isComplete: isComplete, hasStarted: true, isHookRunning: false, failure: failure)
     }
 

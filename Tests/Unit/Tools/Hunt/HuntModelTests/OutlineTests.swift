@@ -16,7 +16,7 @@ import Testing
 
     private func told(_ life: History, within lines: Int) -> [String] {
         let breach = Breach(of: "acknowledged", .convergence, "v3 is lost", witnesses: [life.calls[3]], values: ["v3"])
-        return Outline.sentences(of: life, upTo: breach, writes: .add, within: lines).map(\.text)
+        return Outline.sentences(of: life, upTo: breach, writes: .add, within: lines).map(\.text.plain)
     }
 
     @Test(arguments: [3, 20, 39], [6, 14])

@@ -53,7 +53,7 @@ import Testing
         var hurried = settling
         #expect(hurried.wrote(seen, at: .seconds(60)) == .write)
         #expect([2, 6, 7].map { settling.wrote(seen, at: .seconds($0)) } == [.write, .write, .decided])
-        #expect(settling.verdicts(on: seen).breach?.text == "no node takes a write again (node-1: timed out)")
+        #expect(settling.verdicts(on: seen).breach?.text.plain == "no node takes a write again (node-1: timed out)")
     }
 
     @Test func wrongAnswersAccuseOnceTheyHaveNotChangedForTheTimeToSettle() {
@@ -104,7 +104,7 @@ import Testing
             [1_000, 2_000, 2_001].map { settling.looked(seen, at: .milliseconds($0)) } == [.look, .look, .decided]
         )
         #expect(
-            settling.verdicts(on: seen).breach?.text
+            settling.verdicts(on: seen).breach?.text.plain
                 == "the check in `keep` does not pass, because the command fails: exit code 1"
         )
     }
@@ -117,7 +117,7 @@ import Testing
         }
         #expect(settling.looked(seen, at: .seconds(60)) == .decided)
         #expect(
-            settling.verdicts(on: seen).breach?.text
+            settling.verdicts(on: seen).breach?.text.plain
                 == "node-2 does not answer a read (timed out); it has crashed: KeyError in node 2"
         )
         seen.messages = [("node-1", 1), ("node-2", 1)].map(append)

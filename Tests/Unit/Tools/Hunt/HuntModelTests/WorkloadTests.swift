@@ -149,14 +149,14 @@ private struct Script {
         try script.send(1, offset: 5)
         try script.send(2, offset: 9)
         try script.readLog(entries)
-        #expect(words.map { script.breach?.text.contains($0) == true } ?? (script.breach == nil))
+        #expect(words.map { script.breach?.text.plain.contains($0) == true } ?? (script.breach == nil))
     }
 
     @Test func aClientsLaterMessageHasTheHigherOffset() throws {
         var script = Script(.kafka)
         try script.send(1, offset: 9)
         try script.send(2, offset: 5)
-        #expect(script.breach?.text.contains("before the same client's earlier message") == true)
+        #expect(script.breach?.text.plain.contains("before the same client's earlier message") == true)
     }
 
     @Test func aMessageThatWasSentTwiceIsNotCalledDoubled() throws {
@@ -192,7 +192,7 @@ private struct Script {
         try script.transaction([["r", 1, nil]], isFinal: true)
         try script.transaction([["r", 1, atOtherNode]], node: "n1", isFinal: true)
         let loss = "no node has a value for key 1, although n0 had acknowledged a write of the value 7"
-        #expect(script.breach?.text == (atOtherNode == .null ? loss : nil))
+        #expect(script.breach?.text.plain == (atOtherNode == .null ? loss : nil))
     }
 
     @Test func readsThatFindNothingProveNothing() throws {
@@ -208,7 +208,7 @@ private struct Script {
         var script = Script(.transactions, isolation)
         for steps in transactions { try script.transaction(steps) }
         if let final { try script.transaction(final, isFinal: true) }
-        return script.breach.map { String($0.text.split(separator: " ").last?.prefix { $0 != ")" } ?? "") }
+        return script.breach.map { String($0.text.plain.split(separator: " ").last?.prefix { $0 != ")" } ?? "") }
     }
 
     @Test func eachLevelForbidsItsAnomalies() throws {

@@ -1,5 +1,6 @@
 import ClusterConfig
 import ClusterFiles
+import ControlAPI
 import HuntModel
 import Posix
 import Testing

@@ -1,4 +1,5 @@
 import Basics
+import ControlAPI
 import HuntStories
 import JSON
 
@@ -90,8 +91,8 @@ package struct TestRecord: Sendable {
             for member in trip.reply?.object?.members ?? []
             where member.key == "in_reply_to" || trip.success != nil && member.key != "id" {
                 guard let (text, integer) = member.value.misspeltInteger else { continue }
-                let sentence =
-                    "\(call.node) has answered \(trip.request["type"]?.string ?? "") with \(text) in \(member.key). "
+                let sentence: Sentence =
+                    "\(node: call.node) has answered \(trip.request["type"]?.string ?? "") with \(text) in \(member.key). "
                     + "Maelstrom treats \(text) and \(integer) as different values, "
                     + "so write whole numbers without a decimal point or an exponent"
                 misspeltNumber = Breach(of: Self.numbers, .safety, sentence, witnesses: [call])
@@ -113,9 +114,9 @@ package struct TestRecord: Sendable {
     package func unavailability(below availability: Double) -> Breach? {
         let types = tallies.sorted(on: \.key)
         if let (type, tally) = types.first(where: { $0.value.useful == 0 }), let call = tally.failure {
-            let text =
+            let text: Sentence =
                 "no `\(type)` request has succeeded in \(ReadableText.count(tally.requests, "attempt")) "
-                + "(\(call.node): \(call.answer.text))"
+                + "(\(node: call.node): \(call.answer.sentence))"
             return Breach(of: Self.availability, .safety, text, witnesses: [call])
         }
         if let breach = failingFollowUp { return breach }
@@ -123,8 +124,8 @@ package struct TestRecord: Sendable {
             let call = types.compactMap(\.value.failure).min(by: { $0.began < $1.began })
         else { return nil }
         let due = availability == 1 ? "all" : "\(ReadableText.trimmed(100 * availability)) %"
-        let text =
-            "\(requestCount - successCount) of \(ReadableText.count(requestCount, "request")) failed, although \(due) had to succeed (\(call.node): \(call.answer.text))"
+        let text: Sentence =
+            "\(requestCount - successCount) of \(ReadableText.count(requestCount, "request")) failed, although \(due) had to succeed (\(node: call.node): \(call.answer.sentence))"
         return Breach(of: Self.availability, .safety, text, witnesses: [call])
     }
 
@@ -134,9 +135,9 @@ package struct TestRecord: Sendable {
         guard let call = followed.first, let type = call.answer.roundTrips[1].request["type"]?.string,
             followed.allSatisfy({ $0.answer.roundTrips[1].success == nil })
         else { return nil }
-        let text =
+        let text: Sentence =
             "no `\(type)` request has succeeded in \(ReadableText.count(followed.count, "attempt")) "
-            + "(\(call.node): \(call.answer.text))"
+            + "(\(node: call.node): \(call.answer.sentence))"
         var breach = Breach(of: Self.availability, .safety, text, witnesses: [call])
         breach.leniency = "Maelstrom does not count `\(type)` separately, but as part of the preceding request"
         return breach

@@ -1,6 +1,7 @@
 import Basics
 import ClusterFiles
 import CommandKit
+import ControlAPI
 import Glibc
 import HTTP1
 import JSON
@@ -74,7 +75,11 @@ final class StoreServer: ConnectionDelegate {
             port = try transport.listen(onLoopbacks: UInt16(wanted), at: listener)
         } catch {
             let problem = error.code == EADDRINUSE ? "port \(wanted) is taken" : "\(error)"
-            throw Failure(.failed, problem, advice: "Name another port with --port, or any free one with --port 0")
+            throw Failure(
+                .failed,
+                Sentence(problem),
+                advice: "Name another port with --port, or any free one with --port 0"
+            )
         }
         if (try? FileDescriptor.user(listeningOn: .loopbackIPv4(port: port))) == CurrentProcess.uid {
             listener.refusal = { client in

@@ -21,9 +21,9 @@ extension Fault.Kind {
             )
         ),
         beginning: {
-            "the disk of \($0.who) fails writes and syncs for \($0.length)\($0.moment.isEmpty ? "" : ", from\($0.moment)"); "
-                + "then the node is restarted"
+            let start: Sentence = $0.moment.isEmpty ? "" : ", from\($0.moment)"
+            return "the disk of \($0.who) fails writes and syncs for \($0.length)\(start); then the node is restarted"
         },
-        ending: { "the disk of \($0.node) works again" }
+        ending: { "the disk of \($0.firstNode) works again" }
     )
 }

@@ -10,6 +10,6 @@ extension Fault.Kind {
         weight: { _ in 0 },
         effect: .nodes(.stop(comeback: .version(.old))),
         beginning: { "\($0.who) is stopped and downgraded; \($0.versions)" },
-        ending: { "\($0.node) starts with the old version" }
+        ending: { "\($0.firstNode) starts with the old version" }
     )
 }

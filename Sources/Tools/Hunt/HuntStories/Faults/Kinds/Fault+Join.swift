@@ -1,3 +1,5 @@
+import ControlAPI
+
 extension Fault.Kind {
     /// Adds a node as `supervisor add` does, while the story goes on.
     package static let join = Self(
@@ -9,7 +11,7 @@ extension Fault.Kind {
         amount: nil,
         weight: { _ in 4 },
         effect: .members(.join),
-        beginning: { "\($0.node) begins to join" + ($0.version.map { ", with the \($0) version" } ?? "") },
-        ending: { "\($0.node) has joined" }
+        beginning: { "\($0.firstNode) begins to join" + ($0.version.map { ", with the \($0) version" } ?? "") },
+        ending: { "\($0.firstNode) has joined" }
     )
 }

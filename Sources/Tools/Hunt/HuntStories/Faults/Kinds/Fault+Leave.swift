@@ -10,6 +10,6 @@ extension Fault.Kind {
         weight: { _ in 4 },
         effect: .members(.leave),
         beginning: { "\($0.who) begins to leave" },
-        ending: { "\($0.node) has left" }
+        ending: { "\($0.firstNode) has left" }
     )
 }

@@ -1,3 +1,5 @@
+import ControlAPI
+
 extension Fault.Kind {
     /// Holds all messages of a type, and lets them through in the order of a ``Race``.
     package static let race = Self(

@@ -10,6 +10,6 @@ extension Fault.Kind {
         weight: { _ in 1 },
         effect: .nodes(.stop(comeback: .unchanged)),
         beginning: { "\($0.who) is stopped, and starts again" },
-        ending: { "\($0.node) starts again" }
+        ending: { "\($0.firstNode) starts again" }
     )
 }

@@ -1,3 +1,5 @@
+import ControlAPI
+
 extension Fault.Kind {
     package static let tear = Self(
         name: "tear",

@@ -10,6 +10,6 @@ extension Fault.Kind {
         weight: { _ in 0 },
         effect: .nodes(.stop(comeback: .version(.new))),
         beginning: { "\($0.who) is stopped and upgraded; \($0.versions)" },
-        ending: { "\($0.node) starts with the new version" }
+        ending: { "\($0.firstNode) starts with the new version" }
     )
 }

@@ -20,6 +20,6 @@ extension Fault.Kind {
             )
         ),
         beginning: { "\($0.who) is killed, and returns with an empty folder" },
-        ending: { "\($0.node) starts again" }
+        ending: { "\($0.firstNode) starts again" }
     )
 }

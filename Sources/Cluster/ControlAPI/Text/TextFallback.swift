@@ -1,29 +1,21 @@
 import Basics
-import ClusterConfig
-import ControlAPI
 
-/// Reads facts out of the supervisor's own sentences, where no code or value has them.
+/// Reads facts out of the sentences of older versions, which had no codes or values for them.
 ///
-/// Any release may reword a message, so this is the only file that may search one. It serves two purposes:
-///
-/// - Daemons before 0.27.0 send no codes, and neither have the events that they recorded. The wording here is theirs,
-///   and does not follow later changes of the messages.
-/// - Some text is already finished when a command prints it, and calls each node `node-N`: the daemon's messages, notes
-///   and reasons, recorded events, and sentences that also go into JSON or a file. The command replaces these names
-///   with the user's labels by an explicit call, usually `Console.noteFinishedText` or `Failure(_:finishedText:)`.
-///
-/// Every other sentence takes its names from ``NodeLabels`` as values, and is printed as it is.
+/// Daemons before 0.27.0 send no codes and no labelled sentences. Neither have the events and the findings that those
+/// versions have stored. The wording here is theirs, and does not follow later changes of the messages. This is the only
+/// file that may search a sentence.
 package enum TextFallback {}
 
 // MARK: Codes that older daemons do not send
 
 extension TextFallback {
     package static func reason(of error: APIError) -> APIError.Reason? {
-        error.message.hasPrefix("cannot submit to ") ? .programUnreachable : nil
+        error.message.plain.hasPrefix("cannot submit to ") ? .programUnreachable : nil
     }
 
     package static func code(of event: ClusterEvent) -> ClusterEvent.Code? {
-        if event.kind == .supervisor, event.message == "the cluster is going down" { return .goingDown }
+        if event.kind == .supervisor, event.message.plain == "the cluster is going down" { return .goingDown }
         guard event.kind == .nodeState else { return nil }
         let text = messageWithoutNode(of: event)
         if event.state == .failed, text.hasPrefix("failed: ") { return .gaveUp }
@@ -38,54 +30,53 @@ extension TextFallback {
             let status = messageWithoutNode(of: event).cut(at: "; ")?.before
         else { return nil }
         let code = status.behind("exit code ").flatMap { Int($0) }
-        return ClusterEvent.Exit(code: code, isExplained: crash != status)
-    }
-}
-
-// MARK: Names of nodes in finished sentences
-
-extension TextFallback {
-    /// Returns whether an event's message begins with the name of its node, as most do.
-    package static func beginsWithNode(_ event: ClusterEvent) -> Bool {
-        event.node.map(event.message.hasPrefix) ?? false
-    }
-
-    /// Puts the name of a node before a message about it, unless the message has the name already.
-    package static func naming(_ node: String, in message: String) -> String {
-        message.contains(node) ? message : "\(node): \(message)"
+        return ClusterEvent.Exit(code: code, isExplained: crash.plain != status)
     }
 
     /// Returns an event's message without the `node-2: ` at its start.
-    package static func messageWithoutNode(of event: ClusterEvent) -> Substring {
-        guard let node = event.node else { return event.message[...] }
-        return event.message.trimmingPrefix("\(node): ")
+    private static func messageWithoutNode(of event: ClusterEvent) -> Substring {
+        guard let node = event.node else { return event.message.plain[...] }
+        return event.message.plain.trimmingPrefix("\(node): ")
     }
+}
 
-    /// Returns an event's message with the labels that its nodes had at the time.
-    package static func message(of event: ClusterEvent, with labels: NodeLabels) -> String {
-        if labels.isEmpty { return event.message }
-        let search = NodeNameSearch(labels: labels, time: event.time)
-        if event.kind == .faults, event.node == nil, let (verb, fault) = event.message[...].cut(at: ": ") {
-            return "\(verb): \(search.replacingNumbers(inFault: fault))"
+// MARK: Sentences that arrive without a labelled text
+
+extension TextFallback {
+    /// Returns a sentence that finds its nodes by a search: each `node-N` that is a word of its own. Paths, addresses
+    /// and keys of cluster.yaml stay as they are, and so do the indented lines that quote a program's log.
+    package static func sentence(_ text: String) -> Sentence {
+        guard mayNameNodes(text) else { return Sentence(text) }
+        return Sentence(plain: text) { labels in
+            labels.isEmpty ? text : NodeNameSearch(labels: labels, time: nil).replacingNames(in: text)
         }
-        return search.replacingNames(in: event.message)
     }
 
-    /// Replaces each `node-N` that is a word of its own with the node's label. Paths, addresses and keys of
-    /// cluster.yaml stay as they are, and so do the indented lines that quote a program's log.
-    ///
-    /// - Parameter labels: evaluated only if the text may name a node.
-    package static func labelling(_ text: String, with labels: @autoclosure () -> NodeLabels) -> String {
-        guard text[...].has("node-") else { return text }
-        let labels = labels()
-        return labels.isEmpty ? text : NodeNameSearch(labels: labels, time: nil).replacingNames(in: text)
+    /// Returns an event's message as a sentence that takes the labels which its nodes had at the time.
+    static func message(of event: ClusterEvent) -> Sentence {
+        let text = event.message.plain
+        let time = event.time
+        let isAboutLinks = event.kind == .faults && event.node == nil
+        return Sentence(plain: text) { labels in
+            if labels.isEmpty { return text }
+            let search = NodeNameSearch(labels: labels, time: time)
+            if isAboutLinks, let (verb, fault) = text[...].cut(at: ": ") {
+                return "\(verb): \(search.replacingNumbers(inFault: fault))"
+            }
+            return search.replacingNames(in: text)
+        }
     }
+
+    static func mayNameNodes(_ text: String) -> Bool { text[...].has("node-") }
 }
 
 /// Finds the nodes in a sentence, and puts their labels in their place.
 private struct NodeNameSearch {
     /// One node or a range of nodes in a sentence, and the text after it.
     private typealias Mention = (numbers: ClosedRange<Int>, rest: Substring)
+
+    /// The highest number that those versions gave to a node.
+    private static let maxNodeNumber = 1_000
 
     let labels: NodeLabels
     /// When the sentence was written, as RFC 3339; nil for now.
@@ -154,7 +145,7 @@ private struct NodeNameSearch {
 
     /// Reads `node-2`, `node-2 (web)` or `node-2 to node-5`. Returns nil if the first node has no label.
     private func mention(beginning text: Substring, mayBeRange: Bool = true) -> Mention? {
-        guard let (first, rest) = Self.node(beginning: text), let role = labels.role(of: NodeName.name(of: first))
+        guard let (first, rest) = Self.node(beginning: text), let role = labels.role(of: "node-\(first)")
         else { return nil }
         if mayBeRange, let (last, end) = rest.behind(" to ").flatMap(Self.node), last > first + 1 {
             return (first...last, end)
@@ -165,7 +156,7 @@ private struct NodeNameSearch {
     /// Reads `node-2`, unless it is the start of a path, of an address or of a key in cluster.yaml.
     private static func node(beginning text: Substring) -> (number: Int, rest: Substring)? {
         guard let digits = text.behind("node-")?.prefix(while: \.isNumber),
-            let number = NodeName.number(in: String(digits))
+            digits.first != "0", let number = Int(digits), number <= maxNodeNumber
         else { return nil }
         let rest = text[digits.endIndex...]
         let next = rest.dropFirst(":.".contains(rest.first ?? " ") ? 1 : 0)
@@ -177,5 +168,5 @@ private struct NodeNameSearch {
         ReadableText.few(numbers.map(label), unnamed: unnamed)
     }
 
-    private func label(of number: Int) -> String { labels.label(of: NodeName.name(of: number), at: time) }
+    private func label(of number: Int) -> String { labels.label(of: "node-\(number)", at: time) }
 }

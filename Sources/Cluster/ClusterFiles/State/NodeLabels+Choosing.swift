@@ -1,0 +1,41 @@
+import Basics
+import ClusterConfig
+import ControlAPI
+
+/// Chooses the label of each node from its role and its host name.
+extension NodeLabels {
+    package init(_ nodes: [Int: NodeAliases]) {
+        var entries: [String: (label: String, role: String)] = [:]
+        var misnamedHosts: [String: Int] = [:]
+        let sizes = Dictionary(grouping: nodes.values.compactMap(\.role?.name), by: \.self).mapValues(\.count)
+        let hosts = Dictionary(grouping: nodes.values.compactMap { $0.hostName?.lowercased() }, by: \.self)
+        for (number, node) in nodes {
+            let name = NodeName.name(of: number)
+            let numberOfHost = node.hostName.flatMap(NodeName.number(ofName:)).flatMap { $0 == number ? nil : $0 }
+            if let numberOfHost { misnamedHosts[NodeName.name(of: numberOfHost)] = number }
+            guard let role = node.role else { continue }
+            let indexed = "\(role.name)-\(role.index)"
+            let isAlone = sizes[role.name] == 1 && role.index == 1
+            let candidates = [
+                node.hostName == indexed ? nil : node.hostName, isAlone ? role.name : nil, indexed,
+                numberOfHost.map { "node_\($0)" },
+            ]
+            // Every verb takes a label, so it must not mean any other node or role.
+            let label = candidates.compactMap(\.self).first { candidate in
+                if candidate == role.name { return sizes[candidate] == 1 }
+                return Self.canBeLabel(candidate) && sizes[candidate.lowercased()] == nil
+                    && candidate != NodeName.client
+                    && hosts[candidate.lowercased(), default: []].count == (candidate == node.hostName ? 1 : 0)
+            }
+            // A draft gives the service `node-2` the role `node_2`.
+            entries[name] = (role.name == "node_\(number)" ? name : label ?? name, role.name)
+        }
+        self.init(entries: entries, misnamedHosts: misnamedHosts)
+    }
+
+    /// Returns whether a word can serve as a node's label. Words such as `all`, `3` and `node-2..4` cannot, because
+    /// they already select nodes on the command line.
+    package static func canBeLabel(_ word: String) -> Bool {
+        word == "node-0" || word != "all" && word.trimmingPrefix("node-").first?.isLetter == true
+    }
+}

@@ -1,0 +1,66 @@
+import Basics
+
+/// The names under which people see the nodes of a cluster with roles: the host name that the user has chosen, or else
+/// `web` or `worker-2`.
+///
+/// The folders and the fields of JSON use `node-N`. Code that writes only for people takes the names from here. Text
+/// that has to be written both ways is a ``Sentence``.
+package struct NodeLabels: Sendable {
+    /// The label and the role of each node, by its name.
+    private var entries: [String: (label: String, role: String)] = [:]
+    /// Maps a host name such as `node-1` to the number of the node that has it, if that number is not the one in the
+    /// name.
+    private var misnamedHosts: [String: Int] = [:]
+    /// When each name was last removed, as RFC 3339. A new node may take that name, and have another role.
+    package var removals: [String: String] = [:]
+
+    /// Creates the labels of a cluster without roles, in which each node is called `node-N`.
+    package init() {}
+
+    /// - Parameter entries: the label and the role of each node, by its name.
+    package init(entries: [String: (label: String, role: String)], misnamedHosts: [String: Int]) {
+        self.entries = entries
+        self.misnamedHosts = misnamedHosts
+    }
+
+    package init(_ status: ClusterStatus) {
+        for node in status.nodes { entries[node.name] = node.role.map { (node.label ?? node.name, $0) } }
+    }
+
+    /// The nodes that have a role.
+    package var nodes: [String] { Array(entries.keys) }
+
+    /// Whether no node has a role.
+    package var isEmpty: Bool { entries.isEmpty }
+
+    /// Takes over newer labels. Removed nodes keep theirs, because their last lines may still be on the way.
+    package mutating func update(from newer: NodeLabels) {
+        entries.merge(newer.entries) { $1 }
+        misnamedHosts = newer.misnamedHosts
+    }
+
+    package func node(labelled word: String) -> String? { entries.first { $1.label == word }?.key }
+
+    /// Returns the number of the node that has a word such as `node-1` as its host name, although it has another number.
+    package func number(ofHostNamed word: String) -> Int? { misnamedHosts[word] }
+
+    /// - Parameter time: when the node had this name, as RFC 3339; nil for now.
+    package func label(of node: String, at time: String? = nil) -> String {
+        if let time, wasRemoved(node, after: time) { return node }
+        return entries[node]?.label ?? node
+    }
+
+    /// Returns whether the node that had this name at a time, given as RFC 3339, has been removed since.
+    package func wasRemoved(_ node: String, after time: String) -> Bool { removals[node].map { time <= $0 } ?? false }
+
+    /// Names all of these nodes in a sentence: `db, web-1 and web-2`.
+    package func list(_ nodes: [String]) -> String { ReadableText.list(nodes.map { label(of: $0) }) }
+
+    /// Names the first five of these nodes in a sentence, and counts the rest.
+    package func few(_ nodes: [String]) -> String { ReadableText.few(nodes.map { label(of: $0) }) }
+
+    /// Returns the word for a node in the line about a fault: its label, or its number in a cluster without roles.
+    package func shortName(of node: String) -> String { isEmpty ? Faults.short(node) : label(of: node) }
+
+    package func role(of node: String) -> String? { entries[node]?.role }
+}

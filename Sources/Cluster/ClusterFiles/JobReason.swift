@@ -17,7 +17,7 @@ package enum JobReason: Equatable {
             case .changed(let names):
                 " again, because \(ReadableText.few(names)) \(names.count == 1 ? "has" : "have") changed"
             case .always: ", because it has `job: always`"
-            case .newStore(let role): " again, because \(role) was created again"
+            case .newStore(let role): " again, because \(role) starts with a new folder"
             }
         return "running the job `\(job.role ?? job.name)`\(clause)"
     }

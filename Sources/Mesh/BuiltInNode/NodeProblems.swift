@@ -59,7 +59,7 @@ struct NodeProblems {
         if let failure = pool.failure {
             let obstacle =
                 "transactions.json "
-                + (isDisplaced ? "was changed or removed, and cannot be put back" : "cannot be written")
+                + (isDisplaced ? "was changed or removed, and the node cannot restore it" : "cannot be written")
             return "cannot store transactions, because \(obstacle): \(cause(failure))"
         }
         return pool.copyFailure.map {

@@ -34,7 +34,11 @@ struct ChangeNotes {
     /// Lists changed files and settings.
     /// A name such as `command` is quoted, so that it is not read as part of the sentence.
     private static func list(ofChanges names: [String]) -> String {
-        ReadableText.few(names.map { $0.allSatisfy(\.isLetter) ? "`\($0)`" : $0 })
+        let quoted = names.map { name -> String in
+            if case .workingFolder(let path) = InputName(text: name) { return "the working folder `\(path)`" }
+            return name.allSatisfy(\.isLetter) ? "`\(name)`" : name
+        }
+        return ReadableText.few(quoted)
     }
 
     /// - Parameter doubt: what the search for changes could not find out.
@@ -53,8 +57,8 @@ struct ChangeNotes {
             return
                 "restarted no node, but the supervisor may have overlooked a change to your files. "
                 + "It cannot analyse \(words) in a node's command, so it does not know which files that "
-                + "command uses\nList the files that the command uses under "
-                + "\(comparison.placeOfSources). If it uses none of your files, write `sources: []`"
+                + "command uses\nIf the command uses files of yours, list them under "
+                + "\(comparison.placeOfSources). If the command uses none, write `sources: []`"
         }
         return (["found no change"] + doubts).joined(separator: ". ")
     }
@@ -130,11 +134,13 @@ struct ChangeNotes {
     /// Which changes of the template these nodes do not get; nil for all nodes.
     func keptFiles(of names: [String]?) -> [String] {
         groups(of: names, by: \.kept).map { nodes, items in
-            let (keep, folder) = nodes.count == 1 ? ("keeps its", "its folder") : ("keep their", "their folders")
+            let (keep, folder) =
+                nodes.count == 1 ? ("keeps its", "the node's folder") : ("keep their", "the nodes' folders")
             let were = items.count == 1 ? "was" : "were"
             return "\(text(of: nodes)) \(keep) own \(ReadableText.few(items)), which \(were) changed in \(folder). "
-                + "To use the template's version instead, delete the file in the node's folder (for a database, "
-                + "also its journal), then type: supervisor up --update"
+                + "The supervisor does not overwrite such a file with the template's version. "
+                + "To get that version, delete the node's file (if it is a database, delete its journal too), "
+                + "then type: supervisor up --update"
         }
     }
 
@@ -195,7 +201,8 @@ struct ChangeNotes {
         guard !servers.isEmpty, servers.count < behind.count, canRestartOneByOne(servers, paused: paused) else {
             return nil
         }
-        return Advice.restart(servers, updating: true).offered("To restart only the servers").text(with: labels)
+        return Advice.restart(servers, updating: true).offered("To restart only the nodes that are not jobs")
+            .text(with: labels)
     }
 
     /// Nodes get new ports or a new role only together, and a paused node would hold up the others.

@@ -45,8 +45,9 @@ struct UnexplainedEdits {
             let outputs = ReadableText.few(outputs(among: project).map(layout.name))
             if !outputs.isEmpty {
                 doubt =
-                    "The supervisor has ignored \(outputs), which the nodes seem to write themselves. "
-                    + "If that guess is wrong, list your source files under \(comparison.placeOfSources)"
+                    "The supervisor has ignored \(outputs) when looking for changes, "
+                    + "because it assumes that this is output of the nodes. "
+                    + "If it is source code, list your source files under \(comparison.placeOfSources)"
             }
             return (notesOnPatterns + notes(about: changes), doubt)
         } catch {
@@ -99,7 +100,7 @@ struct UnexplainedEdits {
         let (have, them) = names.count == 1 ? ("has", "it") : ("have", "them")
         let choice =
             nodes.contains { $0.jobKind == .whenChanged }
-            ? "\nA job does not need `sources` if file changes do not decide when it runs: "
+            ? "\nA job needs `sources` only if a change to a file should make it run again. Otherwise, "
                 + "set `job: once` in its role to run the job only once, or `job: always` to run it at every `up`"
             : ""
         return [

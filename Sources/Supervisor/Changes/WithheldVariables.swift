@@ -26,11 +26,14 @@ enum WithheldVariables {
             }
             withheld.formUnion(NodeSettings.uninheritedVariables.filter { shell[$0] != nil && complete[$0] == nil })
         }
-        return [("`env_file` overrides", overridden), ("the nodes do not inherit", withheld)]
-            .filter { !$1.isEmpty }
-            .map {
-                "\($0) \(ReadableText.list($1.sorted())) from your shell. "
-                    + "If the nodes need your value, set it under `env` in cluster.yaml"
-            }
+        return [
+            ("the nodes use the value from `env_file` instead of inheriting", overridden),
+            ("the nodes do not inherit", withheld),
+        ]
+        .filter { !$1.isEmpty }
+        .map {
+            "\($0) \(ReadableText.list($1.sorted())) from your shell. "
+                + "If the nodes need the shell's value, set it under `env` in cluster.yaml"
+        }
     }
 }

@@ -13,8 +13,9 @@ extension Verb {
             Stops all nodes and the daemon. Then it deletes the folders that the supervisor created, with everything in
             them. It does not delete a folder that you created, and tells you what it has left.
 
-            Nodes with `keep_data` in cluster.yaml keep their folders. Jobs that run before or after these nodes
-            also keep their folders. That is how the next `up` knows that those jobs have already run.
+            Nodes with `keep_data` in cluster.yaml keep their folders. So do the jobs (tasks that end, such as a
+            migration) that run before or after these nodes. A job's folder tells the next `up` that the job has
+            already run.
 
             The command also stops nodes that are still running after their daemon was killed.
             """,

@@ -59,8 +59,8 @@ struct VariableCheck {
             if !extra.isEmpty { services.append(role.service.name) }
         }
         if names.isEmpty { return nil }
-        return "Compose uses .env only to fill in the compose file. "
-            + "The supervisor also passes variables from .env (\(ReadableText.few(names.sorted()))) to "
+        return "Compose uses .env only to fill in variables in the compose file itself. "
+            + "Unlike Compose, the supervisor also passes variables from .env (\(ReadableText.few(names.sorted()))) to "
             + "\(ReadableText.few(services)). Check that this does no harm"
     }
 

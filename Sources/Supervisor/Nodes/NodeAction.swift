@@ -209,7 +209,8 @@ struct NodeAction: Sendable {
             case .halted(let node): report.fail(name, node.haltFailure)
             case .waiting:
                 let state: Sentence = nodes[name]?.stateText ?? "\(node: name) is gone"
-                report.fail(name, Failure(.timedOut, "timed out: \(state)", advice: advice))
+                let problem: Sentence = "timed out while waiting for \(node: name). At the moment, \(state)"
+                report.fail(name, Failure(.timedOut, problem, advice: advice))
             }
         }
     }

@@ -27,8 +27,9 @@ enum Restore {
         guard !names.isEmpty else {
             throw Failure(
                 .failed,
-                "nothing to restore: the supervisor saves a copy of each node's transactions.json "
-                    + "only when it detects that the nodes forward a TRANSACTION message in an endless loop"
+                "nothing to restore: there is no saved copy of any node's transactions.json. "
+                    + "The supervisor saves such copies only when it sees the nodes forward a TRANSACTION message "
+                    + "in an endless loop"
             )
         }
         let client = layout.hasSocket ? try ControlClient(invocation) : nil

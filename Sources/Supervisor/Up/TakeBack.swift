@@ -68,8 +68,8 @@ struct TakeBack {
             if let twin {
                 let label = console.labels.label(of: twin.name)
                 console.note(
-                    "skipped \(node.name), because its folder and the folder of \(label) belong to the same "
-                        + "node. One was copied from the other, and only one can be recovered"
+                    "skipped \(node.name), because its folder is a copy of the folder of \(label), "
+                        + "or the other way round. Only one of the two folders can be recovered"
                 )
             } else {
                 console.note(note(on: node))

@@ -46,8 +46,9 @@ extension NodeNames {
         let jobs = skippedJobs.count == 1 ? "the job" : "the jobs"
         console.note(
             "the temporary cluster does not run \(jobs) \(ReadableText.list(skippedJobs.map { "`\($0)`" })). "
-                + "A job with `job: once` runs only while its database is empty, "
-                + "and the files copied from your project may already contain data"
+                + "A job with `job: once` runs only on an empty database. "
+                + "The temporary cluster's database may not be empty, "
+                + "because it starts with copies of your project's files"
         )
     }
 }

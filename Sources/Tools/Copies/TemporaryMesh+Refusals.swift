@@ -15,7 +15,8 @@ extension TemporaryMesh {
         guard let obstacle, plan.runsOwnPrograms || plan.allRoles.contains(where: { !$0.worker.environment.isEmpty })
         else { return warningsOfFiles(labels) }
         return warningsOfFiles(labels) + [
-            "the temporary cluster cannot have its own localhost: \(obstacle)\n"
+            "the temporary cluster cannot have its own localhost. For that, the supervisor has to intercept "
+                + "connections, which is not possible here: \(obstacle)\n"
                 + "The temporary cluster therefore runs on other ports than your real cluster. If a port is "
                 + "hard-coded in the program, a connection to that port still reaches your real cluster"
         ]

@@ -38,8 +38,8 @@ package struct TemporaryMesh {
 
     package static let freePorts = CommandOption(
         "free-ports",
-        "tell the temporary nodes to listen on unused ports, instead of letting them ask for their usual ports "
-            + "and redirecting those to unused ones"
+        "tell the temporary nodes to listen on unused ports, "
+            + "so that the supervisor does not have to redirect their usual ports"
     )
 
     package let layout: Layout

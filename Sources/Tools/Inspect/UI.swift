@@ -27,7 +27,7 @@ package enum UI {
         let url = try url(of: address, client.layout)
         if !invocation.wantsJSON {
             try invocation.console.print(url)
-            if let note = address.note { invocation.console.note(note) }
+            if let note = address.note { invocation.console.note("the page is not on its usual port: \(note)") }
             if invocation.console.isPrivate { advise(on: address, client.layout, invocation.console) }
         }
         if invocation.arguments.has(open) { try show(url, client.layout) }

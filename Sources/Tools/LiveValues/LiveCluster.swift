@@ -164,7 +164,8 @@ extension ClusterStatus {
         if let other = chosen.first(where: { !takesWrites($0) }) {
             let quoted = (plan.traits.rolesOfWrites?.sorted() ?? []).map { "`\($0)`" }
             let roles = (quoted.count == 1 ? "the role " : "the roles ") + ReadableText.list(quoted)
-            throw Failure(.usage, "cannot write to \(other.name): hunt.yaml sends writes only to \(roles)")
+            let role = other.role.map { " (role `\($0)`)" } ?? ""
+            throw Failure(.usage, "cannot write to \(other.name)\(role): hunt.yaml allows writes only to \(roles)")
         }
         let ready = chosen.filter { $0.state == .ready }
         guard ready.isEmpty else { return ready.map(\.number) }

@@ -112,7 +112,8 @@ enum Send {
             throw Failure(
                 error.exitCode,
                 "cannot submit a transaction, because the program does not speak the protocol of the built-in node",
-                advice: "If it takes POST /broadcast instead of WebSocket, set `websocket: false` for its nodes"
+                advice: "If your program accepts transactions over HTTP (POST /broadcast) instead of WebSocket, "
+                    + "set `websocket: false` for its nodes in cluster.yaml"
             ).advisingToDescribe
         }
     }
@@ -138,9 +139,9 @@ enum Send {
             if try !client.status().takesTransactions {
                 throw Failure(
                     .failed,
-                    "--trace follows TRANSACTION messages, and these nodes send none",
-                    advice: "Watch what they send with: supervisor messages --follow\n"
-                        + "Or leave out the argument, to write a new value and read each node until it appears: "
+                    "--trace cannot follow this request, because your nodes speak Maelstrom's protocol",
+                    advice: "Watch the messages between the nodes with: supervisor messages --follow\n"
+                        + "To write a new value and see when each node has it, leave out the JSON: "
                         + "supervisor send --trace"
                 )
             }

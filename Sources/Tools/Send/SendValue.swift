@@ -56,8 +56,9 @@ struct SendValue {
     private func obstacle(toFinding text: String) -> String? {
         let isUsual = text.count > 1 && text.hasPrefix("v") && text.dropFirst().allSatisfy { $0.isASCII && $0.isNumber }
         if isUsual || plan.dialect.valueTraits.findsAnyValue { return nil }
-        return "in the answer to a read, the supervisor recognises only values of the form v12 (a v and digits). "
-            + "To trace or compare other values, add `each` to `read` in hunt.yaml, with a pattern that matches them"
+        return "the supervisor will not recognise this value when it reads from the nodes. "
+            + "It looks only for a v followed by digits, such as v12. To trace or compare other values, "
+            + "add the key `each` under `read` in hunt.yaml, with a pattern that matches them"
     }
 
     func send(_ text: String) throws(Failure) {
@@ -186,8 +187,8 @@ struct SendValue {
         }
         let nodes = ReadableText.count(cluster.readers(in: status).count, "ready node")
         let summary =
-            "the value was written to \(origin), and read from \(value.arrivals.count) of \(nodes); "
-            + "reads cannot show which route it took"
+            "the value was written to \(origin), and read from \(value.arrivals.count) of \(nodes). "
+            + "The supervisor only asks each node for the value, so it cannot show which route the value took"
         let caveat =
             "if a node asks other nodes in order to answer a read, as in a DHT, "
             + "it may return the value without storing it"

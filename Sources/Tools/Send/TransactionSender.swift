@@ -83,7 +83,8 @@ struct TransactionSender {
             case .failure(let error):
                 try sendBatch()
                 let problem: Sentence =
-                    "\(error.description(in: "standard input")); only what precedes the first mistake was sent"
+                    "\(error.description(in: "standard input")). "
+                    + "Only the transactions before this position were sent"
                 throw Failure(storedCount == 0 ? .failed : .someOnly, problem)
             }
         }

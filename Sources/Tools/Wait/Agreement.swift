@@ -60,7 +60,8 @@ extension LiveCluster {
         if plan.traits.usesClientProgram {
             return
                 "all nodes returned the same values. "
-                + "Their data may still differ if your client program reads from other nodes"
+                + "Their data may still differ if your client program, when told to read one node, "
+                + "gets its answer from another node"
         }
         return plan.dialect.valueTraits.readsByCommand
             ? "all nodes returned the same values. Their data may still differ if the `read` command follows redirects "

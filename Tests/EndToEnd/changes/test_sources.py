@@ -75,7 +75,7 @@ def test_a_folder_of_the_command_that_is_too_large_to_search_is_named(project):
     project.worker(command=["python3", "../server.py", "../classes"])
     project.say("up", 1)
     said = project.say("up", 1, "--update")
-    assert f"It cannot analyse the large folder {project.path('classes')}" in said and "no change" not in said
+    assert f"it could not do so for the large folder {project.path('classes')}" in said and "no change" not in said
 
 
 def test_sources_replace_the_guess_for_the_cluster_or_a_role(project):
@@ -92,7 +92,7 @@ def test_sources_replace_the_guess_for_the_cluster_or_a_role(project):
         output.expect("restarted app because of changes to ../lib/new/table.csv")
 
 
-@pytest.mark.parametrize(("sources", "words"), [(["!*.md"], "begins with an exclusion"), (["*.{c,h}"], "without { and }")])
+@pytest.mark.parametrize(("sources", "words"), [(["!*.md"], "begins with an exclusion"), (["*.{c,h}"], "with braces")])
 def test_a_pattern_that_cannot_work_is_refused(project, sources, words):
     project.configure(sources=sources)
     assert words in project.say("config", code=4)
@@ -258,9 +258,9 @@ def test_a_variable_of_the_shell_that_does_not_arrive_is_named(project):
     project.configure(roles={"app": {"env_file": "app.env"}})
     project.say("up")
     said = project.say("up", "--update", DATABASE="test", LOG_LEVEL="debug")
-    assert "`env_file` overrides DATABASE from your shell" in said and "do not inherit LOG_LEVEL from your shell" in said
+    assert "from `env_file` instead of inheriting DATABASE from your shell" in said and "do not inherit LOG_LEVEL from your shell" in said
     assert "To use the variables of this shell" not in said
-    assert "`env_file` overrides DATABASE from your shell" in project.say("restart", "all", "--update", DATABASE="test")
+    assert "from `env_file` instead of inheriting DATABASE from your shell" in project.say("restart", "all", "--update", DATABASE="test")
 
 
 def test_a_wildcard_is_followed_and_a_word_that_cannot_be_is_named(project):
@@ -268,7 +268,7 @@ def test_a_wildcard_is_followed_and_a_word_that_cannot_be_is_named(project):
     project.worker(command="exec python3 ../server.py '../lib/*' $HOME/plugins/extra.jar")
     project.say("up", 1)
     said = project.say("up", 1, "--update")
-    assert "It cannot analyse $HOME/plugins/extra.jar" in said and "no change" not in said
+    assert "it could not do so for $HOME/plugins/extra.jar" in said and "no change" not in said
     for name in "lib/app.jar", "lib/new.jar":
         project.write(name, "two")
         assert f"restarted node-1 because of changes to {name}" in project.say("up", 1, "--update")

@@ -87,7 +87,7 @@ def test_it_reads_the_largest_pool_and_warns_of_a_split(mesh):
     mesh.do("partition", 1, "2,3")
     send(mesh, orders(2), "--node", 2)
     eventually(lambda: listed(mesh) == orders(2), "node-2 has reported its pool")
-    assert "others may have further ones" in mesh.run("transactions").stderr
+    assert "other nodes may have transactions that are not shown" in mesh.run("transactions").stderr
 
 
 @pytest.mark.parametrize(("options", "said"), [([], "the output is incomplete"), (["-f"], "may lack its last transactions")])

@@ -174,7 +174,7 @@ def test_a_bug_of_the_old_version_is_not_blamed_on_the_mix(store):
     [
         (["--faults", "upgrade"], WRONG_FILE, "the command that starts that version with --from"),
         (["again"], WRONG_FILE, "hunt/1.story needs the old version of your program"),
-        (["--from", "no-such-program"], WRONG_FILE, 'cannot run "no-such-program" from the old command'),
+        (["--from", "no-such-program"], WRONG_FILE, 'cannot run "no-such-program" from the command of the old version'),
         (["--from", "sh 'open"], WRONG_USAGE, "matching quotes"),
         (["--from", "false"], BROKEN, "with the old version, node-"),
     ],

@@ -255,7 +255,8 @@ def test_without_the_wire_a_copy_moves_and_warns(project, verb):
     project.write("hunt/1.story", "nodes 1\n0ms write v1 at node-1\n")
     result = project.cluster.run(*verb)
     assert result.returncode == 0, result.stdout + result.stderr
-    assert result.stderr.count("cannot have its own localhost: cluster.yaml has `wire: off`") == 1
+    assert result.stderr.count("cannot have its own localhost") == 1
+    assert "not possible here: cluster.yaml has `wire: off`" in result.stderr
     assert "still reaches your real cluster" in result.stderr
     assert str(project.cluster.port(1)) not in project.reported("ports")["port"]
 

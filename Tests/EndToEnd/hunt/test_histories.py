@@ -56,7 +56,7 @@ def test_json_and_junit_have_each_history(store, judge):
     result = judge("fresh.json", "stale.json", "unread.json", "--json", "--junit", "result.xml", code=BROKEN)
     report = json.loads(result.stdout)
     assert (report["verdict"], report["broken"]) == ("broken", True)
-    breach = "a answers a read with 1, although 2 had replaced it"
+    breach = "a answers a read with the value 1, although 2 had replaced it"
     assert [(each["name"], each["verdict"], each["promise"], each["text"]) for each in report["histories"]] == [
         ("fresh.json", "not_broken", "register", None),
         ("stale.json", "broken", "register", breach),

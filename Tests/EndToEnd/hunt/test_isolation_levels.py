@@ -18,7 +18,7 @@ def test_a_server_keeps_its_own_level(lists, level):
 
 def test_a_lost_update_is_named_and_judged_again(lists):
     story = lists("read-committed", keep="serializable").finding(*LOST_UPDATE, nodes=1)
-    assert re.fullmatch(r"lost update \(G-single\): .* satisfies only the weaker level read-committed", story["steps"][-1])
+    assert re.fullmatch(r"lost update \(G-single\): .* satisfies only the weaker isolation level `read-committed`", story["steps"][-1])
     assert story["steps"][0] == "a client repeats a transaction at node-1: read k1, append k1"
 
 
@@ -48,9 +48,9 @@ def test_a_crash_that_takes_committed_transactions_is_found(lists):
 
 
 @pytest.mark.parametrize(("steps", "fails", "reason"), [
-    (["random 7"], "len(set(kinds)) > 1", "both a read and an append. The first such transaction ended with `too long`"),
-    (["random 7"], "kinds.count('r') > 1", "two reads. The first such transaction ended with `too long`"),
-    (["read k1 append k2", "append k1 read k2"], "kinds == ['append', 'r']", '"append k1, read k2" was never acknowledged (too long)'),
+    (["random 7"], "len(set(kinds)) > 1", "both a read and an append, but none was acknowledged. The first attempt ended with the message `too long`"),
+    (["random 7"], "kinds.count('r') > 1", "two reads, but none was acknowledged. The first attempt ended with the message `too long`"),
+    (["read k1 append k2", "append k1 read k2"], "kinds == ['append', 'r']", '"append k1, read k2" was sent more than once, but never acknowledged. The first attempt ended with the message `too long`'),
 ])
 def test_transactions_that_never_commit_leave_no_verdict(lists, steps, fails, reason):
     code = f"kinds = [step[0] for step in request['steps']]\nif {fails}: answer = dict(outcome='unknown', answer='too long')"
@@ -66,7 +66,7 @@ def test_a_story_without_a_verdict_is_not_hidden_by_others(lists):
     result = store.run(*AGAIN, "--junit", "result.xml", code=UNKNOWN)
     assert [line[0] for line in result.stdout.splitlines() if "no promise broken" in line] == ["✓", "?", "✓"]
     assert "(in hunt/2.story)" in result.stderr
-    assert (result.stdout + result.stderr).count("could not check") == 1
+    assert (result.stdout + result.stderr).count("could not complete the check") == 1
     assert [name for name, (outcome, _) in store.junit().items() if outcome == "error"] == ["hunt/2.story"]
 
 
@@ -114,7 +114,7 @@ def test_a_wrong_event_is_named(store, row, problem):
 def test_times_that_contradict_the_order_of_the_events_accuse_nobody(store):
     store.write("h.json", json.dumps([event | {"time": time} for event, time in zip(STALE, [10, 40, 0, 20, 30], strict=True)]))
     said = store.run("hunt", "judge", "h.json", "--keep", "strict-serializable", code=UNKNOWN).stdout
-    assert "`time` goes backwards at event 3" in said
+    assert "event 3 has an earlier `time` than an event before it" in said
 
 
 @pytest.mark.parametrize(("found", "code", "words"), [([5], BROKEN, "is refused (timeout)"), ([], UNKNOWN, "no append is known")])

@@ -186,7 +186,7 @@ class TestCommands:
 
     def test_one_that_always_fails_ends_the_hunt(self, journal):
         store = journal(10, more="commands: {tidy: {line: TIDY, yes: ^OK, no: ^UNKNOWN}}\n")
-        assert "even without faults, the command `tidy` fails\nnode-1: UNKNOWN" in store.run("hunt", code=WRONG_FILE).stderr
+        assert "even without faults, the command `tidy` (defined under `commands`) fails\nnode-1: UNKNOWN" in store.run("hunt", code=WRONG_FILE).stderr
 
     def test_a_story_needs_its_command(self, journal):
         store = journal(10, more=COMPACT)

@@ -124,7 +124,7 @@ def test_a_promise_that_no_life_could_break_is_unknown(store):
     store.promises(more="one_sender: [{type: APPEND, per: term}]\n")
     store.story("0ms write v1 at node-2")
     result = store.run(*AGAIN, *JUNIT, code=UNKNOWN)
-    assert result.stdout.startswith("? hunt/1.story") and "the hunt could not check `one_sender`" in result.stderr
+    assert result.stdout.startswith("? hunt/1.story") and "could not complete the check named `one_sender`" in result.stderr
     assert store.junit()["hunt/1.story"][0] == "error"
 
 

@@ -63,8 +63,8 @@ def test_only_init_ok_may_have_further_members(tmp_path, kind, code):
 
 
 @pytest.mark.parametrize(("workload", "lines", "words"), [
-    ("echo", 'reply(echo=body["echo"], in_reply_to=float(body["msg_id"]))', "echo with 1.0 in in_reply_to"),
-    ("broadcast", ONE_SET.replace("[int(line)", "[float(line)"), "read with 0.0 in messages"),
+    ("echo", 'reply(echo=body["echo"], in_reply_to=float(body["msg_id"]))', "the request `echo` with a reply that has the number 1.0 in the field `in_reply_to`"),
+    ("broadcast", ONE_SET.replace("[int(line)", "[float(line)"), "the request `read` with a reply that has the number 0.0 in the field `messages`"),
     ("unique-ids", "reply(id=float(time.monotonic_ns() % 10**15))", None),
 ])
 def test_a_whole_number_has_no_fraction_unless_it_is_an_id(tmp_path, workload, lines, words):
@@ -143,9 +143,9 @@ def test_a_program_that_cannot_be_executed(tmp_path, text, mode, sentence):
     ("test --bin x --nodes n1,n3", "names that count up from n0 or n1"),
     ("test --bin x --nodes ,", "names that count up from n0 or n1"),
     ("test --bin x --node n1", "write --nodes n1,n2,n3"),
-    ("test --bin x -w txn-list-append --consistency-models causal", "causal is not checked"),
+    ("test --bin x -w txn-list-append --consistency-models causal", "cannot check the consistency model `causal`"),
     ("test --bin x -w txn-rw-register", "default consistency model is strict-serializable, but the supervisor cannot check"),
-    ("test --bin x -w txn-rw-register --consistency-models serializable", "serializable is not checked"),
+    ("test --bin x -w txn-rw-register --consistency-models serializable", "cannot check the consistency model `serializable`"),
     ("test --bin x --nemesis clock", "one or more of partition,kill,pause"),
     ("test --bin x --concurrency n", "written as 4 or 2n"),
     ("test --bin x --rate nan", "--rate takes a number"),

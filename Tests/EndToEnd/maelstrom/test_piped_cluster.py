@@ -87,7 +87,7 @@ def test_what_does_not_fit_these_nodes_is_refused(piped):
     for arguments, sentence in [
         (["send", '{"amount": 5}'], "expects the body of a Maelstrom request, with a string in the field `type`"),
         (["send", '{"type": "read", "key": 1}'], "has answered with an error"),
-        (["send", "--trace", '{"type": "read", "key": 1}'], "--trace follows TRANSACTION"),
+        (["send", "--trace", '{"type": "read", "key": 1}'], "--trace cannot follow this request"),
         (["bench", "broadcast", "--churn", "50%/min"], "does not let nodes join or leave"),
         (["check"], "your nodes speak Maelstrom's protocol"),
         (["export", "compose"], "cannot be exported"),

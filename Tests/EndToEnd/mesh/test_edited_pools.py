@@ -116,7 +116,7 @@ def test_a_number_that_a_double_cannot_tell_from_a_stored_one_is_refused(alone):
     for _ in ("in one batch", "against the file"):
         result = alone.run("send", "-", stdin="\n".join(lines) + "\n")
         assert result.returncode == 6 and len(result.stdout.split()) == 3
-        assert "line 3: the transaction has 1234567890123456790 where a stored one has 1234567890123456789" in result.stderr
+        assert "line 3: the transaction contains the number 1234567890123456790, and an almost identical transaction is already stored with the number 1234567890123456789" in result.stderr
     assert alone.pool(1)[1:] == [{}, {"id": 1234567890123456789}]
 
 

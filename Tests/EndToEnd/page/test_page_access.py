@@ -307,7 +307,7 @@ class TestPorts:
             cluster.do("up", 2)
             result = cluster.run("ui")
             assert f"http://localhost:{cluster.base_port - 1}/#" in result.stdout
-            assert result.stderr == f"port {cluster.base_port} is taken\n"
+            assert result.stderr == f"the page is not on its usual port: port {cluster.base_port} is taken\n"
 
     def test_off_means_that_nothing_listens(self, new_cluster: Callable[..., Cluster]) -> None:
         cluster = new_cluster("ui: off\n")

@@ -99,7 +99,7 @@ def test_the_upkeep_of_a_vain_wait_is_not_charged(store, key, keep):
     before = sent()
     run = bench(cluster, "--seconds", 1 if keep == "acknowledged" else 7)["spread"]
     assert run["bytes_per_byte"] * run["values"] * run["value_bytes"] < (sent() - before) / 2
-    assert "waited in vain" in str(run["notes"])
+    assert "only waiting for missing values" in str(run["notes"])
 
 
 @pytest.mark.guards_data

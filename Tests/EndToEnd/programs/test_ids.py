@@ -233,7 +233,7 @@ health: {ready: [test, -s, got]}
 
 def test_a_failed_hook_is_told_which_files_it_lacks(make: MakeCluster) -> None:
     said = make(init="cat peers.json").run("up", 2).stderr
-    assert "Perhaps the hook needs peers.json. The hook prints the node's id, so template files that use" in said
+    assert "Perhaps the hook needs peers.json. The node's id is unknown until the hook prints it. So template files" in said
 
 
 def test_check_runs_the_hook_and_lets_its_files_differ(new_cluster: MakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:

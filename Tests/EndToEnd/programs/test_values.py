@@ -88,7 +88,7 @@ def test_a_node_that_is_cut_off_is_named(cluster):
 
 
 def test_a_description_that_cannot_answer_says_what_to_write(cluster):
-    assert "add `each`" in cluster.run("send", "hello").stderr
+    assert "add the key `each`" in cluster.run("send", "hello").stderr
     describe(cluster, 'write: {http: "PUT /leader/{value}"}\nread: {http: GET /}\n')
     assert "written to node-1" in cluster.do("send", "--trace", "--node", 3)
     verbs = [["send", "--trace"], ["wait", "--converged"], ["bench", "broadcast"]]
@@ -161,7 +161,7 @@ def test_churn_spares_the_users_nodes_and_pages_are_compared(cluster):
     runs = [run, bench(cluster), bench(cluster, "--beside", first, "--beside", second)]
     assert json.loads(re.search(r'id="run">([^<]*)', third.read_text())[1])["runs"] == runs
     first.write_text("my notes")
-    assert "holds no runs" in cluster.run("bench", "broadcast", "--beside", first).stderr
+    assert "contains no benchmark results" in cluster.run("bench", "broadcast", "--beside", first).stderr
     assert "is not a page of bench" in cluster.run("bench", "broadcast", "--output", first).stderr
 
 

@@ -62,7 +62,7 @@ def test_verbs_and_routes_refuse_to_delete_it(filled):
     assert is_intact(filled)
     filled.say("remove", 1, "--force")
     assert filled.cluster.processes() == []
-    assert "again, because db was created again" in filled.say("up")
+    assert "again, because db starts with a new folder" in filled.say("up")
 
 
 @pytest.mark.parametrize("roles", [{"db": SERVER}, {"other": SERVER | {"command": "tail -f /dev/null"}}], ids=["key", "role"])

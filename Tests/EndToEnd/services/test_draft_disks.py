@@ -104,7 +104,7 @@ def test_add_says_that_a_new_node_finds_old_data(bare):
     assert "already has files" not in bare.say("add")
     ask(bare, 4, "put v1")
     bare.say("remove", "peer4")
-    assert "peer4 starts with existing data, because its linked folder data4 already has files" in bare.say("add")
+    assert "peer4 starts with existing data, because the folder data4 already has files" in bare.say("add")
 
 
 def test_an_update_delivers_edits_and_keeps_what_a_node_has_written(bare):

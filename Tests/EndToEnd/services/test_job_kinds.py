@@ -125,7 +125,7 @@ def test_a_requested_run_that_fails_is_not_repeated(shop):
 def test_a_new_store_gets_the_seed_again(shop):
     shop.fill()
     shop.say("remove", 1, "--force")
-    assert "running the job `seed` again, because db was created again" in shop.say("add", "db")
+    assert "running the job `seed` again, because db starts with a new folder" in shop.say("add", "db")
     eventually(lambda: shop.project.cluster.node(3)["done"], "the seed is done")
     assert (shop.runs(), shop.rows) == (["migrate", "seed"], "samples")
 
@@ -427,7 +427,7 @@ def test_the_advice_for_the_servers_runs_no_job(shop):
     shop.change("migrate", command='echo migrate >> "$RUNS"; true')
     shop.change("web", env={"LEVEL": "debug"})
     said = shop.say("start", "web")
-    shop.say(*re.search(r"To restart only the servers: supervisor (.*)", said)[1].split())
+    shop.say(*re.search(r"To restart only the nodes that are not jobs: supervisor (.*)", said)[1].split())
     assert shop.runs() == ["web"]
 
 

@@ -59,7 +59,7 @@ def test_a_directory_is_used_by_hooks_and_exec_and_never_deleted(shop):
 def test_a_directory_that_a_clean_build_replaces_restarts_its_node(shop):
     shop.configure(hooks={"build": "rm -rf dist; mkdir dist; cp service.py dist"}, roles={"web": {"directory": "dist"}})
     shop.say("up")
-    assert "restarted web because of changes to the folder dist" in shop.say("up", "--update")
+    assert "restarted web because of changes to the working folder `dist`" in shop.say("up", "--update")
 
 
 def test_a_list_in_a_shell_command_needs_single_quotes(shop):

@@ -89,7 +89,7 @@ def assert_probe_is_named_and_then_stays_away(cluster, error: str) -> None:
     eventually(has_recovered, "the second process lasts", within=40)
     status = cluster.do("status")
     assert cluster.restarts() == 1 and error in cluster.do("logs")
-    assert "health check had just connected to it without sending anything" in status and "check: none" in status
+    assert "health check had just connected to the program without sending anything" in status and "check: none" in status
 
 
 @pytest.mark.parametrize("start", ["serve()", "threading.Thread(target=serve).start(); threading.Event().wait()"])

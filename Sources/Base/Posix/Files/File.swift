@@ -48,7 +48,7 @@ package enum File {
         do {
             file = FileDescriptor(owning: try systemCall("open", path) { Glibc.open(path, flags, mode) })
         } catch let error where error.code == ELOOP && flags & O_NOFOLLOW != 0 {
-            throw error.about("\(path), which is a symbolic link")
+            throw error.about("\(path), which is a symbolic link but must not be one")
         }
         // Clear O_NONBLOCK, which was only meant for opening. Programs get such files as their output, and expect
         // writes to block.

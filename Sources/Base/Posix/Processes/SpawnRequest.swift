@@ -331,7 +331,7 @@ extension SpawnError: CustomStringConvertible {
         case .commandNotFound(let command, let path?): "\(command): command not found in PATH (\(path))"
         case .notExecutable(let path): "\(path): not an executable file"
         case .interpreterMissing(let path):
-            "\(path): the interpreter that it names does not exist, or its lines end in CRLF instead of LF"
+            "\(path): this file names an interpreter that does not exist, or has CRLF line endings instead of LF"
         case .invalidText(let text): "\(text.debugDescription) cannot be an argument or a variable of a process"
         case .system(let error): error.description
         }

@@ -11,7 +11,7 @@ extension ClusterPlan {
     package func fixedSetting(differingFrom other: ClusterPlan) -> String? {
         let role = roles.first { other.role(named: $0.name)?.hooks.givesIDs == !$0.hooks.givesIDs }?.name
         return zip(fixedSettings, other.fixedSettings).first { $0.value != $1.value }?.0.name
-            ?? role.map { "the role \($0) by adding or removing its hook `init`" }
+            ?? role.map { "whether the role `\($0)` has a hook `init`" }
     }
 
     private var fixedSettings: [(name: String, value: JSONValue?)] {
@@ -22,7 +22,7 @@ extension ClusterPlan {
             ("`worker.reports`", .bool(reports)), ("whether there are `roles`", .bool(roles.isEmpty)),
             ("whether there is a hook `init`", .bool(givesIDs)),
             ("whether node-1 is the template", .bool(original != nil)),
-            ("whether the cluster has only built-in nodes", .bool(runsOwnPrograms)),
+            ("whether any node runs a program of your own instead of the built-in node", .bool(runsOwnPrograms)),
             ("whether any node has a NAT", .bool(hasNAT)),
             (
                 "whether the cluster has a `network`" + (publishesPorts ? " or `publish`" : ""),

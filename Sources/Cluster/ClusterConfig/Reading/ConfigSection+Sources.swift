@@ -2,7 +2,7 @@ extension ConfigSection {
     /// Reads the key `sources`; nil if it is absent.
     func sources() -> [String]? {
         let pattern = ConfigValueKind.string(
-            "a path or a pattern such as \"src/**\", without { and }",
+            "a path or a pattern such as \"src/**\" (patterns with braces are not supported)",
             schema: .string(pattern: "[^!{}][^{}]*|![^{}]+")
         ) { !["", "!"].contains($0) && !$0.contains { "{}\0".contains($0) } }
         let items = oneOrMore("sources")

@@ -61,8 +61,9 @@ extension ClusterPlan {
             }
             if let unplaced, let region = entry.value["region"] {
                 let message =
-                    "node-\(unplaced) has no region, so its distance from `\(entry.key)` is unknown; "
-                    + "to give every node a region, add a line such as `network: {regions: [frankfurt]}`"
+                    "\(section).\(entry.key) has a region, but node-\(unplaced) has no region, "
+                    + "so the supervisor cannot work out the network delay between them. "
+                    + "To give every node a region, add a line such as `network: {regions: [frankfurt]}`"
                 file.problems.warn(message, at: region.position)
             }
         }

@@ -140,7 +140,8 @@ package struct ClusterSearch {
         if let command = OriginalNode.command(in: here.directory) {
             notes.append(
                 "the nodes run the built-in program, not `\(command.joined(separator: " "))`. "
-                    + "The supervisor looks for your program only in a folder named node-1. To run it, "
+                    + "Your program is in this folder, but the supervisor looks for it only in a subfolder "
+                    + "named node-1. To run your program, "
                     + "first delete these nodes with `supervisor down`. Then create node-1 yourself, "
                     + "move your files into it, and type `supervisor up`"
             )
@@ -164,7 +165,7 @@ package struct ClusterSearch {
             + "cd \(ReadableText.forShell(first))"
         let places = ReadableText.few(names.map { $0 + "/" })
         let question = "Did you mean the \(names.count == 1 ? "cluster" : "clusters") in \(places)?"
-        return ["the nodes run the built-in program. \(question) \(way)"]
+        return ["this folder has no cluster.yaml, so the nodes run the built-in program. \(question) \(way)"]
     }
 
     private var projectFiles: [String] {

@@ -11,7 +11,7 @@ package enum InputName: Hashable, Sendable {
     package static let dotEnv = file(".env")
     private static let folderPrefix = "the folder "
 
-    init(text: String) {
+    package init(text: String) {
         if text.hasPrefix(Self.folderPrefix) {
             self = .workingFolder(String(text.trimmingPrefix(Self.folderPrefix)))
         } else {

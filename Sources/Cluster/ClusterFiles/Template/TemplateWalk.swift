@@ -48,7 +48,7 @@ struct TemplateWalk {
             let advice =
                 name == TemplatePlan.usualFolder
                 ? "create one with: supervisor init" : "correct `template` in cluster.yaml"
-            throw APIError(.configuration, "cannot read the template \(name): \(what) at \(root); \(advice)")
+            throw APIError(.configuration, "cannot read the template `\(name)`: \(what) at \(root); \(advice)")
         }
         try list(folder: "", level: 0)
     }
@@ -151,6 +151,6 @@ struct TemplateWalk {
     }
 
     private func unreadable(_ error: SystemCallError) -> APIError {
-        APIError(.configuration, "cannot read the template \(name): \(error)")
+        APIError(.configuration, "cannot read the template `\(name)`: \(error)")
     }
 }

@@ -46,5 +46,5 @@ extension ControlServer {
 }
 
 extension OtherCommand {
-    var program: NodeProgram { NodeProgram(command: command, key: "the old command") }
+    var program: NodeProgram { NodeProgram(command: command, key: "the command of the old version") }
 }

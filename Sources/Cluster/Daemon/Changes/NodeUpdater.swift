@@ -166,7 +166,8 @@ struct NodeUpdater {
             )
             try install(difference.only(copy.selection), in: node)
             let writtenByNode = difference.kept.filter(copy.expected.contains)
-            warn(node, keeps: writtenByNode, "the node changed it while stopping")
+            let reason = "the node changed the file while stopping, so the template's version was not copied over it"
+            warn(node, keeps: writtenByNode, reason)
             var applied = node.ledger.applied
             applied.remove(files: writtenByNode)
             node.recordAppliedChanges(applied)
@@ -187,8 +188,8 @@ struct NodeUpdater {
         warn(
             node,
             keeps: files.spared,
-            "when you delete a file from the template, the supervisor does not delete the node's copy "
-                + "if the node has changed that copy or is using it"
+            "you deleted \(files.spared.count == 1 ? "this file" : "these files") from the template, "
+                + "but the supervisor does not delete files that a node has changed or may be using"
         )
         warn(
             node,

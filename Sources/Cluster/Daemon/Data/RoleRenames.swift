@@ -115,7 +115,8 @@ struct RoleRenames {
         {
             let kept = pattern.replacing("{{role}}", with: old)
             way =
-                "Renaming the role changes its host names, and some servers store their data under their host name. "
+                "If \(name) is \(old) under a new name, the rename also changes the host names of its nodes. "
+                + "Some servers store their data under their host name, and would no longer find it. "
                 + "To keep the data, keep the old host names: set `hostname: \"\(kept)\"` in the role \(name)"
         }
         let lines: [Sentence] = [

@@ -201,11 +201,14 @@ final class ProgramClient {
     private func unreachable(_ reason: String) -> APIError {
         let advice =
             speaksWebSocket
-            ? "if its program takes POST /broadcast instead of WebSocket, set overrides.\(name).websocket to false"
-            : "its program has to take POST /broadcast, or WebSocket without overrides.\(name).websocket"
+            ? "The supervisor tried to connect with WebSocket. "
+                + "If the program accepts transactions over HTTP (POST /broadcast) instead, "
+                + "set overrides.\(name).websocket to false in cluster.yaml"
+            : "The program has to accept transactions over HTTP (POST /broadcast). "
+                + "If it speaks WebSocket instead, remove `websocket: false` for this node from cluster.yaml"
         return APIError(
             .unavailable,
-            "cannot submit to \(node: name): \(reason); \(advice)",
+            "cannot submit to \(node: name): \(reason). \(advice)",
             reason: .programUnreachable
         )
     }
@@ -213,8 +216,8 @@ final class ProgramClient {
     private func lost(_ end: ConnectionEnd) -> APIError {
         APIError(
             .notStored,
-            "\(node: name) has not confirmed the transaction (\(end)); it may have received it; "
-                + "see: supervisor logs \(node: name)"
+            "\(node: name) has not confirmed the transaction (\(end)). "
+                + "The transaction may have arrived anyway. Check with: supervisor logs \(node: name)"
         )
     }
 }

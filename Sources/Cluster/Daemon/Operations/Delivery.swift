@@ -136,7 +136,8 @@ final class Delivery {
         guard node.driver.intake != .never else {
             throw APIError(
                 .conflict,
-                "\(node: node.name) is private, so nobody can connect to it; submit to another node"
+                "\(node: node.name) is private, which means that it accepts no incoming connections. "
+                    + "Send the transaction to another node"
             )
         }
         guard !ready.isEmpty else { throw node.notReady }

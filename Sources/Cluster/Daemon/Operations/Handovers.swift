@@ -105,7 +105,7 @@ final class Handovers {
             reportKept(
                 try files.keep(pool, of: node),
                 of: node,
-                because: "some may exist only in \(File.split(pool).name), a file that the node had set aside"
+                because: "some of them may exist only in the extra file \(File.split(pool).name) in its folder"
             )
         }
     }

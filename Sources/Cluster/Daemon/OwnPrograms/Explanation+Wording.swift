@@ -40,7 +40,10 @@ extension LastExit.Explanation {
 
     /// Explains an exit with code 0 of a program that was ready.
     static func finished(under policy: RestartPolicy) -> Self {
-        let cure = policy == .always ? ". If it is meant to end, set restart.policy to on-failure" : ""
+        let cure =
+            policy == .always
+            ? ". If it is meant to end, set restart.policy to on-failure, so that it is restarted only after an error"
+            : ""
         return Self("ended by itself, without an error", advice: "A node has to keep running in the foreground" + cure)
     }
 
@@ -109,5 +112,5 @@ extension LastExit.Explanation {
     }
 
     private static let maxQuoteLength = 200
-    private static let beforeOtherAdvice = ". The cause may also be something else. "
+    private static let beforeOtherAdvice = ". If that is not the cause, consider this: "
 }

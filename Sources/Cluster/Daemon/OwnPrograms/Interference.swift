@@ -51,15 +51,16 @@ enum Interference: Equatable {
                 + "(the setting `wire`)"
         case .noNewPrivileges: "sudo and other setuid programs do not work while `wire` is on"
         case .interruptedCall:
-            "the supervisor may have caused this failure. While `wire` is on, the supervisor intercepts "
-                + "system calls such as bind, connect, sendto and fsync. "
-                + "Before Linux 7.4, a signal can interrupt an intercepted call. "
-                + "Turning on `signal_guard` protects those calls, "
-                + "but can interrupt calls that wait, such as epoll_wait"
+            "the supervisor may have caused this failure. It intercepts system calls such as bind, connect, "
+                + "sendto and fsync while the setting `wire` is on. "
+                + "Before Linux 7.4, a signal can make an intercepted call fail with EINTR (interrupted system call). "
+                + "The setting `signal_guard` prevents that, "
+                + "but can itself cause EINTR in calls that wait, such as epoll_wait"
         case .trapUnderGuard:
-            "one of its processes died of SIGTRAP while the supervisor was tracing it, as a debugger does. "
-                + "The setting `signal_guard` controls this tracing"
-        case .emptyConnection: "the supervisor's health check had just connected to it without sending anything"
+            "one of the node's processes died of SIGTRAP while the supervisor was tracing it. "
+                + "The setting `signal_guard` turns this tracing on, and a program may mistake it for a debugger"
+        case .emptyConnection:
+            "the supervisor's health check had just connected to the program without sending anything"
         }
     }
 
@@ -68,9 +69,10 @@ enum Interference: Equatable {
         case .refusedRing: "If the program needs io_uring, \(Self.wireOff)"
         case .noNewPrivileges: "If the program needs a setuid program, \(Self.wireOff)"
         case .interruptedCall:
-            "If a call such as bind has failed with EINTR, set `signal_guard: all` in cluster.yaml, "
+            "Check which call failed with EINTR. If it is an intercepted call, such as bind or connect, "
+                + "set `signal_guard: all` in cluster.yaml, "
                 + "or install the signal's handler with the flag SA_RESTART. "
-                + "If a call that waits, such as epoll_wait, has failed, make the program repeat that call, "
+                + "If it is a call that waits, such as epoll_wait, make the program repeat that call, "
                 + "or set `signal_guard: off`"
         case .trapUnderGuard:
             "If the program refuses to run under a debugger, set `signal_guard: off` in cluster.yaml"

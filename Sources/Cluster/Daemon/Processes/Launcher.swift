@@ -166,7 +166,9 @@ final class Launcher {
             throw TemplateError("cannot create a folder that `template` links to: \(error)")
         }
         for link in node.settings.links(in: layout) where (try? FileInfo(at: link.source)) == nil {
-            throw TemplateError("`template` has a link to \(link.source), which does not exist; create that file")
+            throw TemplateError(
+                "the file \(link.source) does not exist, but `template` in cluster.yaml links to it. Create that file"
+            )
         }
     }
 

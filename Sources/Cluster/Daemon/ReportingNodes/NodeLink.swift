@@ -68,7 +68,7 @@ final class NodeLink: ConnectionOwner {
     private func register(_ message: WorkerMessage?) {
         guard case .register(let found) = message else { return refuse("the first message has to be a registration") }
         guard let driver = drivers.reporting[found.node], driver.owns(pid) else {
-            return refuse("it registered from process \(pid), which does not belong to the node")
+            return refuse("process \(pid) tried to register as a node, but does not belong to the node that it named")
         }
         (self.driver, registration) = (driver, found)
         if found.answersQuestions { questions = PoolQuestions(to: found.node) { [weak self] in self?.send($0) } }

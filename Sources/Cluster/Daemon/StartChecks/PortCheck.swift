@@ -154,8 +154,8 @@ struct PortCheck {
         return APIError(
             .portInUse,
             "port \(port) \(how)\(place), and \(node: node.name) needs it; "
-                + "\(remedy ?? "end that process"), or set another "
-                + "\(key) in \(layout.configFile)"
+                + "\(remedy ?? "end that process"), or choose another port "
+                + "by setting `\(key)` in \(layout.configFile)"
         )
     }
 }

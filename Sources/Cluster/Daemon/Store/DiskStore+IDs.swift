@@ -42,10 +42,11 @@ extension DiskStore: IDStore {
             throw APIError(
                 .conflict,
                 "\(node: node.name) has no id, because it was created before you added the hook `init`. "
-                    + "That hook provides the id, but running it now might overwrite key files in the node's folder\n"
+                    + "That hook provides the id. But running it now might overwrite files in the node's folder, "
+                    + "such as a private key\n"
                     + layout.deletion.offered("Start from scratch")
-                    + "\nOr keep the data, and allow the hook to run anyway. The supervisor takes an empty marker "
-                    + "folder as your permission. To create the marker, type: "
+                    + "\nOr keep the data, and let the hook run despite that risk. To allow this, "
+                    + "create an empty folder that the supervisor looks for before it runs the hook: "
                     + "\(removal)mkdir \(paths)"
             )
         }
@@ -68,8 +69,9 @@ extension DiskStore: IDStore {
         let paths = (try? templates.named(node.template))?.template.pathsHeldBack(node.values(among: all)) ?? []
         if paths.isEmpty { return "" }
         return
-            ". Perhaps the hook needs \(ReadableText.few(paths)). The hook prints the node's id, so template files "
-            + "that use {{id}} (even through a list or a variable) are written only after the hook has finished. "
+            ". Perhaps the hook needs \(ReadableText.few(paths)). The node's id is unknown until the hook prints it. "
+            + "So template files that use {{id}}, even through a list or a variable, "
+            + "are not in the node's folder yet when the hook runs. "
             + "If the hook has to read one of these files, make a copy of the file in the template, "
             + "under another name. Remove the placeholders for ids from the copy, and let the hook read the copy"
     }

@@ -55,9 +55,9 @@ extension ClusterRecord {
             )
             : (
                 "its command `\(program)` does not match exactly one role",
-                "Choose the role that the node should have, and set its `command` to `\(program)` for now. "
-                    + "No other role may have the same `command`. Start the cluster once, "
-                    + "so that the node gets the role. Then undo your edit"
+                "The supervisor recognises a node's role by its command. For the moment, edit the file so that "
+                    + "only the role that you want for this node has `\(program)` as its `command`. "
+                    + "Start the cluster once, so that the node gets that role. Then undo your edit"
             )
         return APIError(
             .configuration,

@@ -116,7 +116,9 @@ extension Mistake {
         return Mistake(
             "has written a message whose `dest` is not a known node, client or service: \(quote(line))",
             advice:
-                "A reply goes to the src of its request. The init message lists the nodes in node_ids, and the services are \(services)"
+                "In a reply, set `dest` to the `src` of the request. "
+                + "The names of the nodes are in the field `node_ids` of the `init` message. "
+                + "The services are \(services)"
         )
     }
 }

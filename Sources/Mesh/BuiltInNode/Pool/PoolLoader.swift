@@ -29,9 +29,10 @@ enum PoolRepair: CustomStringConvertible {
         case .relaidOut(let transactions, 0, let backup):
             "rewrote \(transactions) transactions, one per line; the original file is kept as \(backup)"
         case .relaidOut(let transactions, let duplicates, let backup):
-            "rewrote \(transactions) \(transactions == 1 ? "transaction" : "transactions") in its file, one per line, "
+            "rewrote its transactions.json with one transaction per line. It kept \(transactions), "
                 + "and left out \(duplicates) \(duplicates == 1 ? "duplicate" : "duplicates"). "
-                + "Numbers count as equal if they round to the same 64-bit floating-point value. "
+                + "Transactions with slightly different numbers also count as duplicates, "
+                + "if those numbers round to the same 64-bit floating-point value. "
                 + "The original file is kept as \(backup)"
         }
     }

@@ -19,7 +19,8 @@ package struct NumberConflict: Equatable, Sendable, CustomStringConvertible {
     }
 
     package var description: String {
-        "the transaction has \(submitted.text.prefix(Self.maxShownCharacters)) where a stored one has "
+        "the transaction contains the number \(submitted.text.prefix(Self.maxShownCharacters)), "
+            + "and an almost identical transaction is already stored with the number "
             + "\(stored.text.prefix(Self.maxShownCharacters)). "
             + "Nodes compare numbers as 64-bit floating-point values, so they cannot tell the two transactions apart. "
             + "Write such numbers as strings"

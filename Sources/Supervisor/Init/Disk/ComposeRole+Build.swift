@@ -84,7 +84,7 @@ extension ComposeRole {
         if !built.isEmpty {
             advice +=
                 ". Your build has to create \(ReadableText.list(built.map { "`\($0)`" })), "
-                + "which the key `template` copies into each node's folder"
+                + "which the supervisor copies into each node's folder (see `template` in the new cluster.yaml)"
         }
         addGap(entry, advice)
     }

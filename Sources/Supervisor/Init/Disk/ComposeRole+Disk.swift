@@ -136,7 +136,8 @@ extension ComposeRole {
         if mount.target.isWithin(Self.folderOfSetupScripts) {
             return addGap(
                 mount.entry,
-                "these setup scripts will not run without the image, so run them in a role with `job: once`"
+                "the container image runs the setup scripts that are mounted here, but the supervisor does not. "
+                    + "To run them, add a role with `job: once` to the new cluster.yaml"
             )
         }
         // The program may reach these mounts by relative paths.
@@ -145,7 +146,7 @@ extension ComposeRole {
         let advice: String
         if mount.isVolume {
             let folder = pathForProgram(.inNode("."))
-            advice = "store these files in " + (folder == "." ? "its working directory" : folder)
+            advice = "store this volume's files in " + (folder == "." ? "its working directory" : folder)
         } else if let place = disk.place(of: mount.target, in: mount) {
             advice = "use \(pathForProgram(place)) instead"
         } else {
@@ -222,8 +223,9 @@ extension ComposeRole {
         section.set("directory", text: path)
         addGap(
             entry,
-            "this role runs directly in your project's folder, because it needs \(name) and the Dockerfile "
-                + "copies no files. All nodes share the files that they write there, "
+            "the command needs \(name), but the Dockerfile copies no files into the image. "
+                + "This role therefore runs directly in your project's folder. "
+                + "All nodes share the files that they write there, "
                 + "and `down` does not delete them. To give each node its own copy of the project, "
                 + "edit the new cluster.yaml, and replace the role's `directory` line with `template: [\"\(path):.\"]`"
         )

@@ -66,9 +66,10 @@ extension ComposeRole {
                 continue
             }
             section.addGap(
-                "\(name) in \(source.rebased(path)) is a path in the container. Without containers, all nodes would "
-                    + "write to the same place, so set \(name) to "
-                    + "\(Self.withPlaceholder(pathForProgram(place))) under `env`"
+                "the variable \(name) in \(source.rebased(path)) is a path in the container. "
+                    + "Without containers, all nodes would write to the same place. "
+                    + "Under `env` in the new cluster.yaml, set \(name) to "
+                    + "\(Self.withPlaceholder(pathForProgram(place)))"
             )
         }
     }

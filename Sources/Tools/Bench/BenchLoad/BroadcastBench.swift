@@ -191,7 +191,11 @@ package final class BroadcastBench {
             if loop.now >= deadline { break }
         }
         guard !watched.isEmpty else {
-            throw Failure(.failed, "nothing to measure: no node has connected to the bench and sent it a transaction")
+            throw Failure(
+                .failed,
+                "nothing to measure: the benchmark tried to join the mesh as a peer, to watch transactions spread. "
+                    + "No node connected back to it and sent a valid HANDSHAKE"
+            )
         }
         if isFullMesh { try awaitPrivateNodes(until: began + Self.introductionTimeout) }
         for (place, index) in watched.keys.sorted().enumerated() { places[index] = place }

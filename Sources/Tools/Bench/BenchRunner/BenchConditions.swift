@@ -32,7 +32,9 @@ struct BenchConditions {
         if !unready.isEmpty { result.warnings.append("The figures leave out \(ReadableText.list(unready)).") }
         switch wasBusy?() {
         case true?:
-            result.warnings.append("The processors were busy throughout, so the times are partly this machine's.")
+            result.warnings.append(
+                "This machine's processors were busy for the whole run, which may have slowed the nodes down."
+            )
         case false?: break
         case nil:
             result.notes.append(
@@ -55,7 +57,11 @@ struct BenchConditions {
         guard let first = before.bytesBetweenNodes, let last = after.bytesBetweenNodes, let waits = meter.bytesOfWaits
         else { return }
         result.bytesSent = max(0, last + (churn?.bytesOfRemoved ?? 0) - first - waits)
-        if waits > 0 { result.notes.append("The bytes leave out the time in which the bench waited in vain.") }
+        if waits > 0 {
+            result.notes.append(
+                "Bytes that the nodes sent while the bench was only waiting for missing values are not counted."
+            )
+        }
     }
 
     /// Returns why some count of bytes may have begun anew. The wire process counts if there is one, or else each node.

@@ -77,7 +77,8 @@ struct BroadcastReport {
         result.warnings = warnings
         if result.curve.valueCount < values {
             result.notes.append(
-                "The times to reach the nodes are those of a sample of \(Self.grouped(result.curve.valueCount)) values."
+                "The times in the table NODES REACHED are based on a sample of "
+                    + "\(Self.grouped(result.curve.valueCount)) transactions."
             )
         }
         return result
@@ -151,12 +152,12 @@ struct BroadcastReport {
     private var summary: String {
         var parts = [
             "\(Self.grouped(ledger.sentCount)) sent",
-            "\(Self.grouped(Int(perSecond.rounded()))) per second reached every node",
             "\(Self.grouped(ledger.lostCount)) lost", "\(Self.grouped(ledger.duplicateCount)) duplicated",
         ]
         if ledger.rejectedCount > 0 { parts.append("\(Self.grouped(ledger.rejectedCount)) refused") }
         if ledger.unansweredCount > 0 { parts.append("\(Self.grouped(ledger.unansweredCount)) not answered") }
         return parts.joined(separator: ", ")
+            + "; throughput to all nodes: \(Self.grouped(Int(perSecond.rounded()))) per second"
     }
 
     private var messages: String {
@@ -170,7 +171,7 @@ struct BroadcastReport {
         }
         let perNode = messages / Double(max(1, nodes.count - 1))
         return "\(ReadableText.decimal(messages, places: 2)) messages per transaction, "
-            + "which is \(ReadableText.decimal(perNode, places: 2)) for each node that it has to be passed on to"
+            + "which is \(ReadableText.decimal(perNode, places: 2)) per receiving node"
     }
 
     /// Returns the duration with about three digits.

@@ -215,7 +215,8 @@ final class PolledBench {
             let lacking = cluster.labels.few(nodes.filter(Set(misses.map(\.node)).contains))
             result.failure = Failure(
                 .failed,
-                "\(ReadableText.count(lost, "value")) did not show on \(lacking) within \(ledger.timeout.brief)",
+                "\(ReadableText.count(lost, "value")) could not be read from \(lacking) "
+                    + "within \(ledger.timeout.brief) of being written",
                 advice: "If the nodes need longer, raise `settle` in hunt.yaml"
             )
         }

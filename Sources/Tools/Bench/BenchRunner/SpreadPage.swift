@@ -64,8 +64,8 @@ struct SpreadPage {
         else {
             throw Failure(
                 .failed,
-                "\(path) holds no runs that this version can read",
-                advice: "Name a page that bench broadcast has saved, such as spread-1.html"
+                "\(path) contains no benchmark results that this version of the supervisor can read",
+                advice: "Give the path of an HTML file that `bench broadcast` has saved, such as spread-1.html"
             )
         }
         return runs

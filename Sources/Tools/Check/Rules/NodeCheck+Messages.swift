@@ -82,7 +82,7 @@ extension NodeCheck {
         let more = (peer.copies[known.number] ?? 0) - before
         guard more == 0 else {
             throw broken(
-                "the first transaction arrives at \(peer.address) once, although it was sent three times",
+                "the node gets the first transaction three times, but passes it on to \(peer.address) only once",
                 butGot: ["\(before + more) copies"],
                 mistake: .duplicateAccepted
             )

@@ -111,7 +111,7 @@ extension NodeStart.Failure {
         }
         if hasOpened { return "Keep the connections that you accept until the other side closes them." }
         guard isListening else { return nil }
-        return "Answer the opening handshake of WebSocket: in JavaScript with a WebSocketServer, not with a server of "
-            + "node:net or node:http alone."
+        return "The program has to run a WebSocket server. In JavaScript, use a WebSocketServer. "
+            + "A plain node:net or node:http server is not enough."
     }
 }

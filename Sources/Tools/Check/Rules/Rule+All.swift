@@ -16,7 +16,8 @@ extension Rule {
             2,
             .course,
             "node-1 accepts a connection",
-            hint: "Listen on localhost, on the port in the variable PORT: a fixed number is right for one node only.",
+            hint: "Listen on localhost, on the port in the variable PORT. "
+                + "Each node gets a different port, so do not hard-code the number.",
             NodeCheck.acceptsFirst
         ),
         Rule(
@@ -118,7 +119,7 @@ extension Rule {
         Rule(
             14,
             .links,
-            "dials a peer again that has been restarted",
+            "dials a peer again after that peer has restarted",
             needs: [5, 16],
             hint: "Forget an address when its connection ends. Otherwise you never dial it again.",
             NodeCheck.dialsRestartedPeer
@@ -126,7 +127,7 @@ extension Rule {
         Rule(
             15,
             .links,
-            "joins again after it has been restarted itself",
+            "rejoins the mesh after its own restart",
             .restart,
             needs: [5],
             hint: "The program finds its folder as the last run has left it. Can it start from that?",
@@ -137,8 +138,8 @@ extension Rule {
             .links,
             "runs while a known peer is down, and joins it later",
             .ownNode,
-            hint: "A failed dial is an error event or an exception. Without a handler it ends the program: "
-                + "socket.on('error', …) in JavaScript, try … except in Python.",
+            hint: "If connecting to a peer fails, the program has to handle the error, or it crashes. "
+                + "Use socket.on('error', …) in JavaScript, or try … except in Python.",
             NodeCheck.runsWithoutPeers
         ),
     ]
@@ -174,8 +175,8 @@ extension Rule {
             .messages,
             "does not pass on a TRANSACTION that it already knows",
             needs: [5, 17, 19],
-            hint: "Return before you pass on a known transaction. Otherwise two nodes send it to each other for "
-                + "ever.",
+            hint: "If a transaction arrives again, do not pass it on. "
+                + "Otherwise two nodes send it to each other for ever.",
             NodeCheck.endsLoops
         ),
         Rule(

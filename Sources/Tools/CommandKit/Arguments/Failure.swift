@@ -173,7 +173,7 @@ extension Failure {
         Failure(
             .timedOut,
             "timed out: \(lack)",
-            advice: "The daemon is still working on it. Check the progress with: supervisor status"
+            advice: "The daemon is still carrying out your command. Check its progress with: supervisor status"
         )
     }
 

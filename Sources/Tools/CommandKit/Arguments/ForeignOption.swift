@@ -112,6 +112,6 @@ package struct ForeignOption: Sendable {
         .init(["--env-file"], "set the variables in your shell, or under worker.env in cluster.yaml"),
         .init(["--format"], "--json prints JSON"),
         .init(["--no-ansi", "--ansi"], "write --no-color"),
-        .init(["-v", "--verbose"], "leave it out: for more details, use `supervisor logs` or `supervisor events`"),
+        .init(["-v", "--verbose"], "leave it out. For more output, use `supervisor logs` or `supervisor events`"),
     ]
 }

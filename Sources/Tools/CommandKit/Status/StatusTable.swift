@@ -48,9 +48,9 @@ package struct StatusTable {
         let guarded = nodes.filter { $0.guardedPID != nil }
         guard let first = guarded.first, let pid = first.guardedPID else { return nil }
         return
-            "the supervisor is tracing \(labels.text(of: guarded.map(\.name))) (see `signal_guard`). "
-            + "A debugger cannot attach to a process that is being traced. "
-            + "If you start the debugger through `exec`, the supervisor makes way for it:\n"
+            "the supervisor is tracing \(labels.text(of: guarded.map(\.name))), as a debugger does "
+            + "(the setting `signal_guard` controls this). A process can have only one tracer. "
+            + "Start your own debugger as follows, and the supervisor stops tracing that process:\n"
             + "supervisor exec \(labels.label(of: first.name)) gdb -p \(pid)"
     }
 

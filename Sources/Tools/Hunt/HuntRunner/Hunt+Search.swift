@@ -39,7 +39,7 @@ extension Hunt {
                 let problem: Sentence =
                     "none of the faults is possible, so the hunt has nothing to inject into the cluster"
                 var lines: [Sentence] =
-                    [problem] + (report.untried + hunter.profile.untriedKinds).map { "not tried: \($0)" }
+                    [problem] + (report.untried + hunter.profile.untriedKinds).map { "faults not tried: \($0)" }
                 if setup.kinds.isEmpty {
                     lines.append(
                         "`faults` in hunt.yaml is empty. "

@@ -50,8 +50,9 @@ extension Verb {
             code is 1 if a promise is broken, and 7 if the hunt cannot tell.
 
             A program needs no setup if it speaks the gossip protocol of the built-in node (the messages HANDSHAKE and
-            TRANSACTION). For any other program, hunt.yaml says how to write, how to read and what to check, as in
-            `write: {http: "PUT /kv/{value}"}`, `read: {http: GET /kv}` and `keep: acknowledged`.
+            TRANSACTION). For any other program, hunt.yaml says how to write and how to read, as in
+            `write: {http: "PUT /kv/{value}"}` and `read: {http: GET /kv}`. Its key `keep` chooses the promise to
+            check, as in `keep: acknowledged`.
 
             The default faults, which you can select as `usual`, are \(ReadableText.list(Fault.Kind.usual.map(\.name))).
 

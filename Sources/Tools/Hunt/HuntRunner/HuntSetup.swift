@@ -168,7 +168,8 @@ struct HuntSetup {
             if roles.contains(role) { continue }
             if cluster.roleNames.contains(role) {
                 throw .usage(
-                    "--faults names the role `\(role)`, which is a job, and a hunt does not inject faults into jobs",
+                    "the role `\(role)` in --faults is a job (a task that ends). "
+                        + "A hunt does not inject faults into jobs",
                     of: verb
                 )
             }

@@ -103,7 +103,10 @@ final class Hunter {
         runsAlone = !wantsSeveral && hasSharedSocket
         guard runsAlone, !setup.isClusterCountFixed else { return }
         pool.crowd = Crowd(width: 1, grows: false)
-        line.note("because of that socket, the hunt runs one cluster at a time; --clusters overrides this")
+        line.note(
+            "the hunt runs only one cluster at a time, because several would share that Unix socket. "
+                + "To run several anyway, add --clusters N"
+        )
     }
 
     /// Returns what the copies have noticed since the last call: traffic that faults do not reach, and services of the

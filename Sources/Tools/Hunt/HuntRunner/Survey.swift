@@ -69,7 +69,7 @@ struct Survey {
             guard let last = answers.last, !last.isAcknowledged else { continue }
             throw Failure(
                 .configuration,
-                "\(place): even without faults, the command `\(name)` fails\n"
+                "\(place): even without faults, the command `\(name)` (defined under `commands`) fails\n"
                     + "\(node: nodeName(nodes[turn % nodes.count])): \(last.sentence)",
                 advice: "Start the cluster with `supervisor up`, and try the command by hand"
             )

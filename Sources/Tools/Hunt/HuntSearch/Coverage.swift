@@ -168,7 +168,7 @@ package struct Coverage: Sendable {
             .map {
                 Doubt(
                     "\($0.name) could not be checked: \($0.reason)",
-                    text: "the hunt could not check `\($0.name)`: \($0.reason)"
+                    text: "the hunt could not complete the check named `\($0.name)`: \($0.reason)"
                 )
             }
             + [interrupted, spared].compactMap(\.self)
@@ -192,8 +192,8 @@ package struct Coverage: Sendable {
         return Doubt(
             "the supervisor itself may have caused the failure of \(ReadableText.lives(lives)): \(reason)",
             advice:
-                "Fix the cause named above, or make the program retry system calls that fail with EINTR. "
-                + "Then hunt again"
+                "Make the program retry system calls that fail with EINTR, "
+                + "or change what allowed the call to be interrupted (see above). Then hunt again"
         )
     }
 
@@ -247,8 +247,8 @@ package struct Coverage: Sendable {
         return Doubt(
             "no write was acknowledged under faults",
             advice:
-                "If the program needs time to recover from a fault, "
-                + "raise `life` (how long faults go on in each run) or the `timeout` of `write` in hunt.yaml"
+                "The program may need more time to recover from a fault. "
+                + "In hunt.yaml, raise `life` to make each run longer, or raise the `timeout` of `write`"
         )
     }
 

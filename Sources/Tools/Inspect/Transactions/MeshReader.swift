@@ -72,7 +72,7 @@ struct MeshReader {
         if !status.mesh.isFormed, status.mesh.isConverged == false {
             invocation.console.note(
                 "these are the transactions of \(invocation.console.labels.label(of: currentNode)). "
-                    + "Not all nodes are linked, so others may have further ones"
+                    + "Not all nodes are linked, so other nodes may have transactions that are not shown here"
             )
         }
         for pool in status.otherPools { invocation.console.note(sentence: pool.note) }

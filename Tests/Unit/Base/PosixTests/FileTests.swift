@@ -90,7 +90,8 @@ import Testing
         try withTemporaryFolder { folder throws in
             let path = "\(folder)/link"
             #expect(symlink("victim", path) == 0)
-            #expect(throws: SystemCallError("open", "\(path), which is a symbolic link", code: ELOOP)) {
+            let subject = "\(path), which is a symbolic link but must not be one"
+            #expect(throws: SystemCallError("open", subject, code: ELOOP)) {
                 _ = try File.open(path, access)
             }
             #expect(try Directory.list(folder) == ["link"])

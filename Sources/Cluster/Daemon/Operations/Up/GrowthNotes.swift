@@ -52,8 +52,8 @@ enum GrowthNotes {
             }
             guard let folder = used.first else { return nil }
             return
-                "\(node: node.name) starts with existing data, because its linked folder "
-                + "\(layout.name(of: folder)) already has files"
+                "\(node: node.name) starts with existing data, because the folder \(layout.name(of: folder)) "
+                + "already has files. `template` in cluster.yaml links that folder into the node's folder"
         }
     }
 

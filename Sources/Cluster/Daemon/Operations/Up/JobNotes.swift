@@ -23,8 +23,8 @@ struct JobNotes {
             if plan.jobs[job.number] == .first, job.jobKind == .whenChanged, nodes.all.contains(where: \.isMarked) {
                 notes.append(
                     "the job `\(role)` has `job: true`, so it runs again whenever you edit it. "
-                        + "That may overwrite kept data. "
-                        + "Write `job: once` if it loads initial data, or `job: always` if it is a migration"
+                        + "Running it again may overwrite data that you keep with `keep_data`. "
+                        + "Write `job: once` if the job loads initial data, or `job: always` if it is a migration"
                 )
             }
         }
@@ -52,7 +52,7 @@ struct JobNotes {
         guard job.isDone, hasDataBack, !job.wanted.runsOnRequest else { return nil }
         return Advice.start([job]).offered(
             "the job \(job.role ?? "") has already run, so `up` does not repeat it. "
-                + "If the data that was kept lacks the job's results, start the job by hand"
+                + "If its results are missing from the nodes' data, start it yourself"
         )
     }
 }

@@ -135,9 +135,9 @@ package struct NameService {
         guard book.loopback.hosts != nil, let asker else { return }
         for name in book.aliases.names(of: asker) where Self.shadowedNames.contains(name) {
             let text =
-                "the name \(name) does not lead to your node, because /etc/hosts gives it another address. "
-                + "Where cluster.yaml or the template gives the node its own name, write {{host}} instead. "
-                + "To let other nodes reach it by name, remove \(name) from /etc/hosts"
+                "the host name \(name) does not lead to your node, because /etc/hosts maps it to another address. "
+                + "If cluster.yaml or the template uses \(name) as the node's own address, write {{host}} instead. "
+                + "To let other nodes reach the node by this name, remove \(name) from /etc/hosts"
             book.remark(text, on: [asker], limitsFaults: false)
         }
     }

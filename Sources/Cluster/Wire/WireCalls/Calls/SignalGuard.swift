@@ -108,8 +108,9 @@ package final class SignalGuard {
 
     /// Returns the sentence about a program that has no guard.
     package static func doubt(about name: String, because reason: String) -> String {
-        "a system call of \(name) may have failed with EINTR, because a signal arrived while the supervisor was "
-            + "intercepting the call. The protection against this (`signal_guard`) was not active, because \(reason)"
+        "a system call of \(name) may have failed with EINTR. "
+            + "That can happen if a signal arrives while the supervisor is intercepting the call. "
+            + "Normally `signal_guard` protects such calls, but it was not active: \(reason)"
     }
 
     /// Returns the sentence about one of the ``GuardThread/strayInterruptions``.
@@ -121,16 +122,17 @@ package final class SignalGuard {
 
     /// The sentence about the ``GuardThread/shortenedWrites``.
     package static let doubtOnWrites =
-        "a signal interrupted a system call in one of your programs, so the call transferred fewer bytes than "
-        + "requested. It was a blocking write, or a read with MSG_WAITALL. "
-        + "The supervisor may have caused this: it traces your program while `signal_guard` is on, "
-        + "and a traced program is interrupted even by signals that it ignores. "
+        "a signal interrupted a blocking write (or a read with MSG_WAITALL) in one of your programs, "
+        + "so the call transferred fewer bytes than requested. The supervisor may have caused this. "
+        + "While the setting `signal_guard` is on, the supervisor attaches to your program like a debugger. "
+        + "Even a signal that the program ignores can then interrupt a call. "
         + "Make the program check how many bytes were transferred, or set `signal_guard: off` in cluster.yaml"
 
     /// The sentence about the ``GuardThread/fatalTraps`` of a test.
     static let remarkOnTrap =
         "a program of the test died of SIGTRAP while the supervisor was tracing it. Test frameworks such as doctest "
-        + "mistake the tracing for a debugger. To get the test's report, set `signal_guard: off` in cluster.yaml"
+        + "mistake the tracing for a debugger, and raise SIGTRAP as a breakpoint when a check fails. "
+        + "To turn the tracing off and get the test's report, set `signal_guard: off` in cluster.yaml"
 
     private func start(for process: Int32) {
         if policy == .off {

@@ -241,9 +241,9 @@ extension SocketCalls {
         let isShared = loopback.copy.map { !absolute.hasPrefix($0.directory + "/") } ?? false
         if isShared, book.hasFixedName(unixSocket: absolute) {
             let text =
-                "the nodes use their Unix socket \(ReadableText.harmless(absolute)), "
-                + "whose name is the same for the whole machine. Temporary clusters and your own cluster could "
-                + "therefore disturb each other. Give the socket a relative path"
+                "the nodes use the Unix socket \(ReadableText.harmless(absolute)). "
+                + "Every cluster on this machine reaches the same socket by that name, "
+                + "so temporary clusters and your own cluster could disturb each other. Give the socket a relative path"
             book.remark(text, on: [], limitsFaults: false, isAboutSharedSocket: true)
         }
         if let other = book.node(atUnixSocket: absolute), other != node {

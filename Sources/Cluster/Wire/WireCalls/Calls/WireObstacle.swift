@@ -9,8 +9,8 @@ package struct WireObstacle: Error, Equatable, CustomStringConvertible {
         var failed = error as? SystemCallError
         if case .system(let inner) = error as? SpawnError { failed = inner }
         description =
-            "\(failed.map(Self.advice) ?? "the helper process that relays the nodes' traffic cannot be started") "
-            + "(\(error))"
+            "\(failed.map(Self.advice) ?? "the helper process that relays the nodes' traffic cannot be started"). "
+            + "The error was: \(error)"
     }
 
     private static func advice(_ error: SystemCallError) -> String {
@@ -21,9 +21,10 @@ package struct WireObstacle: Error, Equatable, CustomStringConvertible {
         case ("seccomp", ENOSYS), ("seccomp", EINVAL):
             "the kernel cannot intercept connections. That needs Linux 5.9 or later, and does not work under gVisor"
         case ("seccomp", _), ("prctl", _), ("close_range", _):
-            "a sandbox forbids \(error.call); in Docker, use --security-opt seccomp=unconfined"
+            "a sandbox forbids the system call \(error.call). "
+                + "In Docker, start the container with --security-opt seccomp=unconfined"
         case ("pidfd_getfd", _):
-            "a sandbox forbids pidfd_getfd; in Docker, use --cap-add SYS_PTRACE"
+            "a sandbox forbids the system call pidfd_getfd. In Docker, start the container with --cap-add SYS_PTRACE"
         case ("process_vm_readv", _):
             "the system forbids reading the memory of a child process; set kernel.yama.ptrace_scope to 0 or 1"
         default: "the helper process that relays the nodes' traffic cannot be started"

@@ -91,7 +91,7 @@ struct LinearizabilityChecker: Checker {
         } else if let rival = setters.first(where: { $0.isRival(of: call) })?.value {
             reason = "although \(rival) replaces it at the same time"
         } else if wasThere, !setters.isEmpty {
-            reason = "although \(held) had " + (claimed == nil ? "been written" : "replaced it")
+            reason = claimed == nil ? "although the value \(held) had been written" : "although \(held) had replaced it"
         } else if wasThere, let read = before.last(where: { $0.found.map(register.unconfirmed.contains) == true }) {
             // No call has written that value, since it is from before the story.
             reason =
@@ -102,7 +102,8 @@ struct LinearizabilityChecker: Checker {
                 "although the key held \(setters.isEmpty ? history.name(of: register.initial, at: call.key) : held)"
         } else if let refused = before.last(where: { claimed != nil && $0.value == claimed }) {
             (reason, witnesses) = (
-                "although its write had failed (\(node: refused.node): \(refused.answer.sentence))", [refused]
+                "although the attempt to write \(history.name(of: claimed, at: call.key)) had failed "
+                    + "(\(node: refused.node): \(refused.answer.sentence))", [refused]
             )
         } else if claimed == nil, let initial = register.initial {
             (reason, witnesses) = ("although \(initial) was written before the story's first step", [])
@@ -116,7 +117,9 @@ struct LinearizabilityChecker: Checker {
     }
 
     private func deed(of call: Call, with claimed: String) -> String {
-        guard let value = call.value else { return "answers a read with \(claimed)" }
+        guard let value = call.value else {
+            return "answers a read with \(claimed == call.found ? "the value " : "")\(claimed)"
+        }
         return call.outcome == .mismatch
             ? "rejects a compare-and-set that expects \(claimed)" : "lets \(value) replace \(claimed)"
     }

@@ -108,8 +108,8 @@ struct ListAppendChecker: Checker {
         let writer = orders.calls[lost.transaction]
         let proof =
             writer.isAcknowledged
-            ? "its transaction was acknowledged"
-            : "a reader has seen its transaction take effect (the commit was never acknowledged)"
+            ? "the transaction that appended it was acknowledged"
+            : "a reader has seen an effect of the transaction that appended it (the commit was never acknowledged)"
         let text: Sentence =
             "lost append: no node shows \(lost.value) in \(TransactionStep.listName(of: key)), although \(proof)"
         return Breach(of: name, .convergence, text, witnesses: [writer, read], values: [lost.value])

@@ -101,14 +101,15 @@ package struct Anomaly: Error, Equatable, Sendable {
     func breach(of level: IsolationLevel) -> Breach {
         let kept =
             keptLevel.map {
-                "the history satisfies \(mayKeepMore ? "at least" : "only") the weaker level \($0.rawValue)"
+                "The history satisfies \(mayKeepMore ? "at least" : "only") "
+                    + "the weaker isolation level `\($0.rawValue)`"
             }
-            ?? "the history does not even satisfy the weakest level, read-committed"
+            ?? "The history does not even satisfy the weakest isolation level, `read-committed`"
         let text = name.common + (name.formal.map { " (\($0))" } ?? "") + ": \(summary)"
         var breach = Breach(
             of: level.rawValue,
             .safety,
-            Sentence(level > .readCommitted ? "\(text); \(kept)" : text),
+            Sentence(level > .readCommitted ? "\(text). \(kept)" : text),
             witnesses: transactions
         )
         breach.anomaly = self

@@ -59,7 +59,8 @@ package struct JepsenEvents {
         if process == "nemesis" || isOther == true && open[process] == nil { return }
         if let time = tape.member("time", of: event).flatMap(tape.double) {
             if time < latestTime, history.flawOfTimes == nil {
-                history.flawOfTimes = "`time` goes backwards at event \(place); sort the events by their times"
+                history.flawOfTimes =
+                    "event \(place) has an earlier `time` than an event before it. Sort the events by `time`"
             }
             latestTime = time
         }

@@ -28,7 +28,8 @@ extension ListOrders {
         for shape in calls.compactMap(\.step?.transactions).distinct where !shape.isRandom {
             let failed = failures { $0.step?.transactions == shape }
             guard failed.count > 1, let first = failed.first else { continue }
-            return "the transaction \"\(shape.text)\" was never acknowledged (\(first.answer.sentence))"
+            let reason = Self.note(onFirstAttempt: first)
+            return "the transaction \"\(shape.text)\" was sent more than once, but never acknowledged\(reason)"
         }
         return nil
     }
@@ -37,11 +38,15 @@ extension ListOrders {
         for kind in Self.neededKinds {
             let failed = failures(where: kind.includes)
             guard let first = failed.first, first.isOfBurst || failed.count >= Self.minFailures else { continue }
-            let answer = first.answer.sentence
-            let reason: Sentence = answer.isEmpty ? "" : ". The first such transaction ended with `\(answer)`"
-            return "your program acknowledged no transaction with \(kind.steps)\(reason)"
+            let reason = Self.note(onFirstAttempt: first)
+            return "the check needs transactions that contain \(kind.steps), but none was acknowledged\(reason)"
         }
         return nil
+    }
+
+    private static func note(onFirstAttempt call: Call) -> Sentence {
+        let answer = call.answer.sentence
+        return answer.isEmpty ? "" : ". The first attempt ended with the message `\(answer)`"
     }
 
     /// Returns the matching calls if all have failed, and otherwise nothing. A transaction without an answer has

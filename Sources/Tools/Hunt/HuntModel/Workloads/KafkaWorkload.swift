@@ -274,8 +274,8 @@ struct LogChecker: Checker {
             }
             if let first = byMessage.updateValue(entry, forKey: entry.name), first.offset != entry.offset {
                 return breach(
-                    "one message has two offsets: \(claim), but \(node: first.call.node) has also reported that value "
-                        + "at offset \(first.offset)",
+                    "the same message appears at two offsets of a log: \(claim), "
+                        + "but \(node: first.call.node) has also reported that value at offset \(first.offset)",
                     [first.call, entry.call]
                 )
             }
@@ -295,8 +295,8 @@ struct LogChecker: Checker {
             }
             if let (one, next) = zip(poll.entries, poll.entries.dropFirst()).first(where: { $0.offset >= $1.offset }) {
                 return breach(
-                    "\(node: next.call.node) returns \(next.place) after offset \(one.offset), "
-                        + "although the offsets in a poll must increase",
+                    "\(node: next.call.node) returns \(next.place) after offset \(one.offset) "
+                        + "in its answer to a single poll. The offsets in such an answer must increase",
                     [next.call]
                 )
             }
@@ -363,7 +363,7 @@ struct LogChecker: Checker {
             let (key, commit, listing) = log.dueListings.last
         else { return nil }
         let text: Sentence =
-            "no node ever lists a committed offset above 0, "
+            "no reply to `list_committed_offsets` contains an offset above 0, "
             + "although \(node: commit.node) had acknowledged a `commit_offsets` request for key \(key)"
         return breach(text, [commit, listing], leniency: "Maelstrom never checks committed offsets")
     }

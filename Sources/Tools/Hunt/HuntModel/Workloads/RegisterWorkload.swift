@@ -58,6 +58,7 @@ struct RegisterWorkload: MaelstromWorkload {
 
     func leniency(toward breach: Breach, in history: History) -> String? {
         if isBroken(history, countingErrorsAs: .refused) { return nil }
-        return "Maelstrom does not check whether the errors 20 (no such key) and 22 (another value) are true"
+        return "Maelstrom does not check whether a node is right to reply with error 20 (no such key) "
+            + "or error 22 (the key does not have the expected value)"
     }
 }

@@ -58,8 +58,8 @@ struct TransactionWorkload: MaelstromWorkload {
     var legend: String? {
         let first = 5 * Self.valuesPerStoryWrite
         return
-            "where this report says `write v5`, the node receives one transaction that writes numbers from \(first) to "
-            + "\(first + maxLength - 1)"
+            "each write in this report stands for a whole transaction. "
+            + "For example, `write v5` is a transaction that writes numbers from \(first) to \(first + maxLength - 1)"
     }
 
     private func request(_ steps: [Step], as operation: ClientOperation) -> Request {

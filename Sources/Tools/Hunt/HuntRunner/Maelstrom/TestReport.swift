@@ -70,7 +70,7 @@ struct TestReport {
 
     private var advice: String? {
         guard result.ending.wasOverloaded else { return result.mishap?.advice }
-        return "The nodes may overload this machine. Try a lower --rate. "
+        return "This machine may have been overloaded. Try a lower --rate. "
             + "If that does not help, look for an endless loop, or for nodes that forward messages forever"
     }
 
@@ -100,7 +100,8 @@ struct TestReport {
             return nil
         }
         return
-            "That was still so \(Int(result.ending.settling.seconds)) s after the last \(result.history.faults.isEmpty ? "request" : "fault and request")"
+            "The problem was still there \(Int(result.ending.settling.seconds)) s after the last "
+            + (result.history.faults.isEmpty ? "request" : "fault and request")
     }
 
     private var staleness: String? {

@@ -220,7 +220,7 @@ struct TestSetup {
         let named = words(of: Self.models)
         let levels = IsolationLevel.allCases.filter { $0 <= plan.workload.maxIsolation }.map(\.rawValue)
         let advice: Sentence =
-            "Add --consistency-models \(levels.joined(separator: " or "))"
+            "Set --consistency-models to one of these: \(levels.joined(separator: ", "))"
             + (plan.workload == .listAppend ? "" : "\nTo check a stronger model, use -w txn-list-append")
         if named.isEmpty, plan.isolation < .strictSerializable {
             throw Failure(
@@ -231,7 +231,11 @@ struct TestSetup {
             )
         }
         if let model = named.first(where: { !levels.contains($0) }) {
-            throw Failure(.usage, "the consistency model \(model) is not checked here", advice: advice)
+            throw Failure(
+                .usage,
+                "the supervisor cannot check the consistency model `\(model)` for this workload",
+                advice: advice
+            )
         }
         plan.isolation = named.compactMap(IsolationLevel.init).max() ?? plan.isolation
     }

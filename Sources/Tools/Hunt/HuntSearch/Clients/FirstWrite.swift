@@ -113,8 +113,8 @@ package struct FirstWrite: Sendable {
             Set(reads.filter(\.isAcknowledged).map(\.node)).count == 1
         else { return nil }
         return
-            "In hunt.yaml, change `read` to a request that each node answers from its own data, or set "
-            + "`keep: acknowledged`"
+            "In hunt.yaml, change `read` to a request that each node answers from its own data. "
+            + "Or set `keep: acknowledged`, a promise that the hunt can check even if only one node answers reads"
     }
 
     /// Returns what is wrong with a life of this one write, and the call that shows it.

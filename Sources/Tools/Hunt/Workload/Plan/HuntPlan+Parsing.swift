@@ -221,7 +221,8 @@ extension HuntPlan {
                 furtherCheckers.append(OneSenderChecker(of: type, per: member))
             } else {
                 file.problems.report(
-                    "`one_sender` needs both `type` and `per`, as in [{type: APPEND, per: term}]",
+                    "`one_sender` needs both `type` and `per`. For example, [{type: APPEND, per: term}] means that "
+                        + "only one node may send APPEND messages for each value of their field `term`",
                     at: item.position
                 )
             }

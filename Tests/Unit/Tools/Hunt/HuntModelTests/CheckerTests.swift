@@ -41,8 +41,11 @@ import Testing
         ),
         ("ordered", ["v0 v1", "v1 v0"], "node-1 has v0 in place 1, where node-2 has v1"),
         ("register", ["v1", "v0"], "node-2 answers a read with the initial value, although v1 had replaced it"),
-        ("register", ["v2"], "node-1 answers a read with v2, although its write had failed (node-1: HTTP 200)"),
-        ("register", ["v7"], "node-1 answers a read with v7, which no client had written"),
+        (
+            "register", ["v2"],
+            "node-1 answers a read with the value v2, although the attempt to write v2 had failed (node-1: HTTP 200)"
+        ),
+        ("register", ["v7"], "node-1 answers a read with the value v7, which no client had written"),
         (
             "register", [""],
             "node-1 answers a read with an empty value, although v0 was written before the story's first step"

@@ -64,7 +64,7 @@ struct HuntPlanTests {
         (.echo, ""), (.uniqueIDs, ""),
         (
             .transactions,
-            "; where this report says `write v5`, the node receives one transaction that writes numbers from 50 to 53"
+            "; each write in this report stands for a whole transaction. For example, `write v5` is a transaction that writes numbers from 50 to 53"
         ),
     ])
     func legendFitsTheWorkload(workload: MaelstromPlan.Workload, ending: String) {

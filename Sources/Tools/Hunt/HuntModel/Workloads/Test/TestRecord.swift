@@ -92,7 +92,8 @@ package struct TestRecord: Sendable {
             where member.key == "in_reply_to" || trip.success != nil && member.key != "id" {
                 guard let (text, integer) = member.value.misspeltInteger else { continue }
                 let sentence: Sentence =
-                    "\(node: call.node) has answered \(trip.request["type"]?.string ?? "") with \(text) in \(member.key). "
+                    "\(node: call.node) has answered the request `\(trip.request["type"]?.string ?? "")` "
+                    + "with a reply that has the number \(text) in the field `\(member.key)`. "
                     + "Maelstrom treats \(text) and \(integer) as different values, "
                     + "so write whole numbers without a decimal point or an exponent"
                 misspeltNumber = Breach(of: Self.numbers, .safety, sentence, witnesses: [call])
@@ -139,7 +140,9 @@ package struct TestRecord: Sendable {
             "no `\(type)` request has succeeded in \(ReadableText.count(followed.count, "attempt")) "
             + "(\(node: call.node): \(call.answer.sentence))"
         var breach = Breach(of: Self.availability, .safety, text, witnesses: [call])
-        breach.leniency = "Maelstrom does not count `\(type)` separately, but as part of the preceding request"
+        breach.leniency =
+            "Maelstrom treats `\(type)` as part of the request before it, "
+            + "and so has no separate check that `\(type)` ever succeeds"
         return breach
     }
 

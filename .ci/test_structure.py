@@ -134,7 +134,7 @@ def test_advice_that_may_run_a_job_or_delete_data_is_a_value():
 
 def test_only_the_fallback_searches_our_messages():
     """Any release may reword a message, so other code decides by a code or a value."""
-    search = r"\.(?:message|reason|advice|crash)\??(?:\[\.\.\.\])?\.(?:contains|has|hasPrefix|hasSuffix|behind|cut)\("
+    search = r"\.(?:message|reason|advice|crash)\??(?:\.plain)?(?:\[\.\.\.\])?\.(?:contains|has|hasPrefix|hasSuffix|behind|cut)\("
     assert {file.name for file in files_with(search)} == {"TextFallback.swift"}
 
 

@@ -60,7 +60,7 @@ struct CrashNotes {
         let exit = event.exit ?? TextFallback.exit(in: event)
         let verb = exit?.code == 0 ? "exited" : "crashed"
         // The message begins with the node's label at the time of the crash, which need not be the present one.
-        let beginsWithNode = event.message.plain.hasPrefix("\(node): ")
+        let beginsWithNode = event.message.begins(withNode: node)
         let details = (beginsWithNode ? message[...].cut(at: ": ")?.after : nil) ?? message[...]
         let line = "\(labels.label(of: node)) \(verb): \(details)"
         // The line already has the exit status.

@@ -89,7 +89,7 @@ struct NodeReport {
         if done.isEmpty, failures.allSatisfy({ $0.failure == first }) { throw first }
         let lines = failures.map { node, failure -> Sentence in
             // Most messages name their node already.
-            failure.message.plain.contains(node) ? failure.message : "\(node: node): \(failure.message)"
+            failure.message.mentions(node) ? failure.message : "\(node: node): \(failure.message)"
         }
         let code = done.isEmpty ? first.exitCode : .someOnly
         throw Failure(code, lines.joined(separator: "\n"), advice: first.advice)

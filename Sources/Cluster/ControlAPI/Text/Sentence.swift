@@ -53,6 +53,12 @@ package struct Sentence: Sendable {
 
     package var isEmpty: Bool { plain.isEmpty }
 
+    /// Returns whether the sentence names a node, given as `node-3`, so that a caller need not add the name.
+    package func mentions(_ node: String) -> Bool { plain[...].has(node) }
+
+    /// Returns whether the sentence begins with a node, as the message of most events does.
+    package func begins(withNode node: String) -> Bool { plain.hasPrefix(node) }
+
     private var namesNodes: Bool {
         if case .unneeded = labelling { false } else { true }
     }

@@ -53,7 +53,7 @@ enum Interference: Equatable {
         case .interruptedCall:
             "the supervisor may have caused this failure. It intercepts system calls such as bind, connect, "
                 + "sendto and fsync while the setting `wire` is on. "
-                + "Before Linux 7.4, a signal can make an intercepted call fail with EINTR (interrupted system call). "
+                + "Before Linux 7.4, a signal can make an intercepted call fail with EINTR. "
                 + "The setting `signal_guard` prevents that, "
                 + "but can itself cause EINTR in calls that wait, such as epoll_wait"
         case .trapUnderGuard:

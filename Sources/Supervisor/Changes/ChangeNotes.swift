@@ -47,9 +47,8 @@ struct ChangeNotes {
         let adopted = comparison.nodes.filter { !$0.areVariablesKnown }
         if !adopted.isEmpty {
             doubts.append(
-                "The environment variables of \(text(of: adopted)) could not be checked for changes. "
-                    + "The supervisor's daemon has been restarted since these nodes started, "
-                    + "and no longer knows which values they were given"
+                "The environment variables of \(text(of: adopted)) could not be checked for changes, "
+                    + "because the daemon forgot their values when it was restarted"
             )
         }
         if !comparison.unresolved.isEmpty {

@@ -126,10 +126,15 @@ def test_a_folder_that_is_no_true_clone_is_refused_with_the_reason(own, file, re
 def test_a_node_without_a_folder_stops_and_the_next_up_makes_it(mesh):
     mesh.do("up", 5)
     mesh.do("stop", 4)
-    shutil.rmtree(mesh.folder(2))
+
+    def delete(number):
+        # A running node puts its transactions.json back, which can make one attempt fail.
+        eventually(lambda: subprocess.run(["rm", "-rf", mesh.folder(number)]).returncode == 0, f"node-{number} is deleted")
+
+    delete(2)
     eventually(lambda: len(mesh.pids()) == 4, "node-2 is gone")
     for number in (4, 5):
-        shutil.rmtree(mesh.folder(number))
+        delete(number)
     assert "10 of 10 links" in mesh.do("up")
 
 

@@ -115,7 +115,7 @@ def test_a_commit_that_always_fails_is_not_valid(tmp_path):
 @pytest.mark.parametrize(("workload", "lines", "reason"), [
     ("txn-rw-register", 'reply(txn=body["txn"])', "after its own write"),
     ("lin-kv", 'reply() if body["type"] == "write" else reply(type="error", code=20)', "answers a read with|rejects a compare-and-set"),
-    ("kafka", ONE_LOG + 'if body["type"] == "commit_offsets": reply()', "no reply to `list_committed_offsets` contains an offset above 0"),
+    ("kafka", ONE_LOG + 'if body["type"] == "commit_offsets": reply()', "`list_committed_offsets` never returned an offset above 0"),
 ], ids=["transactions", "registers", "commits"])
 def test_a_node_that_keeps_nothing_is_not_valid(tmp_path, workload, lines, reason):
     options = [*BUSY, "--node-count", 1, "--max-writes-per-key", 1000, "--seed", 1]

@@ -81,7 +81,7 @@ def test_a_node_that_is_cut_off_is_named(cluster):
     cluster.do("partition", 3)
     assert cluster.do("send", "-", stdin="v1\r\n\r\nv2\r\n") == "v1\nv2\n"
     result = cluster.run("bench", "broadcast", "--seconds", 1, "--from", 1)
-    assert result.returncode == 1 and "never arrived: 33.3 %" in result.stdout and "on node-3" in result.stderr
+    assert result.returncode == 1 and "never arrived: 33.3 %" in result.stdout and "from node-3" in result.stderr
     cluster.do("heal")
     result = cluster.run("wait", "--converged", "--timeout", "2s")
     assert result.returncode == 5 and "node-3 lacks v1" in result.stderr

@@ -219,7 +219,7 @@ def test_a_deleted_data_folder_is_created_again_but_a_missing_file_is_an_error(b
     bare.say("restart", "peer1")
     ask(bare, 1, "put v1")
     assert bare.path("data1/log").read_text() == "v1\n"
-    assert "conf/4.yaml, which does not exist" in bare.say("add", code=1)
+    assert "conf/4.yaml does not exist" in bare.say("add", code=1)
 
 
 def test_a_changed_link_is_replaced_and_the_linked_data_stays(project):

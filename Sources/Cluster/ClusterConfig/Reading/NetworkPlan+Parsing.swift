@@ -61,8 +61,7 @@ extension ClusterPlan {
             }
             if let unplaced, let region = entry.value["region"] {
                 let message =
-                    "\(section).\(entry.key) has a region, but node-\(unplaced) has no region, "
-                    + "so the supervisor cannot work out the network delay between them. "
+                    "node-\(unplaced) has no region, so its network delay to `\(entry.key)` is unknown. "
                     + "To give every node a region, add a line such as `network: {regions: [frankfurt]}`"
                 file.problems.warn(message, at: region.position)
             }

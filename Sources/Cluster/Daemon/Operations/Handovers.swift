@@ -105,7 +105,7 @@ final class Handovers {
             reportKept(
                 try files.keep(pool, of: node),
                 of: node,
-                because: "some of them may exist only in the extra file \(File.split(pool).name) in its folder"
+                because: "it had saved more transactions in the file \(File.split(pool).name), which is not handed over"
             )
         }
     }

@@ -155,7 +155,7 @@ struct PortCheck {
             .portInUse,
             "port \(port) \(how)\(place), and \(node: node.name) needs it; "
                 + "\(remedy ?? "end that process"), or choose another port "
-                + "by setting `\(key)` in \(layout.configFile)"
+                + "by setting \(key) in \(layout.configFile)"
         )
     }
 }

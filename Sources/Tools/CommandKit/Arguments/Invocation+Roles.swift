@@ -100,7 +100,7 @@ extension Invocation {
                     .usage,
                     "\(problem); nothing was changed",
                     advice:
-                        "Type only the number: \(host) for the node with that host name, or \(number) for the other node"
+                        "To choose one of the two nodes, type only its number: \(number) or \(host)"
                 )
             }
             throw Failure(

@@ -32,7 +32,9 @@ struct CounterChecker: Checker {
             tallies[read.key] = (min(excused, max(0, all - max(0, Int(clamping: count)))), all)
             guard let reason = Sums(of: owed).reason(against: count) else { continue }
             let text: Sentence = "\(node: read.node) reports a count of \(count), although \(reason)"
-            let start = earlier.isEmpty ? "" : ". That sum includes an amount that the hunt added before step 1"
+            let start =
+                earlier.isEmpty
+                ? "" : ". The hunt had already changed the counter before step 1, and that change is part of the sum"
             let spared =
                 history.excused.isEmpty ? "" : ". Changes that only a removed node may have had are not counted"
             return .broken(Breach(of: name, .convergence, text + Sentence(start + spared), witnesses: writes + [read]))

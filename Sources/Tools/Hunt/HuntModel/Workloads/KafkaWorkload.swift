@@ -363,7 +363,7 @@ struct LogChecker: Checker {
             let (key, commit, listing) = log.dueListings.last
         else { return nil }
         let text: Sentence =
-            "no reply to `list_committed_offsets` contains an offset above 0, "
+            "`list_committed_offsets` never returned an offset above 0, "
             + "although \(node: commit.node) had acknowledged a `commit_offsets` request for key \(key)"
         return breach(text, [commit, listing], leniency: "Maelstrom never checks committed offsets")
     }

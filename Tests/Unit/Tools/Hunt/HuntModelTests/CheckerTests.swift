@@ -52,11 +52,11 @@ import Testing
         ),
         (
             "counter", ["2", "1"],
-            "node-2 reports a count of 1, although the acknowledged increments add up to 2. That sum includes an amount that the hunt added before step 1"
+            "node-2 reports a count of 1, although the acknowledged increments add up to 2. The hunt had already changed the counter before step 1, and that change is part of the sum"
         ),
         (
             "counter", ["3"],
-            "node-1 reports a count of 3, although the sum of all changes cannot be higher than 2. That sum includes an amount that the hunt added before step 1"
+            "node-1 reports a count of 3, although the sum of all changes cannot be higher than 2. The hunt had already changed the counter before step 1, and that change is part of the sum"
         ),
     ])
     func aBreachIsNamed(promise: String, holdings: [String], text: String) {

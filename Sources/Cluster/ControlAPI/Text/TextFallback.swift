@@ -2,9 +2,9 @@ import Basics
 
 /// Reads facts out of the sentences of older versions, which had no codes or values for them.
 ///
-/// Daemons before 0.27.0 send no codes and no labelled sentences. Neither have the events and the findings that those
-/// versions have stored. The wording here is theirs, and does not follow later changes of the messages. This is the only
-/// file that may search a sentence.
+/// Daemons before 0.27.0 send no codes, and daemons before 0.28.0 send no labelled sentences. The events that these
+/// versions have stored lack them too. The wording in this file is that of the old versions, and must not follow later
+/// changes of the messages. No other file may search a sentence for our own words.
 package enum TextFallback {}
 
 // MARK: Codes that older daemons do not send

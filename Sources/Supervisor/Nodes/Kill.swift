@@ -45,6 +45,6 @@ enum Kill {
         let nodes = invocation.console.labels.list(result.nodes)
         invocation.console.note("cut the power of \(nodes)\(isIntact ? "; nothing is lost" : "")")
         for loss in result.losses { try invocation.console.print(loss.sentence) }
-        for note in result.notes { invocation.console.note(sentence: note.transformed { ReadableText.onOneLine($0) }) }
+        for note in result.notes { invocation.console.note(sentence: note.onOneLine) }
     }
 }

@@ -36,7 +36,7 @@ package struct Wave: Equatable, Sendable {
     package var sentence: Sentence {
         let news: Sentence =
             seen.isEmpty ? "written to \(node: origin)" : "seen on \(Sentence.few(seen.map { .node($0.node) }))"
-        return (Sentence(value) + ": " + news).transformed { ReadableText.onOneLine($0) }
+        return (Sentence(value) + ": " + news).onOneLine
     }
 }
 

@@ -79,6 +79,9 @@ package struct Sentence: Sendable {
         guard namesNodes else { return Sentence(transform(plain)) }
         return Sentence(plain: transform(plain)) { transform(text(with: $0)) }
     }
+
+    /// The sentence with its line breaks and control characters escaped. A quotation of a program may contain them.
+    package var onOneLine: Sentence { transformed(by: ReadableText.onOneLine) }
 }
 
 // MARK: Writing a sentence

@@ -57,6 +57,7 @@ extension TextFallback {
         let text = event.message.plain
         let time = event.time
         let isAboutLinks = event.kind == .faults && event.node == nil
+        guard isAboutLinks || mayNameNodes(text) else { return Sentence(text) }
         return Sentence(plain: text) { labels in
             if labels.isEmpty { return text }
             let search = NodeNameSearch(labels: labels, time: time)

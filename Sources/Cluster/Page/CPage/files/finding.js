@@ -115,7 +115,7 @@ class Finding {
     this.breach = history.breach;
     const labels = new Map(run.status.nodes.map((/** @type {any} */ node) => [node.name, nodeLabel(node, run.status.nodes)]));
     /** @type {(node: string) => string} returns the user's name for a node */
-    this.labelled = (node) => labels.get(node) ?? node;
+    this.labelOf = (node) => labels.get(node) ?? node;
     /** @type {string} the breach in words, with the nodes' labels */
     this.headline = labelled_headline ?? headline ?? this.breach.text;
     // An excuse does not cover a value of the breach, such as one that only some members have kept.

@@ -142,7 +142,7 @@ function transactionCard(transaction, cycle, finding, select) {
   // The hunt's warm-up write is missing from `finding.calls`, and its timestamps are 0.
   const call = finding.calls.find(({ letter }) => letter === label);
   const period = ended > 0 ? `${exactTime(began)} to ${exactTime(ended)}` : `before ${finding.occasion}`;
-  const place = finding.nodes.includes(node) ? ` at ${finding.labelled(node)}` : '';
+  const place = finding.nodes.includes(node) ? ` at ${finding.labelOf(node)}` : '';
   const title = [letterMark(label), ' ', element('span', {}, transactionOutcome(outcome) + place)];
   return element('article', { class: 'transaction', 'aria-label': `Transaction ${label}` },
     element('h3', {}, ...(call ? [element('button', { title: 'Show details and logs', onclick: () => select(call) }, ...title)] : title)),

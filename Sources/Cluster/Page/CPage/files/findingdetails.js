@@ -88,14 +88,14 @@ function factsOf(item, { history }) {
  * @param {Finding} finding
  * @returns {HTMLElement[]}
  */
-function logsAround({ began, ended }, { nodes, logs, occasion, labelled }) {
+function logsAround({ began, ended }, { nodes, logs, occasion, labelOf }) {
   const excerpts = nodes.flatMap((node) => {
     const own = logs.filter((line) => line.node === node), during = own.filter((line) => began <= line.began && line.began <= ended);
     /** @type {(lines: typeof logs, kind: string) => HTMLElement[]} */
     const rows = (lines, kind) => lines.map(({ began: at, line }) =>
       element('li', { class: kind }, element('small', {}, spanText(at)), element('samp', {}, line.slice(0, LOG_LIMITS.characters))));
     const more = during.length - LOG_LIMITS.during;
-    return own.length ? [element('h4', {}, labelled(node)), element('ul', { class: 'log' },
+    return own.length ? [element('h4', {}, labelOf(node)), element('ul', { class: 'log' },
       ...rows(own.filter((line) => line.began < began).slice(-LOG_LIMITS.before), 'soft'),
       ...rows(during.slice(0, LOG_LIMITS.during), ''),
       ...(more > 0 ? [element('li', { class: 'soft' }, element('small'), count(more, 'more line'))] : []),

@@ -15,7 +15,7 @@ function holdingCards(finding) {
   if (!reads.length) return [];
   return finding.nodes.map((node, column) => {
     if (finding.phases[column].at(-1)?.state === 'former') {
-      return element('div', { class: 'card former', 'data-node': node }, element('p', { class: 'soft' }, `${finding.labelled(node)} has left`));
+      return element('div', { class: 'card former', 'data-node': node }, element('p', { class: 'soft' }, `${finding.labelOf(node)} has left`));
     }
     // Clients that were redirected have read one key several times at one node.
     const own = reads.filter((read) => read.node === node).sort((one, other) => Number(!one.witness) - Number(!other.witness))
@@ -27,7 +27,7 @@ function holdingCards(finding) {
     const isChanging = finding.faults.some((fault) => changesMembers(fault) && !fault.met && fault.nodes.includes(node));
     if (!own.length && lists) rows.push(element('p', { class: 'soft' }, 'not on this page'));
     else if (!own.length) rows.push(element('p', { class: 'soft' }, `unknown: ${isChanging || finding.history.roles ? 'it was not read' : 'its reads were redirected'}`));
-    const title = element('h3', {}, element('span', { class: 'unseen' }, `${finding.labelled(node)} `), 'at the last read');
+    const title = element('h3', {}, element('span', { class: 'unseen' }, `${finding.labelOf(node)} `), 'at the last read');
     return element('div', { class: own.some(({ witness }) => witness) ? 'card witness' : 'card', 'data-node': node }, title, ...rows);
   });
 }

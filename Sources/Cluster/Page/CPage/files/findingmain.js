@@ -59,11 +59,11 @@ class FindingPage {
 
   /** Groups the lines by node, so that the clients of other nodes do not interrupt a stack trace. */
   #showClientErrors() {
-    const { history: { client_errors: lines = [] }, labelled } = this.finding, part = this.#part('client-errors');
+    const { history: { client_errors: lines = [] }, labelOf } = this.finding, part = this.#part('client-errors');
     part.hidden = !lines.length;
     for (const node of new Set(lines.map((line) => line.node))) {
       const text = lines.filter((line) => line.node === node).map((line) => line.text).join('\n');
-      part.append(element('h3', {}, `clients of ${labelled(node)}`), element('pre', { tabindex: 0 }, text));
+      part.append(element('h3', {}, `clients of ${labelOf(node)}`), element('pre', { tabindex: 0 }, text));
     }
   }
 

@@ -35,7 +35,7 @@ class LifeTimeline {
     const omitted = new Set(finding.finalReads.filter(({ witness, key }) => areMany && !witness && key !== 'k1'));
     this.calls = finding.calls.filter((call) => !omitted.has(call));
     this.lanes = assignLanes(this.calls);
-    byId('heads')?.append(...finding.nodes.map((node) => element('b', {}, finding.labelled(node))));
+    byId('heads')?.append(...finding.nodes.map((node) => element('b', {}, finding.labelOf(node))));
     byId('holdings')?.append(...holdingCards(finding));
   }
 
@@ -263,7 +263,7 @@ class LifeTimeline {
    */
   #tag({ state, began }, column) {
     if (!PHASE_LABELS[state]) return [];
-    const { left, width } = this.columns[column], name = element('b', { class: 'unseen' }, `${this.finding.labelled(this.finding.nodes[column])}: `);
+    const { left, width } = this.columns[column], name = element('b', { class: 'unseen' }, `${this.finding.labelOf(this.finding.nodes[column])}: `);
     const node = setPixels(element('p', { class: `phase ${state}` }, name, element('span', {}, PHASE_LABELS[state])), { left, width });
     return [{ node, form: 'tag', began, ended: began, first: column, last: column, head: 0, foot: 0, top: 0, bottom: 0 }];
   }

@@ -149,7 +149,7 @@ const crashText = ({ reason, repeats }) => `crashes${repeats.length ? ` (first o
  * @param {Finding} finding
  */
 function itemText(item, finding) {
-  const named = finding.labelled;
+  const named = finding.labelOf;
   if (item.is === 'call') return `${askedText(item, finding)} at ${named(item.node)}: ${toldText(item)}`;
   if (item.is === 'crash') return `${named(item.node)} ${crashText(item)}`;
   if (item.is === 'fault') return item.text;

@@ -56,8 +56,7 @@ extension HuntPlan {
         throw Failure(
             .failed,
             "cannot tell \(question). The supervisor would have to read all values of each node. "
-                + "It cannot do that with the requests that it knows for your program. "
-                + "Those requests are meant for the kind of test that is called `keep: \(keep.name)` in hunt.yaml",
+                + "It has no request for that, because your program is set up for the check `keep: \(keep.name)`",
             advice: traits.isAdjustable
                 ? "If the nodes store values, give hunt.yaml a `read`, and `keep: acknowledged`"
                 : "To check by hand, send the same read request to each node, and compare the answers: "

@@ -44,7 +44,7 @@ def test_a_right_node_is_valid(tmp_path, workload):
     ("pn-counter", "one-maximum", ["--seed", 1], r"reports a count of -?\d+, although", False),
     ("lin-kv", "sequential", BUSY, r"answers a read with|rejects a compare-and-set|lets \d replace", None),
     ("lin-kv", "false-mismatch", BUSY, r"answers a read with|rejects a compare-and-set", None),
-    ("kafka", "overwrites", BUSY, r"has the value \d+ at offset \d+ of key \d+, but n\d+ had the value \d+ there", False),
+    ("kafka", "overwrites", BUSY, r"has the value \d+ at offset \d+ of key \d+, but n\d+ had reported the value \d+ at that offset", False),
     ("kafka", "doubles", [], r"but n\d has also reported that value at offset", False),
     ("kafka", "skips", [], r"skips a message\. .* It leaves out offset", False),
     ("kafka", "reverses", [], r"returns offset \d+ of key \d+ after offset", False),

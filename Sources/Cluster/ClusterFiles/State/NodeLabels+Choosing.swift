@@ -33,8 +33,8 @@ extension NodeLabels {
         self.init(entries: entries, misnamedHosts: misnamedHosts)
     }
 
-    /// Returns whether a word can serve as a node's label. Words such as `all`, `3` and `node-2..4` cannot, because
-    /// they already select nodes on the command line.
+    /// Returns whether a word is allowed as a node's label. Words such as `all`, `3` and `node-2..4` are not allowed,
+    /// because they already have a meaning on the command line.
     package static func canBeLabel(_ word: String) -> Bool {
         word == "node-0" || word != "all" && word.trimmingPrefix("node-").first?.isLetter == true
     }

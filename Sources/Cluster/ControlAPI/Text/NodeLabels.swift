@@ -8,8 +8,8 @@ import Basics
 package struct NodeLabels: Sendable {
     /// The label and the role of each node, by its name.
     private var entries: [String: (label: String, role: String)] = [:]
-    /// Maps a host name such as `node-1` to the number of the node that has it, if that number is not the one in the
-    /// name.
+    /// The host names that look like the name of a different node. For example, if node-2 has the host name `node-1`,
+    /// this maps "node-1" to 2.
     private var misnamedHosts: [String: Int] = [:]
     /// When each name was last removed, as RFC 3339. A new node may take that name, and have another role.
     package var removals: [String: String] = [:]
@@ -53,10 +53,10 @@ package struct NodeLabels: Sendable {
     /// Returns whether the node that had this name at a time, given as RFC 3339, has been removed since.
     package func wasRemoved(_ node: String, after time: String) -> Bool { removals[node].map { time <= $0 } ?? false }
 
-    /// Names all of these nodes in a sentence: `db, web-1 and web-2`.
+    /// Returns a list of the labels of all these nodes: `db, web-1 and web-2`.
     package func list(_ nodes: [String]) -> String { ReadableText.list(nodes.map { label(of: $0) }) }
 
-    /// Names the first five of these nodes in a sentence, and counts the rest.
+    /// Returns a list of at most five labels, followed by the number of the remaining nodes: `a, b, c, d, e and 7 more`.
     package func few(_ nodes: [String]) -> String { ReadableText.few(nodes.map { label(of: $0) }) }
 
     /// Returns the word for a node in the line about a fault: its label, or its number in a cluster without roles.

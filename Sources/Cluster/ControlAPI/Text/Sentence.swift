@@ -9,7 +9,8 @@ import Basics
 ///     note.plain               // node-3 has crashed
 ///     note.text(with: labels)  // web has crashed
 ///
-/// Anything else that you interpolate stays as it is, such as the path `node-3/node.log` or a line of a program's log.
+/// Only `\(node:)` and its relatives get labels. An ordinary interpolation is never changed, so a path such as
+/// `node-3/node.log` or a line of a program's log stays correct.
 package struct Sentence: Sendable {
     private enum Labelling {
         /// The sentence names no node.
@@ -32,7 +33,8 @@ package struct Sentence: Sendable {
 
     /// Creates a sentence from a function that writes it with the given labels.
     ///
-    /// The function must not call ``text(with:)`` on a sentence from the daemon, which has its labels whatever you pass.
+    /// The function must not call ``text(with:)`` on a sentence that came from the daemon. Such a sentence always
+    /// returns its labelled text, which would then end up in ``plain``.
     package init(writing write: @escaping @Sendable (NodeLabels) -> String) {
         self.init(plain: write(NodeLabels()), writing: write)
     }
@@ -114,7 +116,7 @@ extension Sentence: ExpressibleByStringInterpolation {
         Sentence(plain: name) { $0.label(of: name) }
     }
 
-    /// Names one node as `node-3 (web)` in the plain text. A label tells the role by itself.
+    /// Names one node with its role, as in `node-3 (web)`. The labelled text has only the label, which implies the role.
     package static func node(_ name: String, role: String?) -> Sentence {
         guard let role else { return .node(name) }
         let plain = "\(name) (\(role))"

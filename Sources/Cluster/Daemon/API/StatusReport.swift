@@ -86,7 +86,8 @@ final class StatusReport {
         let names = roles.filter { $0 != nil && $1.count > 1 }.values.joined().map(\.name)
         if names.isEmpty { return nil }
         return
-            "\(nodes: names) still use the host name of this machine, because their data may depend on it. "
+            "\(nodes: names) still use the host name of this machine. The supervisor has not changed it, "
+            + "because some servers store their data under their host name. "
             + "To give them their own host names, add this to their role: hostname: \"{{name}}\""
     }
 

@@ -41,7 +41,8 @@ final class StartGate {
         self.reconsider = reconsider
     }
 
-    /// Returns nil if the node has to wait. It then gets its answer from ``releaseWaiting()``.
+    /// Decides whether a node may start its next process. If the node has to wait, this queues it and returns nil.
+    /// ``releaseWaiting()`` later passes the answer to ``Node/follow(_:for:)``.
     ///
     /// A restart that need not wait takes no timer and no turn of the loop.
     func admit(_ node: Node, _ id: SpawnID) -> Answer? {
@@ -92,7 +93,9 @@ final class StartGate {
         node.follow(.refuse(reason: reason), for: waiting.remove(at: index).id)
     }
 
-    /// Requests, automatic restarts and resets all pass through this method, so its one check covers them all.
+    /// Returns `.skipJob` for a job with `job: once` that must not run again, and otherwise `.start`.
+    ///
+    /// The check is here because every start calls this method: requests, automatic restarts and resets.
     private func startOrSkip(_ node: Node) -> Answer { onceJobs.admit(node) ? .start : .skipJob }
 
     private func mayStart(_ node: Node) -> Bool {

@@ -166,7 +166,7 @@ struct NodeUpdater {
             )
             try install(difference.only(copy.selection), in: node)
             let writtenByNode = difference.kept.filter(copy.expected.contains)
-            let reason = "the node changed the file while stopping, so the template's version was not copied over it"
+            let reason = "the node changed the file while it was stopping, so the supervisor did not overwrite it"
             warn(node, keeps: writtenByNode, reason)
             var applied = node.ledger.applied
             applied.remove(files: writtenByNode)
@@ -189,7 +189,7 @@ struct NodeUpdater {
             node,
             keeps: files.spared,
             "you deleted \(files.spared.count == 1 ? "this file" : "these files") from the template, "
-                + "but the supervisor does not delete files that a node has changed or may be using"
+                + "but the node has changed its own copy or may be using it"
         )
         warn(
             node,

@@ -30,7 +30,8 @@ final class EventLog: FollowedLog {
     /// - Parameters:
     ///   - path: evaluated at each write, since the cluster's directory may be moved.
     ///   - cursor: the event after which to continue if the file has none.
-    ///   - labels: evaluated at each write, so that an event counts the nodes that are added later in its turn.
+    ///   - labels: evaluated when the events are written, at the end of the event loop's turn. A node's label depends
+    ///     on the size of its role (`web` or `web-1`), and more nodes may be added in the same turn.
     init(
         _ path: @escaping @autoclosure () -> String,
         after cursor: Int = 0,

@@ -426,10 +426,11 @@ final class Node {
         handle { $0.groupEmptied(id, at: loop.now) }
     }
 
-    /// Step 3: asks the gate whether the next process may start. A first start begins here.
+    /// Step 3: asks the ``StartGate`` whether a new process may start. A node's first start skips steps 1 and 2.
     private func requestProcess(_ id: SpawnID) {
         isDone = false
-        // The events of step 2 come first, because they may copy the files that the new process needs.
+        // Wait until the cluster has handled the event `.vacated` from step 2. During an update, its handler copies the
+        // files that the new process needs.
         services.afterReportedEvents { [self] in
             if let answer = services.gate.admit(self, id) { follow(answer, for: id) }
         }

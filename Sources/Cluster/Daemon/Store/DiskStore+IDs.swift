@@ -45,8 +45,9 @@ extension DiskStore: IDStore {
                     + "That hook provides the id. But running it now might overwrite files in the node's folder, "
                     + "such as a private key\n"
                     + layout.deletion.offered("Start from scratch")
-                    + "\nOr keep the data, and let the hook run despite that risk. To allow this, "
-                    + "create an empty folder that the supervisor looks for before it runs the hook: "
+                    + "\nOr keep the data, and let the hook run despite that risk. "
+                    + "The following command creates an empty marker folder, which the supervisor takes as your "
+                    + "permission to run the hook: "
                     + "\(removal)mkdir \(paths)"
             )
         }
@@ -72,8 +73,8 @@ extension DiskStore: IDStore {
             ". Perhaps the hook needs \(ReadableText.few(paths)). The node's id is unknown until the hook prints it. "
             + "So template files that use {{id}}, even through a list or a variable, "
             + "are not in the node's folder yet when the hook runs. "
-            + "If the hook has to read one of these files, make a copy of the file in the template, "
-            + "under another name. Remove the placeholders for ids from the copy, and let the hook read the copy"
+            + "If the hook has to read one of these files, add a second version of that file to the template. "
+            + "Give it another name, use no placeholder in it that contains an id, and let the hook read it"
     }
 
     func complete(_ pending: [StoredNode], among known: [NodeSettings], isFirst: Bool) throws(APIError) -> [(

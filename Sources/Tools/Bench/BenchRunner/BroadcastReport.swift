@@ -77,8 +77,8 @@ struct BroadcastReport {
         result.warnings = warnings
         if result.curve.valueCount < values {
             result.notes.append(
-                "The times in the table NODES REACHED are based on a sample of "
-                    + "\(Self.grouped(result.curve.valueCount)) transactions."
+                "The times under NODES REACHED were measured for only "
+                    + "\(Self.grouped(result.curve.valueCount)) of the transactions."
             )
         }
         return result

@@ -68,8 +68,8 @@ package enum GossipMistake: Error, Equatable, Sendable {
         case .otherType(let type): #"The first message has the type "\#(type.prefix(40))", not "HANDSHAKE"."#
         case .noAddresses: #"The "data" of the HANDSHAKE is not a list of addresses."#
         case .duplicateAccepted:
-            "The program treats a known transaction as new. If a transaction arrives again, do not store it or "
-                + "pass it on. Otherwise two nodes send it to each other for ever."
+            "The program treats a known transaction as new. It has to ignore a transaction that it already "
+                + "has. Otherwise two nodes forward the transaction to each other for ever."
         }
     }
 

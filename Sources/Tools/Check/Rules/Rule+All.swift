@@ -138,7 +138,7 @@ extension Rule {
             .links,
             "runs while a known peer is down, and joins it later",
             .ownNode,
-            hint: "If connecting to a peer fails, the program has to handle the error, or it crashes. "
+            hint: "A failed connection to a peer crashes the program, unless the program handles the error. "
                 + "Use socket.on('error', …) in JavaScript, or try … except in Python.",
             NodeCheck.runsWithoutPeers
         ),

@@ -15,7 +15,7 @@
 //     findingmain.js       connects the parts
 //
 // Times are microseconds from the beginning of the story. docs/reference/histories.md explains most of the members below.
-// In a cluster with roles, a text that names nodes has a twin for people, such as `labelled_text` beside `text`.
+// In a cluster with roles, a field such as `text` calls each node `node-N`, and `labelled_text` has the same text with labels.
 
 /**
  * @typedef {['append', string, string] | ['r', string, string[] | null]} TransactionStep

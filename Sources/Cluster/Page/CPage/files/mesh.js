@@ -126,10 +126,9 @@ class Mesh {
     return `missed a ${drop.datagram ? 'datagram' : 'dial'} from ${this.labelOf(drop.from, time)}: ${this.labelled(drop.reason, time)}`;
   }
 
-  // Searches a sentence for the names of nodes, and replaces them with labels. This is only for a sentence that comes
-  // without a field such as `labelled_message`, as those of older daemons and of older saved runs do, and for the reason
-  // of a dropped message, which has no such field. A sentence about a fault has bare numbers instead of names, as in
-  // "set: partitioned 2 | 1,3" or "healed: 1 – 2: down".
+  // Searches a sentence for the names of nodes, and replaces them with labels. Use this only if the daemon has sent no
+  // labelled text. Older daemons and older saved runs never have one, and neither has the reason for a dropped message.
+  // A sentence about a fault has bare numbers instead of names, as in "set: partitioned 2 | 1,3" or "healed: 1 – 2: down".
   labelled(text, time) {
     if (!this.hasLabels) return text;
     const numbers = /(?<=^(?:set|healed): (?:silently )?(?:partitioned )?)(?:client|[\d,|–→ ])+/;

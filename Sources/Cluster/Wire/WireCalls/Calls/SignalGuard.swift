@@ -109,8 +109,8 @@ package final class SignalGuard {
     /// Returns the sentence about a program that has no guard.
     package static func doubt(about name: String, because reason: String) -> String {
         "a system call of \(name) may have failed with EINTR. "
-            + "That can happen if a signal arrives while the supervisor is intercepting the call. "
-            + "Normally `signal_guard` protects such calls, but it was not active: \(reason)"
+            + "The supervisor intercepts some system calls, and a signal can interrupt an intercepted call. "
+            + "The setting `signal_guard` normally prevents that, but it was not active: \(reason)"
     }
 
     /// Returns the sentence about one of the ``GuardThread/strayInterruptions``.

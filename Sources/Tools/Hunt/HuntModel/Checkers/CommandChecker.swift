@@ -13,7 +13,7 @@ package struct CommandChecker: Checker {
         var breach = Breach(
             of: name,
             .convergence,
-            "the hunt runs your check command (`keep` in hunt.yaml), and the command fails: \(result.text)"
+            "your check command (`keep` in hunt.yaml) fails: \(result.text)"
         )
         breach.isUsersVerdict = true
         return .broken(breach)

@@ -267,8 +267,8 @@ struct LogChecker: Checker {
             var claim: Sentence { "\(node: entry.call.node) has the value \(entry.message.text()) at \(entry.place)" }
             if let first = byOffset[entry.key]?[entry.offset], first.name != entry.name {
                 return breach(
-                    "two different messages have the same offset: \(claim), but \(node: first.call.node) had the value "
-                        + "\(first.message.text()) there",
+                    "two different messages have the same offset: \(claim), but \(node: first.call.node) had reported "
+                        + "the value \(first.message.text()) at that offset",
                     [first.call, entry.call]
                 )
             }

@@ -302,8 +302,8 @@ struct IsolationChecker: Checker {
             guard let edges = graph.cycle() else { continue }
             let keys = edges.map(\.key)
             let text: Sentence =
-                "the final values of keys \(ReadableText.few(keys)) at \(node: node) cannot result from any order of the "
-                + "\(edges.count) transactions that wrote them (anomaly G0)"
+                "\(edges.count) transactions wrote the keys \(ReadableText.few(keys)), but no order of these "
+                + "transactions explains the final values at \(node: node) (anomaly G0)"
             let shown = reads.filter { $0.asked.contains { keys.contains($0.key) } }.map(\.call)
             var breach = Breach(of: name, .convergence, text, witnesses: edges.map { all[$0.to].call } + shown)
             breach.leniency =

@@ -222,7 +222,7 @@ extension HuntPlan {
             } else {
                 file.problems.report(
                     "`one_sender` needs both `type` and `per`. For example, [{type: APPEND, per: term}] means that "
-                        + "only one node may send APPEND messages for each value of their field `term`",
+                        + "two nodes must never send APPEND messages with the same value in the field `term`",
                     at: item.position
                 )
             }

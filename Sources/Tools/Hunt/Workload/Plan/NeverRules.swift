@@ -24,7 +24,8 @@ package struct NeverRules {
             guard entries.allSatisfy({ NearestName.find($0.key, in: ["crash", "crashes", "alike"]) != nil }) else {
                 let expected =
                     "expected a regular expression, {crash: true} or {alike: …}. "
-                    + "If a regular expression contains ':', put it in single quotes, or YAML reads it as a mapping"
+                    + "If a regular expression contains ':', put it in single quotes. "
+                    + "Without quotes, YAML reads the text before the colon as a key"
                 file.problems.report(
                     "an item of `never` is a mapping with an unknown key; \(expected)",
                     at: item.position

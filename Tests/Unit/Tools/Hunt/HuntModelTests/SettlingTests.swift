@@ -105,7 +105,7 @@ import Testing
         )
         #expect(
             settling.verdicts(on: seen).breach?.text.plain
-                == "your check command (`keep` in hunt.yaml) fails: exit code 1"
+                == "the hunt runs the command that `keep` names in hunt.yaml, and the command fails: exit code 1"
         )
     }
 

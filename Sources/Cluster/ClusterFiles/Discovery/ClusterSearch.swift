@@ -140,7 +140,7 @@ package struct ClusterSearch {
         if let command = OriginalNode.command(in: here.directory) {
             notes.append(
                 "the nodes run the built-in program, not `\(command.joined(separator: " "))`. "
-                    + "Without a cluster.yaml, the supervisor runs your program only if its files are in a subfolder "
+                    + "If cluster.yaml has no `command`, the supervisor looks for your program only in a subfolder "
                     + "named node-1. To run your program, "
                     + "first delete these nodes with `supervisor down`. Then create node-1 yourself, "
                     + "move your files into it, and type `supervisor up`"

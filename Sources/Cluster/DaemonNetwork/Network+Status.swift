@@ -106,7 +106,7 @@ extension Network {
             : "while the supervisor is not observing the nodes' connections"
         return [
             "other nodes can still reach \(Sentence.few(names.map(Sentence.node))), "
-                + "because `public: false` is not enforced \(reason)"
+                + "because `public: false` has no effect \(reason)"
         ]
     }
 }

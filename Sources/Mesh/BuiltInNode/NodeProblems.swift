@@ -24,16 +24,17 @@ struct NodeProblems {
         if let incident, now < incident.until { sentences.append(incident.text) }
         for path in leftovers.rescues {
             sentences.append(
-                "may be missing transactions, because it exited while it was restoring its transactions.json. "
-                    + "The transactions are saved in another file. Send them again with this command, "
-                    + "and then delete that file:\n" + "supervisor send - < \(ReadableText.forShell(path))"
+                "the node may be missing transactions, because it exited while it was rewriting its transactions.json. "
+                    + "There is a copy of the transactions. Send them again with this command, "
+                    + "and then delete the copy:\n" + "supervisor send - < \(ReadableText.forShell(path))"
             )
         }
         if !leftovers.edits.isEmpty {
             sentences.append(
-                "transactions.json was edited while the node was running, so the node has restored its own "
-                    + "version. Stop a node before you edit this file. The edited version was saved under "
-                    + "another name. To make this note go away, delete that file: \(ReadableText.few(leftovers.edits))"
+                "transactions.json was edited, and the running node has undone that edit. "
+                    + "Stop a node before you edit that file. "
+                    + "The edited version is saved as \(ReadableText.few(leftovers.edits)). "
+                    + "This note goes away when you delete the saved version"
             )
         }
         if let lossyRepair { sentences.append("\(lossyRepair)") }

@@ -47,16 +47,16 @@ struct ChangeNotes {
         let adopted = comparison.nodes.filter { !$0.areVariablesKnown }
         if !adopted.isEmpty {
             doubts.append(
-                "The environment variables of \(text(of: adopted)) could not be checked for changes, "
-                    + "because the daemon forgot their values when it was restarted"
+                "The environment variables of \(text(of: adopted)) were not checked. "
+                    + "The daemon has been restarted, so it no longer knows their old values"
             )
         }
         if !comparison.unresolved.isEmpty {
             let words = ReadableText.few(comparison.unresolved.map(ReadableText.harmless))
             return
-                "restarted no node, but the supervisor may have overlooked a change to your files. "
-                + "It cannot analyse \(words) in a node's command, so it does not know which files that "
-                + "command uses\nIf the command uses files of yours, list them under "
+                "no node was restarted, but a change may have been missed. "
+                + "The supervisor cannot tell which files a node uses, because the node's command contains "
+                + "\(words)\nIf the command uses files of yours, list them under "
                 + "\(comparison.placeOfSources). If the command uses none, write `sources: []`"
         }
         return (["found no change"] + doubts).joined(separator: ". ")
@@ -219,7 +219,7 @@ struct ChangeNotes {
         let rolling = Advice.restart(servers, of: comparison.nodes.count, updating: true)
         return "\(warning)\n"
             + rolling.offered(
-                "A rolling restart is safer, although it can still lose data. To restart the nodes one at a time"
+                "It is safer to restart the nodes one at a time. To do that"
             ).text(with: labels)
     }
 

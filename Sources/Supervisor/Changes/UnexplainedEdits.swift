@@ -29,8 +29,8 @@ struct UnexplainedEdits {
         var doubt =
             record.exists
             ? nil
-            : "If you have deleted a file, the supervisor may have missed that, "
-                + "because it had no earlier list of your project's files to compare with"
+            : "The supervisor has no earlier list of your project's files, "
+                + "so it cannot tell whether you have deleted one"
         if project.tree.isCut {
             doubt =
                 "The folder \(project.root) is too large to be searched; list the files that the nodes use under "
@@ -45,9 +45,8 @@ struct UnexplainedEdits {
             let outputs = ReadableText.few(outputs(among: project).map(layout.name))
             if !outputs.isEmpty {
                 doubt =
-                    "The supervisor has ignored \(outputs) when looking for changes, "
-                    + "because it assumes that this is output of the nodes. "
-                    + "If it is source code, list your source files under \(comparison.placeOfSources)"
+                    "The supervisor assumes that the nodes themselves write \(outputs), so it ignores changes there. "
+                    + "If that is wrong, list your source files under \(comparison.placeOfSources)"
             }
             return (notesOnPatterns + notes(about: changes), doubt)
         } catch {
@@ -91,7 +90,7 @@ struct UnexplainedEdits {
             Advice.restart($0, of: comparison.nodes.count)
                 .offered(
                     $0[0].isJob
-                        ? "\nOr apply the change to \(node: $0[0].name) now"
+                        ? "\nOr run \(node: $0[0].name) again now"
                         : "\nOr apply the change now with a restart"
                 )
                 .text(with: labels)
@@ -100,8 +99,8 @@ struct UnexplainedEdits {
         let (have, them) = names.count == 1 ? ("has", "it") : ("have", "them")
         let choice =
             nodes.contains { $0.jobKind == .whenChanged }
-            ? "\nA job needs `sources` only if a change to a file should make it run again. Otherwise, "
-                + "set `job: once` in its role to run the job only once, or `job: always` to run it at every `up`"
+            ? "\nIf a job should not depend on files, set `job: once` in its role to run it only once, "
+                + "or `job: always` to run it at every `up`"
             : ""
         return [
             "\(ReadableText.few(names)) \(have) changed; the supervisor cannot tell whether \(labels.text(of: nodes.map(\.name))) "

@@ -26,14 +26,14 @@ enum WithheldVariables {
             }
             withheld.formUnion(NodeSettings.uninheritedVariables.filter { shell[$0] != nil && complete[$0] == nil })
         }
-        return [
-            ("the nodes use the value from `env_file` instead of inheriting", overridden),
-            ("the nodes do not inherit", withheld),
-        ]
-        .filter { !$1.isEmpty }
-        .map {
-            "\($0) \(ReadableText.list($1.sorted())) from your shell. "
-                + "If the nodes need the shell's value, set it under `env` in cluster.yaml"
+        var notes: [String] = []
+        if !overridden.isEmpty {
+            let names = ReadableText.list(overridden.sorted())
+            notes.append("your shell and `env_file` both set \(names). The nodes get the value from `env_file`")
         }
+        if !withheld.isEmpty {
+            notes.append("the nodes do not inherit \(ReadableText.list(withheld.sorted())) from your shell")
+        }
+        return notes.map { "\($0). If the nodes need the shell's value, set it under `env` in cluster.yaml" }
     }
 }

@@ -104,7 +104,8 @@ enum Remove {
 
     static let force = CommandOption(
         "force",
-        "also delete folders that `keep_data` protects, and go on if the hook `removed` fails"
+        "also delete folders that `keep_data` protects, "
+            + "and continue even if the command under `hooks.removed` in cluster.yaml fails"
     )
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {

@@ -13,9 +13,9 @@ extension Verb {
             Stops all nodes and the daemon. Then it deletes the folders that the supervisor created, with everything in
             them. It does not delete a folder that you created, and tells you what it has left.
 
-            Nodes with `keep_data` in cluster.yaml keep their folders. So do the jobs (tasks that end, such as a
-            migration) that run before or after these nodes. A job's folder tells the next `up` that the job has
-            already run.
+            Nodes with `keep_data` in cluster.yaml keep their folders. If a job, such as a migration, runs before or
+            after these nodes, its folder is kept too. From that folder, the next `up` knows that the job has already
+            run.
 
             The command also stops nodes that are still running after their daemon was killed.
             """,
@@ -86,12 +86,12 @@ enum Down {
         if !result.kept.isEmpty {
             if result.kept.count == nodeCount { return "kept all folders, because of `keep_data`" }
             let folders = result.kept.count == 1 ? "folder" : "folders"
-            let others = result.left.isEmpty ? "the others" : "the other folders that the supervisor had created"
+            let others = result.left.isEmpty ? "the others" : "the others, except those named above"
             return
                 "kept the \(folders) of \(labels.text(of: result.kept)) because of `keep_data`, and deleted \(others)"
         }
         return result.left.isEmpty
-            ? "deleted the nodes' folders" : "deleted only the folders that the supervisor had created"
+            ? "deleted the nodes' folders" : "deleted the nodes' folders, except those named above"
     }
 
     /// Connects to the daemon. If it was killed, starts a new one that takes its nodes over only to stop them.

@@ -57,7 +57,8 @@ enum Export {
     static let main = CommandOption(
         "main",
         value: "NODE",
-        "for Kubernetes: give the name `node` to the StatefulSet of this node, to keep the names of an earlier export"
+        "for Kubernetes: if there are several StatefulSets, the one that contains NODE is named \"node\"; "
+            + "use this to keep the pod names of an earlier export"
     )
     static let hosts = CommandOption(
         "hosts",

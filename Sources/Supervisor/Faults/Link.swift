@@ -27,8 +27,8 @@ extension Verb {
             TCP sends a lost packet again, so with --packet-loss every message still arrives, but late. A lost UDP
             datagram is not sent again. Only UDP datagrams can be duplicated or reordered.
 
-            Built-in nodes need `wire: all` in cluster.yaml for this effect of --packet-loss. They also need it if
-            --delay should affect TCP's handshake and slow start.
+            To use --packet-loss with built-in nodes, set `wire: all` in cluster.yaml. With that setting, --delay also
+            affects TCP's handshake and slow start between these nodes.
 
             \(Link.networks) You can override a single value with another option, such as --delay.
             """,

@@ -15,8 +15,9 @@ extension Verb {
             Without options, writes cluster.yaml and the folder templates/node with the default settings, for you to
             edit. Existing files are never overwritten.
 
-            With --from, each service becomes a role in cluster.yaml. Numbered services such as node1, node2 and node3
-            become one role. Anything that you have to fill in yourself is listed in the file under `todo`.
+            --from translates a compose file or a Procfile. Each service in that file becomes a role in cluster.yaml.
+            Numbered services such as node1, node2 and node3 become one role. Anything that you have to fill in yourself
+            is listed in cluster.yaml under `todo`.
             """,
         examples: [
             ("init", "write the default files here"),

@@ -15,12 +15,12 @@ extension Verb {
             found, and 126 if it cannot be run. Everything after NODE is passed to COMMAND, including options. The node
             does not have to be running.
 
-            COMMAND is not part of the node. Faults do not affect it, and `down` does not stop it. With `hosts:
-            separate` in cluster.yaml, localhost means the node's own address.
+            COMMAND is not part of the node. Faults do not affect it, and `down` does not stop it. If cluster.yaml gives
+            each node its own address (`hosts: separate`), COMMAND reaches this node when it connects to localhost.
 
-            The supervisor traces some programs to handle their signals, which keeps a debugger from attaching. A
-            debugger that you start with `exec` can attach anyway. `supervisor status NODE` shows the command for such a
-            node.
+            To attach a debugger to a node, start the debugger with `exec`. For some programs, this is the only way,
+            because the supervisor is already attached to them. In that case, `supervisor status NODE` shows what to
+            type.
             """,
         examples: [
             ("exec node-1 ls -l", "list the files of node-1"),

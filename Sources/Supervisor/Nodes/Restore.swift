@@ -6,7 +6,7 @@ import Supervision
 extension Verb {
     static let restore = Verb(
         name: "restore",
-        summary: "restore transactions.json after nodes have forwarded in a loop",
+        summary: "restore transactions.json after an endless loop of messages",
         details: """
             A faulty program can make the nodes send each other the same TRANSACTION message forever. When the
             supervisor detects such a loop, it saves what each node's transactions.json contained before the loop.

@@ -36,12 +36,12 @@ extension Verb {
 
             If COMMAND fails or a node crashes, the logs are kept, together with a page that replays the run.
 
-            COMMAND finds the nodes' addresses in the variable SUPERVISOR_NODES, as host:port,host:port. Each named port
-            has a variable of its own, such as SUPERVISOR_NODES_CLIENT. SUPERVISOR_SOCKET is the path of the control
-            socket.
+            COMMAND finds the nodes' addresses in the variable SUPERVISOR_NODES, as host:port,host:port. If cluster.yaml
+            gives the nodes more ports, there is one variable for each. For example, a port named `admin` is in
+            SUPERVISOR_NODES_ADMIN. SUPERVISOR_SOCKET is the path of the control socket.
 
-            If COMMAND runs `supervisor` without -C, that acts on the temporary cluster. An address that COMMAND learns
-            from a node also leads to the temporary cluster.
+            If COMMAND runs `supervisor` without -C, that acts on the temporary cluster. If a node tells COMMAND an
+            address, for example in a redirect, that address leads to the temporary cluster, and not to your real one.
 
             With --client-faults, you can use the name `client` for COMMAND in `link`, `partition`, `heal` and
             `messages`, as in `link client 1 --delay 300ms`. A fault affects COMMAND only if you name `client` in it.

@@ -62,14 +62,14 @@ struct TakeBack {
         }
         record.nodes = record.nodes.sorted(on: \.number)
         try reporting(StateFile.save(record, layout))
-        if found.isEmpty { console.note("found no node folder to recover") }
+        if found.isEmpty { console.note("there were no node folders to recover") }
         // The labels come from the state file, so they are known only now.
         for (node, twin) in found {
             if let twin {
                 let label = console.labels.label(of: twin.name)
                 console.note(
-                    "skipped \(node.name), because its folder is a copy of the folder of \(label), "
-                        + "or the other way round. Only one of the two folders can be recovered"
+                    "skipped \(node.name). Its folder and the folder of \(label) are copies of the same node, "
+                        + "so only one of them can be recovered"
                 )
             } else {
                 console.note(note(on: node))
@@ -104,8 +104,8 @@ struct TakeBack {
     /// Returns the end of a sentence about a folder that belongs to the cluster again.
     static func warning(in layout: Layout) -> String {
         layout.mentionsKeptData
-            ? "; the next `down` will delete its folder, unless `keep_data` is set for its role"
-            : "; the next `down` will delete its folder"
+            ? ". As usual, `down` deletes this data, unless you add --keep or set `keep_data` for the role"
+            : ". As usual, `down` deletes this data, unless you add --keep"
     }
 
     private func note(on node: NodeRecord) -> String {

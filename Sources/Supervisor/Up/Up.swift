@@ -25,11 +25,12 @@ extension Verb {
             A background process, the daemon, keeps the nodes running. `up` starts the daemon if necessary. It also
             replaces a daemon of another version, while the nodes keep running.
 
-            If cluster.yaml has roles, and exactly one of them has several nodes, N sets the size of that role.
-            Numbered roles of the same name count towards N. For example, with the roles peer1 and peer, `up 5`
-            starts peer1 and four nodes of peer.
+            A role is a kind of node, such as `db` or `web`, that you define in cluster.yaml. If exactly one role has
+            several nodes, N is the number of nodes in that role. If that role is `peer` and there is also a role
+            `peer1`, N includes both: `up 5` starts peer1 and four nodes of peer.
 
-            --timeout limits only the time for starting. It does not end --foreground.
+            --timeout limits how long the command waits for the nodes to start. With --foreground, the command keeps
+            running after that time.
             """,
         examples: [
             ("up 3", "start three nodes that are connected to each other"),
@@ -54,7 +55,10 @@ struct Up {
         "foreground",
         "show the logs until Ctrl-C, which stops the cluster and keeps its data"
     )
-    static let watch = CommandOption("watch", "like --foreground, but also apply each change when you save a file")
+    static let watch = CommandOption(
+        "watch",
+        "like --foreground, but also restart the nodes when you change their settings, files or program"
+    )
     static let noWait = CommandOption("no-wait", "return without waiting for the nodes to be ready and connected")
 
     /// The daemon that `up` talks to, and what `up` has found before it asked for any nodes.

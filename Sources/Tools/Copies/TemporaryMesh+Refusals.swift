@@ -51,8 +51,8 @@ extension TemporaryMesh {
         let outside =
             warningsOfDirectories + [warningOfRunningServer(labels)].compactMap(\.self)
             + contents.outside.map {
-                "\($0) is outside the cluster's directory, so it is not copied and the program uses the original. "
-                    + "If the program writes to that path, add: --copy \(ReadableText.forShell($0))"
+                "the temporary cluster uses your real \($0), because that path is outside the cluster's directory. "
+                    + "If the program writes there, give it a copy with: --copy \(ReadableText.forShell($0))"
             }
         guard enclosure.barrier == nil, !contents.originals.isEmpty else { return outside }
         let linked = contents.linked.isEmpty ? "" : ", or to \(ReadableText.few(contents.linked)), which is not copied,"

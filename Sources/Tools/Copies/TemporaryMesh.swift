@@ -33,13 +33,14 @@ package struct TemporaryMesh {
     package static let copy = CommandOption(
         "copy",
         value: "PATHS",
-        "copy these files or folders, such as `data,target`, into the temporary cluster, however large they are"
+        "copy these files or folders, such as `data,target`, into the temporary cluster "
+            + "(by default, large ones are not copied)"
     )
 
     package static let freePorts = CommandOption(
         "free-ports",
-        "tell the temporary nodes to listen on unused ports, "
-            + "so that the supervisor does not have to redirect their usual ports"
+        "give the temporary nodes unused ports instead of their usual ones; "
+            + "use this if a script looks for a node's port with `ss` or `lsof`"
     )
 
     package let layout: Layout

@@ -55,8 +55,8 @@ extension HuntPlan {
         if showsWrites { return }
         throw Failure(
             .failed,
-            "cannot tell \(question). The supervisor would have to read all values of each node. "
-                + "It has no request for that, because your program is set up for the check `keep: \(keep.name)`",
+            "cannot tell \(question), because the supervisor cannot read the nodes' data. "
+                + "Your program is set up for the `\(keep.name)` test, which has no request that lists stored values",
             advice: traits.isAdjustable
                 ? "If the nodes store values, give hunt.yaml a `read`, and `keep: acknowledged`"
                 : "To check by hand, send the same read request to each node, and compare the answers: "

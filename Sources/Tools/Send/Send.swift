@@ -25,10 +25,10 @@ extension Verb {
         operandCount: 0...1,
         options: [Send.node, Send.trace],
         details: """
-            Sends JSON to a node as a transaction, and prints the transaction's id once the node has stored it. For your
-            own program, the id is printed once the program has received the TRANSACTION message. Without JSON, the
-            command sends a sample. If a built-in node exits before it answers, the command tries another node, or the
-            same node after its restart.
+            Sends JSON to a node as a transaction, and prints the transaction's id once the node has stored it. If the
+            node runs your own program, the command sends it a message of the type TRANSACTION, and prints the id once
+            the program has received it. Without an argument, the command sends a sample. If a built-in node exits
+            before it answers, the command tries another node, or the same node after its restart.
 
             With `-` in place of JSON, it reads transactions from standard input: one per line, or an array as in
             transactions.json. It reports any that are refused, and sends the others.
@@ -37,15 +37,16 @@ extension Verb {
             message that carries the transaction. The command waits until every reachable node has it, or until
             --timeout has passed (default: 30s).
 
-            If the nodes speak Maelstrom's protocol, JSON is the body of a request, and the command prints the body of
-            the reply.
+            If the nodes speak Maelstrom's protocol, the command sends your argument as the body of a request, and
+            prints the body of the reply.
 
             If hunt.yaml has the keys `write` and `read`, the command sends the `write` request instead, and replaces
             {value} in it with your argument. Without an argument, it makes up a value such as v1234567. --trace then
             reads each node until the value appears.
 
-            There is one exception. If the nodes speak WebSocket and have a transactions.json, the command still sends
-            transactions when the argument is a JSON object, is `-`, or is missing.
+            Some nodes accept both transactions and the `write` request, because they speak WebSocket and have a
+            transactions.json. To these nodes, the command sends transactions if you give a JSON object, `-` or no
+            argument. For any other argument, it sends the `write` request.
             """,
         examples: [
             ("send", "send a sample transaction"),

@@ -170,7 +170,7 @@ struct SimulateOptions: Sendable {
         "origins",
         value: "WHO",
         choices: SimulationLoad.Origins.allCases.map(\.rawValue),
-        "where the transactions are sent: one for a single node, or random (default: random)"
+        "where the transactions start: `one` (all at the same node) or `random` (default: random)"
     )
     static let latency = CommandOption(
         "latency",
@@ -196,7 +196,7 @@ struct SimulateOptions: Sendable {
         value: "COUNT",
         "run with this many different seeds, and stop at the first failure"
     )
-    static let chaos = CommandOption("chaos", "let the seed choose a small mesh and its faults")
+    static let chaos = CommandOption("chaos", "simulate a small random mesh with random faults")
 
     static let all = [
         nodes, topology, degree, transactions, origins, latency, loss, duplicate, reorder, partition, crash, seed,

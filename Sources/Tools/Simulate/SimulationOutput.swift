@@ -72,15 +72,15 @@ struct SimulationFigures {
         return (figures.lines(style) + [""] + times.lines(style)).joined(separator: "\n")
     }
 
-    private var formation: String {
-        guard let duration = report.formation else { return "counted at the start of the run" }
-        return "formed in \(ReadableText.span(duration)) with \(report.dials) dials"
+    private var links: String {
+        guard let duration = report.formation else { return "\(report.links) at the start of the run" }
+        return "\(report.links), formed in \(ReadableText.span(duration)) with \(report.dials) dials"
     }
 
     private var rows: [(String, String)] {
         var rows = [
             ("nodes up at the end", "\(report.nodes)"),
-            ("links", "\(report.links), \(formation)"),
+            ("links", links),
             ("on all nodes", "\(report.everywhere) of \(ReadableText.count(report.transactions, "transaction"))"),
             ("copies per delivery", report.copiesPerDelivery.map { ReadableText.decimal($0, places: 2) } ?? "none"),
             ("last hop", "\(ReadableText.decimal(report.meanLastHop, places: 1)), at most \(report.longestLastHop)"),

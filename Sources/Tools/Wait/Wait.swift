@@ -18,14 +18,16 @@ extension Verb {
             --formed and --converged ignore nodes that are stopped or paused. If your programs do not connect to each
             other, the mesh is formed as soon as they are ready.
 
-            The command fails at once if waiting cannot help. This happens if a node has failed. With --converged, it
-            also happens if your program does not keep its transactions in transactions.json.
+            The command fails at once if waiting cannot help. This happens if a node is in the state `failed`, for
+            example after too many crashes. With --converged, it also happens if the supervisor has no way to read the
+            data of your program.
 
             --converged also waits for a removed node to hand over its transactions. If a stopped or paused node was
             last seen with more transactions than the others, the command succeeds, but tells you about that node.
 
-            If hunt.yaml says how to read, --converged waits until all ready nodes return the same values. This includes
-            the keys that `bench broadcast` has written.
+            For your own program, --converged compares the nodes' transactions.json files. If your program does not use
+            them, the command sends the `read` request from hunt.yaml to all ready nodes, and waits until they return
+            the same values. This includes the values that `supervisor bench broadcast` has written.
             """,
         examples: [
             ("wait --formed --converged", "wait until all nodes are connected and hold the same transactions"),

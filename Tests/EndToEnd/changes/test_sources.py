@@ -75,7 +75,7 @@ def test_a_folder_of_the_command_that_is_too_large_to_search_is_named(project):
     project.worker(command=["python3", "../server.py", "../classes"])
     project.say("up", 1)
     said = project.say("up", 1, "--update")
-    assert f"cannot analyse the large folder {project.path('classes')}" in said and "no change" not in said
+    assert f"command contains the large folder {project.path('classes')}" in said and "no change" not in said
 
 
 def test_sources_replace_the_guess_for_the_cluster_or_a_role(project):
@@ -186,7 +186,7 @@ def test_an_edit_that_keeps_size_and_time_is_a_change(running):
 def test_a_new_daemon_says_that_it_cannot_compare_variables(running):
     running.kill_daemon()
     running.say("up")
-    assert "variables of node-1 to node-3 could not be checked" in running.say("up", "--update")
+    assert "variables of node-1 to node-3 were not checked" in running.say("up", "--update")
 
 
 def test_sources_include_a_folder_that_is_only_named_like_a_node(project):
@@ -258,9 +258,9 @@ def test_a_variable_of_the_shell_that_does_not_arrive_is_named(project):
     project.configure(roles={"app": {"env_file": "app.env"}})
     project.say("up")
     said = project.say("up", "--update", DATABASE="test", LOG_LEVEL="debug")
-    assert "from `env_file` instead of inheriting DATABASE from your shell" in said and "do not inherit LOG_LEVEL from your shell" in said
+    assert "your shell and `env_file` both set DATABASE" in said and "do not inherit LOG_LEVEL from your shell" in said
     assert "To use the variables of this shell" not in said
-    assert "from `env_file` instead of inheriting DATABASE from your shell" in project.say("restart", "all", "--update", DATABASE="test")
+    assert "your shell and `env_file` both set DATABASE" in project.say("restart", "all", "--update", DATABASE="test")
 
 
 def test_a_wildcard_is_followed_and_a_word_that_cannot_be_is_named(project):
@@ -268,7 +268,7 @@ def test_a_wildcard_is_followed_and_a_word_that_cannot_be_is_named(project):
     project.worker(command="exec python3 ../server.py '../lib/*' $HOME/plugins/extra.jar")
     project.say("up", 1)
     said = project.say("up", 1, "--update")
-    assert "cannot analyse $HOME/plugins/extra.jar" in said and "no change" not in said
+    assert "command contains $HOME/plugins/extra.jar" in said and "no change" not in said
     for name in "lib/app.jar", "lib/new.jar":
         project.write(name, "two")
         assert f"restarted node-1 because of changes to {name}" in project.say("up", 1, "--update")
@@ -278,7 +278,7 @@ def test_a_wildcard_is_followed_and_a_word_that_cannot_be_is_named(project):
 def test_a_state_file_that_a_variable_names_restarts_no_node(project, name):
     project.worker(command='echo $$ > "$STATE"; exec python3 ../server.py', env={"STATE": f"../{name}"})
     project.say("up", 1)
-    assert f"found no change. The supervisor has ignored {name}" in project.say("up", 1, "--update")
+    assert f"found no change. The supervisor assumes that the nodes themselves write {name}" in project.say("up", 1, "--update")
 
 
 def test_a_file_that_a_failed_node_has_lacked_is_not_its_output(project):

@@ -119,7 +119,7 @@ def test_a_folder_that_is_no_true_clone_is_refused_with_the_reason(own, file, re
     clone(own, 2)
     (own.folder(2) / file).write_text("PORT=1")
     up = own.run("up")
-    assert up.returncode == 1 and f"node-2 cannot be used as a copy of node-1: {reason}" in up.stderr
+    assert up.returncode == 1 and f"the folder node-2 if it were a copy of node-1, but {reason}" in up.stderr
     assert (own.folder(2) / file).read_text() == "PORT=1"
 
 

@@ -52,7 +52,7 @@ def test_a_daemon_that_cannot_make_its_socket_is_not_said_to_be_gone(mesh):
         said = mesh.run("status").stderr
     finally:
         os.kill(pid, signal.SIGCONT)
-    assert f"(process {pid}) is running, but has no control socket" in said
+    assert f"(process {pid}) still exists, but has no control socket" in said
 
 
 def test_a_second_daemon_inherits_the_nodes_of_one_without_lock_and_socket(mesh):

@@ -104,8 +104,8 @@ def test_up_names_the_deadline_that_a_slow_program_missed(own_program: MakeClust
     )
     cluster = own_program(config, {})
     for nodes in (1, 2):
-        errors = cluster.run("up", nodes).stderr
-        assert "after 1 restart in 30 s: not ready within 500 ms (the limit set by health.startup)" in errors
+        error = cluster.run("up", nodes).stderr.partition("supervisor: ")[2]
+        assert "not ready within 500 ms (the limit set by health.startup)" in error
     assert "it was waiting in sleep()" in cluster.do("events")
 
 

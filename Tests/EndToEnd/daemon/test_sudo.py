@@ -76,7 +76,7 @@ def test_the_owner_is_told_what_ends_a_daemon_of_root(home, owner_is_first, is_k
     for verb in ("up", "status", "down"):
         result = as_owner(home, verb)
         assert result.returncode == 1 and "it was started by root" in result.stderr
-    [command] = re.findall("again: sudo (.*)", result.stderr)
+    [command] = re.findall("back to you: sudo (.*)", result.stderr)
     subprocess.run(command, shell=True, check=True)
     assert as_owner(home, "up").returncode == 0
 

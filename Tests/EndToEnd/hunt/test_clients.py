@@ -71,7 +71,7 @@ def test_each_life_has_its_own_processes_up_to_the_stated_number(lists, tmp_path
     ("acknowledged", AT_V7 + "print('retrying')", "is not a JSON object"),
     ("acknowledged", "answer['outcome'] = 'ok'", "lacks a valid `outcome`; the valid ones are acknowledged, refused and unknown"),
     ("acknowledged", "answer.pop('values', 0)", "lacks `values`"),
-    ("acknowledged", "sys.stdout.write(2 * (json.dumps(answer) + chr(10)))", "has more than one line"),
+    ("acknowledged", "sys.stdout.write(2 * (json.dumps(answer) + chr(10)))", "must be exactly one line"),
     ("serializable", "answer['steps'] = []", "has `steps` that differ from those of the request"),
 ])
 def test_a_wrong_answer_is_shown_with_its_request(lists, keep, code, problem):

@@ -243,7 +243,7 @@ def test_a_service_of_the_machine_is_reached_and_named_once(project, hosts, verb
             with service.accept()[0] as connection:
                 received = connection.recv(5)
         assert received == b"hello"
-    assert " ".join(output.split()).count(f"the nodes use TCP port {port} of this machine") == 1, output
+    assert " ".join(output.split()).count(f"on TCP port {port}). Any changes") == 1, output
 
 
 @pytest.mark.parametrize("verb", [AGAIN[:-1], ["check", "--only", "3"]], ids=["hunt", "check"])

@@ -44,13 +44,13 @@ def test_other_promises_need_a_fault(lists):
 def test_a_crash_that_takes_committed_transactions_is_found(lists):
     store = lists("strict-serializable", settle="100ms")
     store.story("0ms txn random 1 at node-1 20 times and wait", "1ms kill for 1ms", nodes=1)
-    assert "lost append: no node shows v" in store.run(*AGAIN, code=BROKEN).stdout
+    assert "This is called a lost append" in store.run(*AGAIN, code=BROKEN).stdout
 
 
 @pytest.mark.parametrize(("steps", "fails", "reason"), [
-    (["random 7"], "len(set(kinds)) > 1", "both a read and an append, but none was acknowledged. The first attempt ended with the message `too long`"),
-    (["random 7"], "kinds.count('r') > 1", "two reads, but none was acknowledged. The first attempt ended with the message `too long`"),
-    (["read k1 append k2", "append k1 read k2"], "kinds == ['append', 'r']", '"append k1, read k2" was sent more than once, but never acknowledged. The first attempt ended with the message `too long`'),
+    (["random 7"], "len(set(kinds)) > 1", "both a read and an append. The first attempt ended with `too long`"),
+    (["random 7"], "kinds.count('r') > 1", "two reads. The first attempt ended with `too long`"),
+    (["read k1 append k2", "append k1 read k2"], "kinds == ['append', 'r']", 'never acknowledged the transaction "append k1, read k2". The first attempt ended with `too long`'),
 ])
 def test_transactions_that_never_commit_leave_no_verdict(lists, steps, fails, reason):
     code = f"kinds = [step[0] for step in request['steps']]\nif {fails}: answer = dict(outcome='unknown', answer='too long')"
@@ -66,7 +66,7 @@ def test_a_story_without_a_verdict_is_not_hidden_by_others(lists):
     result = store.run(*AGAIN, "--junit", "result.xml", code=UNKNOWN)
     assert [line[0] for line in result.stdout.splitlines() if "no promise broken" in line] == ["✓", "?", "✓"]
     assert "(in hunt/2.story)" in result.stderr
-    assert (result.stdout + result.stderr).count("could not complete the check") == 1
+    assert (result.stdout + result.stderr).count("it could not check") == 1
     assert [name for name, (outcome, _) in store.junit().items() if outcome == "error"] == ["hunt/2.story"]
 
 

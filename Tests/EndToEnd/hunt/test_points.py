@@ -203,7 +203,7 @@ def test_copies_that_would_share_a_unix_socket_run_one_at_a_time(steps, name, is
 
 
 def test_alike_alone_is_refused(steps):
-    assert "`never` has no pattern to check" in steps(more="never: {alike: panic}\n").run(*HUNT, code=WRONG_FILE).stderr
+    assert "`never` needs a pattern for the lines" in steps(more="never: {alike: panic}\n").run(*HUNT, code=WRONG_FILE).stderr
 
 
 def test_a_known_story_has_to_exist(steps):

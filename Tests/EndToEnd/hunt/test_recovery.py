@@ -66,7 +66,7 @@ class TestBursts:
     def test_a_read_that_shows_one_page_accuses_nobody(self, journal):
         store = journal(10_000, "pages")
         store.story("0ms write 250 values at node-1 and wait", nodes=1)
-        assert "each read shows exactly 100 values" in store.run(*AGAIN, code=UNKNOWN).stderr
+        assert "every read returned exactly 100 values" in store.run(*AGAIN, code=UNKNOWN).stderr
 
     def test_a_read_that_is_too_large_accuses_nobody(self, journal):
         store = journal(10_000)

@@ -51,7 +51,7 @@ def test_the_summary_says_it_in_words(store):
     assert re.fullmatch(r"no promise broken in \d+ runs \(.*\), with \d+ acknowledged writes and \d+ pauses?", first)
     assert re.fullmatch(r"  the promise held: every acknowledged write reaches every node\. The largest run had \d+ writes", lines[0])
     # On a busy machine the start is slow enough to be mentioned.
-    lines = [line for line in lines if "just to start" not in line]
+    lines = [line for line in lines if "longer faults" not in line]
     assert lines[1:] == ["  not checked: a change of leader, because none happened", "  to check more: supervisor hunt --clusters 2 --faults pause"]
 
 
@@ -59,7 +59,7 @@ def test_the_summary_says_that_the_faults_were_shorter_than_the_start(store):
     program = (store.folder / "store.py").read_text()
     store.write("store.py", f"import time\ntime.sleep(2)\n{program}")
     said = store.run(*SEARCH, "--faults", "pause", "--clusters", 2).stdout
-    gap = r"not checked: long faults\. The longest fault lasted only .*s, but the program needs .*s just to start, .*\. "
+    gap = r"not checked: longer faults\. No fault lasted more than .*s\. That may be too short .*, since it takes .*s to start\. "
     assert re.search(gap + r"For longer faults, set `life: \d+s` in hunt.yaml", said), said
 
 
@@ -70,7 +70,7 @@ def test_a_crash_breaks_no_promise_but_is_reported(store):
     [crash] = report["crashes"]
     assert report["verdict"] == "not_broken" and crash["count"] == 1
     assert "RuntimeError: the journal is torn" in crash["reason"]
-    assert report["notes"] == [f"node-1 has crashed without being killed: {crash['reason']}"]
+    assert report["notes"] == [f"node-1 has crashed, although the hunt did not kill it: {crash['reason']}"]
 
 
 # Unknown
@@ -88,7 +88,7 @@ def test_without_an_acknowledged_write_there_is_no_verdict(store):
     result = store.run(*SEARCH, "--faults", "pause", "--nodes", 1, "--clusters", 1, code=UNKNOWN)
     assert re.match(r"\? no verdict after .*, with 0 acknowledged writes ", result.stdout)
     assert "held" not in result.stdout
-    assert "it is unknown whether the promise holds, because no write was acknowledged under faults" in result.stderr
+    assert "the hunt has no verdict: no write was acknowledged under faults" in result.stderr
 
 
 def test_nodes_that_keep_crashing_get_no_verdict(store):
@@ -124,7 +124,7 @@ def test_a_promise_that_no_life_could_break_is_unknown(store):
     store.promises(more="one_sender: [{type: APPEND, per: term}]\n")
     store.story("0ms write v1 at node-2")
     result = store.run(*AGAIN, *JUNIT, code=UNKNOWN)
-    assert result.stdout.startswith("? hunt/1.story") and "could not complete the check named `one_sender`" in result.stderr
+    assert result.stdout.startswith("? hunt/1.story") and "it could not check the promise `one_sender`, because" in result.stderr
     assert store.junit()["hunt/1.story"][0] == "error"
 
 

@@ -45,7 +45,7 @@ def test_a_right_node_is_valid(tmp_path, workload):
     ("lin-kv", "sequential", BUSY, r"answers a read with|rejects a compare-and-set|lets \d replace", None),
     ("lin-kv", "false-mismatch", BUSY, r"answers a read with|rejects a compare-and-set", None),
     ("kafka", "overwrites", BUSY, r"has the value \d+ at offset \d+ of key \d+, but n\d+ had reported the value \d+ at that offset", False),
-    ("kafka", "doubles", [], r"but n\d has also reported that value at offset", False),
+    ("kafka", "doubles", [], r"and n\d has reported it at offset", False),
     ("kafka", "skips", [], r"skips a message\. .* It leaves out offset", False),
     ("kafka", "reverses", [], r"returns offset \d+ of key \d+ after offset", False),
     ("kafka", "loses", ["--key-count", 1, "--time-limit", 3], r"no node returns the message \d+, which", False),

@@ -214,7 +214,7 @@ def odd_id(new_cluster: MakeCluster, config: str) -> Cluster:
 def test_an_id_that_would_be_code_is_refused(new_cluster: MakeCluster, config: str) -> None:
     cluster = odd_id(new_cluster, "health: {check: none}\n" + config)
     result = cluster.run("up", 1)
-    assert result.returncode != 0 and "which contains $. A shell script would treat that as code" in result.stderr
+    assert result.returncode != 0 and "contains the character `$`, which the shell would treat as code" in result.stderr
     assert not (cluster.directory / "evaluated").exists()
 
 
@@ -227,13 +227,13 @@ health: {ready: [test, -s, got]}
     (cluster.directory / "hunt.yaml").write_text("write: {command: [sh, -c, 'echo {id} {value}']}\nread: {command: [echo]}\n")
     cluster.do("up", 1)
     assert (cluster.folder(1) / "got").read_text().split() == ["$(pwd>../evaluated)"] * 2
-    assert "script would treat that as code" in cluster.run("send", "v1").stderr
+    assert "the shell would treat as code" in cluster.run("send", "v1").stderr
     assert not (cluster.directory / "evaluated").exists()
 
 
 def test_a_failed_hook_is_told_which_files_it_lacks(make: MakeCluster) -> None:
     said = make(init="cat peers.json").run("up", 2).stderr
-    assert "Perhaps the hook needs peers.json. The node's id is unknown until the hook prints it. So template files" in said
+    assert "Perhaps the hook needs peers.json. Files that contain a node's id are created only after this hook" in said
 
 
 def test_check_runs_the_hook_and_lets_its_files_differ(new_cluster: MakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:

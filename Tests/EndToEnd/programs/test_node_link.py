@@ -55,7 +55,7 @@ def test_a_child_of_the_node_may_report_and_the_wire_keeps_the_faults(reporting)
     ("right", "wrong", "said"),
     [
         ("transactions=0", "transactions=None", "transactions"),
-        ('node=os.environ["NODE_ID"]', 'node="node-7"', "does not belong to the node"),
+        ('node=os.environ["NODE_ID"]', 'node="node-7"', "a node name that is not its own"),
         ('"SUPERVISOR_SOCKET"]', '"SOCKET"]', "KeyError: 'SOCKET'"),
         ("with unix_connect", "udp.recv(1)\nwith unix_connect", "has not registered at SUPERVISOR_SOCKET"),
     ],

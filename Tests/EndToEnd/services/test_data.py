@@ -131,7 +131,7 @@ def test_a_role_is_renamed_once_it_keeps_its_host_name(project):
     project.configure(hosts="separate", worker={"hostname": "{{role}}-{{index}}"}, roles=roles)
     project.say("up")
     rename(project, "db", "store")
-    assert 'set `hostname: "db-{{index}}"` in the role store' in project.say("up", "--update", code=1)
+    assert 'set `hostname: "db-{{index}}"` in that role' in project.say("up", "--update", code=1)
     change(project, "store", hostname="db-{{index}}")
     said = project.say("up", "--update")
     assert "the role db was renamed to store" in said and "the roles above" not in said
@@ -142,7 +142,7 @@ def test_only_the_roles_that_down_deletes_are_said_to_move(project):
     project.configure(worker={}, roles={"db": SERVER | {"keep_data": True}, "web": web})
     project.say("up")
     project.configure(roles={"cache": SERVER | {"command": "sleep 800"}} | project.settings["roles"])
-    moves = re.findall(r"After the next `down` and `up`, (\w+) will get the port (\d+)", project.say("up", "--update"))
+    moves = re.findall(r"after the next `down` and `up`, (\w+) will get the port (\d+)", project.say("up", "--update"))
     project.say("down")
     project.say("up")
     assert moves == [("web", str(node["port"])) for node in project.cluster.status()["nodes"] if node["role"] == "web"]
@@ -254,7 +254,7 @@ def test_a_copy_on_separate_hosts_reaches_no_real_node_and_names_other_servers(s
         result = shop.cluster.run("run", "--", "sh", "-c", 'cat "$SUPERVISOR_CLUSTER/node-2/node.log"')
     assert result.stdout.split() == ["111", "0"]
     assert f"not allowed to reach TCP port {published}" in result.stderr
-    assert f"use TCP port {outside}" in result.stderr
+    assert f"on TCP port {outside})" in result.stderr
 
 
 def test_a_copy_names_the_files_of_a_running_server(shop):

@@ -101,10 +101,10 @@ def test_a_manifest_brings_its_dependencies(project, manifest, installed):
 def test_add_says_that_a_new_node_finds_old_data(bare):
     draft(bare, peers(bare, volumes=["./data#:/app/data"], environment={"LOG": "data/log"}))
     bare.say("up")
-    assert "already has files" not in bare.say("add")
+    assert "already contains files" not in bare.say("add")
     ask(bare, 4, "put v1")
     bare.say("remove", "peer4")
-    assert "peer4 starts with existing data, because the folder data4 already has files" in bare.say("add")
+    assert "peer4 starts with existing data. It uses your folder data4, which already contains files" in bare.say("add")
 
 
 def test_an_update_delivers_edits_and_keeps_what_a_node_has_written(bare):
@@ -246,7 +246,7 @@ def test_a_changed_link_is_replaced_and_the_linked_data_stays(project):
         (["n{{index}}:."], "Only the SOURCE of a link may contain placeholders"),
         (["{{nme}}:data:link"], "nme"),
         (["a:.env:link"], "expected SOURCE:TARGET"),
-        (["data:data:link", "words.py:data/"], "another entry creates `data"),
+        (["data:data:link", "words.py:data/"], "and the other creates `data"),
     ],
 )
 def test_a_wrong_list_is_refused(project, template, message):
@@ -275,7 +275,7 @@ def test_the_advice_for_a_large_project_works(project):
         ({"volumes": ["data:/app/data"]}, DOCKERFILE, "all nodes with this volume share the folder volumes/data"),
         ({}, DOCKERFILE, "/data in settings.py and /app/state.json in store.py"),
         ({"env_file": "paths.env"}, DOCKERFILE, "LOG in paths.env is a path in the container"),
-        ({"volumes": ["./node-#/data:/app/data"]}, DOCKERFILE, "which `down --volumes` deletes"),
+        ({"volumes": ["./node-#/data:/app/data"]}, DOCKERFILE, "`down --volumes` deletes its data"),
         ({"volumes": [".:/app", "data#:/app/data"]}, DOCKERFILE, "do not reach your project or the other nodes"),
         ({"volumes": ["./sql:/docker-entrypoint-initdb.d"]}, DOCKERFILE, "a role with `job: once`"),
     ],

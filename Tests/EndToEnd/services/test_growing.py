@@ -92,10 +92,10 @@ def test_a_host_name_that_is_another_nodes_number_never_harms_the_wrong_node(sho
     shop.configure(roles={"web": {}, "node": {"hostname": "node-{{index}}", "nodes": 2}}, mesh={"links": "none"})
     shop.say("up")
     assert labels(shop) == ["web", "node_1", "node_2"]
-    assert "node number 2, or node number 3, whose host name is node-2" in shop.say("status", "node-2")
+    assert "the name of node 2, and also the host name of node 3" in shop.say("status", "node-2")
     pids = shop.cluster.pids()
     for verb in "kill", "stop", "restart", "start", "pause", "partition":
-        assert "node number 2, or node number 3, whose host name is node-2; nothing was changed" in shop.say(verb, "node-2", code=2)
+        assert "the name of node 2, and also the host name of node 3; nothing was changed" in shop.say(verb, "node-2", code=2)
     shop.say("kill", "node-2..node-3", code=2)
     assert shop.cluster.pids() == pids
     shop.say("restart", 2)
@@ -124,7 +124,7 @@ def test_a_new_order_that_changes_ports_is_reported(shop):
     shop.say("up")
     shop.configure(roles={"db": fixed, "web": {}})
     said = shop.say("up", "--update")
-    assert f"listed before web in cluster.yaml have changed. After the next `down` and `up`, web will get the port {shop.cluster.port(2)}" in said
+    assert f"after the next `down` and `up`, web will get the port {shop.cluster.port(2)}" in said
     assert "role db" not in said
 
 
@@ -149,8 +149,8 @@ def test_a_mesh_that_a_crash_has_split_is_not_formed(star, commands, event):
         os.kill(first_pid, signal.SIGKILL)
     eventually(lambda: (hub := star.cluster.node(1))["pid"] != first_pid and hub["state"] == "ready", "the hub is back")
     # Without the crash, the mesh would count as formed after two seconds.
-    assert f"split since hub {event}" in star.say("wait", "--timeout", "3s", code=5)
-    assert f"split since hub {event}" in star.cluster.do("status")
+    assert f"split. After hub {event}" in star.say("wait", "--timeout", "3s", code=5)
+    assert f"split. After hub {event}" in star.cluster.do("status")
     star.say("restart", "peer")
     star.say("wait")
     assert "split" not in star.cluster.do("status")

@@ -62,7 +62,7 @@ def test_a_finding_has_the_roles_and_the_files_of_the_directory(swarm):
 def test_a_hunt_refuses_what_it_cannot_do(swarm):
     assert "1.story:2: node-1 (migrate) is a job" in again(swarm, "0ms kill node-1 for 1s").stderr
     assert "is a job" in swarm.say("hunt", "--faults", "join:migrate", code=2)
-    assert "the fault `wipe` empties a node's own folder" in again(swarm, "0ms wipe peer").stderr
+    assert "the fault `wipe` is not possible: it empties a node's own folder" in again(swarm, "0ms wipe peer").stderr
 
 
 def test_values_pass_over_a_job(swarm):

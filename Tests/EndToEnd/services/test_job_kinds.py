@@ -410,7 +410,7 @@ def test_recover_says_that_keep_data_protects_a_folder(shop):
     shutil.rmtree(shop.path(".supervisor"))
     said = shop.say("up", "--recover")
     assert "recovered node-1 (role db) with its data; `keep_data` protects its folder" in said
-    assert "recovered node-4 (role web) with its data; the next `down` will delete" in said
+    assert "recovered node-4 (role web) with its data. As usual, `down` deletes this data" in said
 
 
 def test_a_job_is_offered_before_the_servers(shop):

@@ -88,7 +88,7 @@ def test_a_name_that_a_shell_drops_gets_a_warning(shop):
     shop.write(".env", "discovery.type=single\n")
     shop.worker(env_file=".env")
     shop.configure(roles={"web": {}})
-    assert ".env sets the variable discovery.type. If a shell script starts your program" in shop.cluster.do("up")
+    assert ".env sets the variable discovery.type. A shell allows only letters" in shop.cluster.do("up")
     assert "discovery.type in .env: a shell in front" in shop.say("export", "compose", "--image", "shop")
 
 

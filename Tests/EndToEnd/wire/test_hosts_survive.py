@@ -199,4 +199,4 @@ def test_a_copied_directory_cannot_take_the_addresses_of_a_running_cluster(separ
     shutil.copytree(separate.cluster.directory, copy.directory, dirs_exist_ok=True, ignore=shutil.ignore_patterns("orders"))
     separate.up()
     result = copy.run("up")
-    assert result.returncode != 0 and "belongs to another running cluster" in result.stderr, result.stderr
+    assert result.returncode != 0 and "another running cluster already uses the address of node-1" in result.stderr, result.stderr

@@ -162,4 +162,4 @@ def test_an_interrupted_call_is_explained_under_the_wire(own_program, line, conf
     worker = "restart: {policy: never}\nworker: {command: [sh, run.sh]}"
     cluster = own_program(config + worker, {"run.sh": f"echo '{line}'; exit 1"})
     cluster.run("up", 1)
-    assert ("SA_RESTART" in cluster.node(1)["last_exit"].get("advice", "")) == is_blamed
+    assert ("fails with EINTR" in cluster.node(1)["last_exit"].get("advice", "")) == is_blamed

@@ -213,7 +213,7 @@ def test_a_passed_test_is_told_of_a_shortened_write(server):
         "os.write(child.stdin.fileno(), bytes(1 << 22))"
     )
     passed = server().run("run", "--", sys.executable, "-c", program)
-    assert passed.returncode == 0 and "transferred fewer bytes than requested" in passed.stderr
+    assert passed.returncode == 0 and "fewer bytes than it asked for" in passed.stderr
 
 
 def test_a_write_that_tracing_has_shortened_is_named(server):
@@ -222,7 +222,7 @@ def test_a_write_that_tracing_has_shortened_is_named(server):
         "Popen(['head', '-c1'], stdin=child.stdout, stdout=PIPE); os.write(child.stdin.fileno(), bytes(1 << 22))"
     )
     cluster.do("up")
-    eventually(lambda: "transferred fewer bytes than requested" in str(cluster.status()["interruptions"]), "status names the write")
+    eventually(lambda: "fewer bytes than it asked for" in str(cluster.status()["interruptions"]), "status names the write")
 
 
 def test_so_is_a_shortened_write_to_a_terminal(server):
@@ -231,7 +231,7 @@ def test_so_is_a_shortened_write_to_a_terminal(server):
         "Popen(['head', '-c1'], stdin=screen, stdout=PIPE); os.write(terminal, bytes(1 << 22))"
     )
     cluster.do("up")
-    eventually(lambda: "transferred fewer bytes than requested" in str(cluster.status()["interruptions"]), "status names the write")
+    eventually(lambda: "fewer bytes than it asked for" in str(cluster.status()["interruptions"]), "status names the write")
 
 
 def test_a_guarded_node_pauses_exits_and_outlives_its_daemon_like_any_other(server):
@@ -264,7 +264,7 @@ def test_a_takeover_is_blamed_only_if_it_has_ended_a_guard(server, policy):
     eventually(lambda: "EINTR" in cluster.do("logs"), "the program has its handler")
     kill_and_wait(cluster.status()["supervisor"]["pid"])
     cluster.do("up")
-    assert ("an earlier daemon" in str(cluster.status()["interruptions"])) == (policy == "on")
+    assert ("the daemon was restarted" in str(cluster.status()["interruptions"])) == (policy == "on")
 
 
 def test_ctrl_z_stops_a_guarded_command_after_its_handler(server):

@@ -6,26 +6,26 @@ extension ClusterPlan {
     /// Returns the keys that have other values in another plan, such as `restart.policy`.
     package func keys(differingFrom other: ClusterPlan) -> [String] { json.paths(differingFrom: other.json) }
 
-    /// Names the first changed setting that needs a new daemon, for an error message, or returns nil. The daemon reads
+    /// Describes the first change that needs a new daemon, such as "changed `hosts`", or returns nil. The daemon reads
     /// these settings only when it starts.
-    package func fixedSetting(differingFrom other: ClusterPlan) -> String? {
+    package func changeOfFixedSetting(differingFrom other: ClusterPlan) -> String? {
         let role = roles.first { other.role(named: $0.name)?.hooks.givesIDs == !$0.hooks.givesIDs }?.name
-        return zip(fixedSettings, other.fixedSettings).first { $0.value != $1.value }?.0.name
-            ?? role.map { "whether the role `\($0)` has a hook `init`" }
+        return zip(fixedSettings, other.fixedSettings).first { $0.value != $1.value }?.0.change
+            ?? role.map { "added or removed the hook `init` of the role `\($0)`" }
     }
 
-    private var fixedSettings: [(name: String, value: JSONValue?)] {
+    private var fixedSettings: [(change: String, value: JSONValue?)] {
         [
-            ("`hosts`", .string(hosts.rawValue)), ("`wire`", .string(wire.rawValue)),
-            ("`power_cuts`", .bool(allowsPowerCuts)), ("`maelstrom`", maelstrom?.json),
-            ("`signal_guard`", .string(signalGuard.rawValue)),
-            ("`worker.reports`", .bool(reports)), ("whether there are `roles`", .bool(roles.isEmpty)),
-            ("whether there is a hook `init`", .bool(givesIDs)),
-            ("whether node-1 is the template", .bool(original != nil)),
-            ("whether any node runs a program of your own instead of the built-in node", .bool(runsOwnPrograms)),
-            ("whether any node has a NAT", .bool(hasNAT)),
+            ("changed `hosts`", .string(hosts.rawValue)), ("changed `wire`", .string(wire.rawValue)),
+            ("changed `power_cuts`", .bool(allowsPowerCuts)), ("changed `maelstrom`", maelstrom?.json),
+            ("changed `signal_guard`", .string(signalGuard.rawValue)),
+            ("changed `worker.reports`", .bool(reports)), ("added or removed `roles`", .bool(roles.isEmpty)),
+            ("added or removed the hook `init`", .bool(givesIDs)),
+            ("changed the template to or from node-1", .bool(original != nil)),
+            ("switched between the built-in node and your own program", .bool(runsOwnPrograms)),
+            ("added the first `nat` or removed the last", .bool(hasNAT)),
             (
-                "whether the cluster has a `network`" + (publishesPorts ? " or `publish`" : ""),
+                "added or removed `network`" + (publishesPorts ? " or `publish`" : ""),
                 .bool(observesConnections)
             ),
         ]

@@ -26,9 +26,9 @@ struct EnvironmentFiles {
                 guard !odd.isEmpty else { return }
                 problems.warn(
                     "\(path.abridged) sets the \(odd.count == 1 ? "variable" : "variables") \(ReadableText.few(odd)). "
-                        + "If a shell script starts your program, such "
-                        + "variables might not reach the program, because sh allows only letters, "
-                        + "digits and underscores in a name",
+                        + "A shell allows only letters, digits and underscores in the name of a variable. "
+                        + "So if a shell script starts your program, "
+                        + "the program may not get \(odd.count == 1 ? "it" : "them")",
                     at: position
                 )
             }

@@ -62,7 +62,7 @@ extension ClusterPlan {
             if let unplaced, let region = entry.value["region"] {
                 let message =
                     "node-\(unplaced) has no region, so its network delay to `\(entry.key)` is unknown. "
-                    + "To give every node a region, add a line such as `network: {regions: [frankfurt]}`"
+                    + "To set a default region, add a line such as `network: {regions: [frankfurt]}`"
                 file.problems.warn(message, at: region.position)
             }
         }

@@ -54,9 +54,9 @@ package enum PrintedID: Equatable, Sendable {
             return nil
         }
         return
-            "hooks.init has printed the id \(id.abridged), which contains \(sign). "
-            + "A shell script would treat that as code, so do not write {{id}} in the script. Instead, "
-            + #"pass the id in a variable, as in `worker: {env: {ID: "{{id}}"}}`, and write "$ID" in the script"#
+            "a shell command uses {{id}}, but the id \(id.abridged) contains the character `\(sign)`, "
+            + "which the shell would treat as code. "
+            + #"Add `worker: {env: {ID: "{{id}}"}}` to cluster.yaml, and write "$ID" instead of {{id}} in that command"#
     }
 
     private static func isUnprintable(_ scalar: Unicode.Scalar) -> Bool {

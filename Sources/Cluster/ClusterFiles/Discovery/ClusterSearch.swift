@@ -140,10 +140,8 @@ package struct ClusterSearch {
         if let command = OriginalNode.command(in: here.directory) {
             notes.append(
                 "the nodes run the built-in program, not `\(command.joined(separator: " "))`. "
-                    + "If cluster.yaml has no `command`, the supervisor looks for your program only in a subfolder "
-                    + "named node-1. To run your program, "
-                    + "first delete these nodes with `supervisor down`. Then create node-1 yourself, "
-                    + "move your files into it, and type `supervisor up`"
+                    + "To run your program instead, first delete these nodes with `supervisor down`. "
+                    + "Then move your files into a new folder named node-1, and type `supervisor up`"
             )
         }
         if let folder = plan.template.folder, let command = OriginalNode.command(in: here.path(of: folder)) {

@@ -38,8 +38,8 @@ extension Comparison {
     package func placeOfSources(for candidates: [Node]) -> String {
         let roles = candidates.compactMap(\.role).distinct
         if roles.count == 1 { return "`sources` in the role \(roles[0])" }
-        if roles.count > 1 { return "`sources` in the role that needs it (\(roles.joined(separator: " or ")))" }
-        return self.roles.isEmpty ? "`sources`" : "`sources` in the role that needs it"
+        if roles.count > 1 { return "`sources` in each role that is affected (\(roles.joined(separator: ", ")))" }
+        return self.roles.isEmpty ? "`sources`" : "`sources` in each role that is affected"
     }
 
     /// The place of `sources` for the nodes whose files the supervisor has to guess.

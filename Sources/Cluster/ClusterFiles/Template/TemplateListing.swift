@@ -80,8 +80,9 @@ package struct TemplateListing: Equatable, Sendable {
             guard let other = others.filter({ $0.isWithin(link) }).min() else { continue }
             throw APIError(
                 .configuration,
-                "one entry of `template` makes `\(link)` a symbolic link, but another entry creates `\(other)`, "
-                    + "which would replace the link or be inside it; change one of the two entries"
+                "two entries of `template` conflict. One creates the symbolic link `\(link)`, and the other "
+                    + "creates `\(other)` \(other == link ? "in the same place" : "inside that link"). "
+                    + "Change one of them"
             )
         }
     }

@@ -105,7 +105,7 @@ final class StatusReport {
             let edits = ReadableText.few(jobs.flatMap(\.edited).distinct)
             return "the job `\(role)` has been edited (changes to \(edits)), "
                 + "but will not run again, because it has `job: once`\n"
-                + Advice.start(jobs, updating: true).offered("To apply the change to your data")
+                + Advice.start(jobs, updating: true).offered("To run the edited job on your existing data")
         }
     }
 

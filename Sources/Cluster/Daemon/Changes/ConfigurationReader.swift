@@ -51,12 +51,12 @@ struct ConfigurationReader {
 
     /// Throws if the daemon cannot give a configuration to the chosen nodes while the others stay as they are.
     func checkCanApply(_ latest: LoadedConfiguration, to chosen: [Node]) throws(APIError) {
-        if let setting = latest.plan.fixedSetting(differingFrom: applied.current.plan) {
+        if let change = latest.plan.changeOfFixedSetting(differingFrom: applied.current.plan) {
             let option = layout.file.map { " --file \(ReadableText.forShell($0))" } ?? ""
             throw APIError(
                 .conflict,
                 "\(layout.configName) has a change that cannot be applied to a running cluster. "
-                    + "You have changed \(setting)\n"
+                    + "You have \(change)\n"
                     + "Apply the change with: supervisor down --keep && supervisor up\(option)"
             )
         }

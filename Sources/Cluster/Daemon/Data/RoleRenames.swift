@@ -104,20 +104,20 @@ struct RoleRenames {
         let (name, old) = (new.role?.name ?? "", members[0].role ?? "")
         let places = ReadableText.few(members.map { $0.lastStart.settings.workingPath(in: layout) }.distinct)
         var way: Sentence =
-            "If \(name) is \(old) under a new name, keep its data by renaming it in two steps. "
-            + "First give \(name) the same `command` that \(old) had, and type `supervisor up --update`. "
-            + "Second, give the role its new `command`, and type `supervisor up --update` again. "
-            + "Rename only one role at a time. If the role uses {{role}}, "
-            + "the supervisor cannot recognise the rename, even in two steps"
+            "If you have renamed `\(old)` to `\(name)`, change the name and the command in two steps, because the "
+            + "supervisor recognises a renamed role by its command. "
+            + "First put the old `command` back, and type `supervisor up --update`. "
+            + "Then set the new `command`, and type `supervisor up --update` again. "
+            + "This works for one role at a time, and only if the role does not use {{role}}"
         let earlier = members[0].lastStart.settings
         if let pattern = earlier.worker.hostName, new.worker.command == earlier.worker.command,
             new.configuredHostName != earlier.configuredHostName
         {
             let kept = pattern.replacing("{{role}}", with: old)
             way =
-                "If \(name) is \(old) under a new name, the rename also changes the host names of its nodes. "
-                + "Some servers store their data under their host name, and would no longer find it. "
-                + "To keep the data, keep the old host names: set `hostname: \"\(kept)\"` in the role \(name)"
+                "If you have renamed `\(old)` to `\(name)`, set `hostname: \"\(kept)\"` in that role. "
+                + "This keeps the old host names of its nodes. "
+                + "Some servers cannot find their data under a new host name"
         }
         let lines: [Sentence] = [
             "cannot tell whether the new role \(name) should get the data of the old role \(old), "

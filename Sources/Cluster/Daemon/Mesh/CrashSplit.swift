@@ -48,8 +48,8 @@ struct CrashSplit {
         let apart = separatedNodes(in: formation)
         guard let crash, !apart.isEmpty else { return nil }
         let event = crash.wasKilled ? "was killed" : "crashed"
-        return "the mesh has been split since \(node: crash.node) \(event): \(nodes: apart) "
-            + "\(apart.count == 1 ? "has" : "have") not reconnected to the other nodes"
+        return "the mesh is split. After \(node: crash.node) \(event), \(nodes: apart) "
+            + "did not reconnect to the other nodes"
     }
 
     private func separatedNodes(in formation: ClusterFormation) -> [String] {

@@ -112,7 +112,7 @@ final class PoolCensus {
             guard pool.transactions == most, most > 0, !readyPools.contains(pool) else { return nil }
             return describe(
                 node,
-                "\(seen). The ready nodes have the same number of transactions, but not the same ones"
+                "\(seen). It has at least one transaction that the ready nodes lack"
             )
         }
     }

@@ -105,7 +105,7 @@ final class Handovers {
             reportKept(
                 try files.keep(pool, of: node),
                 of: node,
-                because: "it had saved more transactions in the file \(File.split(pool).name), which is not handed over"
+                because: "some of them are in a separate file, \(File.split(pool).name)"
             )
         }
     }
@@ -119,7 +119,7 @@ final class Handovers {
     private func heir(of node: Node, _ progress: Progress) -> Heir {
         guard Self.activeStates.contains(progress.state) else { return .missing(reason: "it was not running") }
         let ready = nodes.all.filter { $0 !== node && $0.state == .ready }
-        if ready.isEmpty { return .missing(reason: "no other node is ready") }
+        if ready.isEmpty { return .missing(reason: "no other node was ready to take them") }
         let isReachable = { (other: Node) in other !== node && !self.network.faults.isCut(node.name, other.name) }
         guard ready.contains(where: isReachable) else {
             return .missing(reason: "faults cut it off from the other nodes")

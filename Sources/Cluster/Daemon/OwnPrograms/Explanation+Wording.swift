@@ -112,5 +112,5 @@ extension LastExit.Explanation {
     }
 
     private static let maxQuoteLength = 200
-    private static let beforeOtherAdvice = ". If that is not the cause, consider this: "
+    private static let beforeOtherAdvice = ". Another suggestion: "
 }

@@ -51,11 +51,8 @@ enum Interference: Equatable {
                 + "(the setting `wire`)"
         case .noNewPrivileges: "sudo and other setuid programs do not work while `wire` is on"
         case .interruptedCall:
-            "the supervisor may have caused this failure. It intercepts system calls such as bind, connect, "
-                + "sendto and fsync while the setting `wire` is on. "
-                + "Before Linux 7.4, a signal can make an intercepted call fail with EINTR. "
-                + "The setting `signal_guard` prevents that, "
-                + "but can itself cause EINTR in calls that wait, such as epoll_wait"
+            "the supervisor may have caused this failure. It watches the program's system calls, "
+                + "and as a side effect, a signal can make one of them fail with EINTR"
         case .trapUnderGuard:
             "one of the node's processes died of SIGTRAP while the supervisor was tracing it. "
                 + "The setting `signal_guard` turns this tracing on, and a program may mistake it for a debugger"
@@ -69,11 +66,10 @@ enum Interference: Equatable {
         case .refusedRing: "If the program needs io_uring, \(Self.wireOff)"
         case .noNewPrivileges: "If the program needs a setuid program, \(Self.wireOff)"
         case .interruptedCall:
-            "Check which call failed with EINTR. If it is an intercepted call, such as bind or connect, "
-                + "set `signal_guard: all` in cluster.yaml, "
-                + "or install the signal's handler with the flag SA_RESTART. "
-                + "If it is a call that waits, such as epoll_wait, make the program repeat that call, "
-                + "or set `signal_guard: off`"
+            "The best fix is to make the program repeat a call that fails with EINTR. "
+                + "You can also change a setting in cluster.yaml. "
+                + "If the call was bind, connect, sendto or fsync, set `signal_guard: all`. "
+                + "If the call was one that waits, such as epoll_wait, set `signal_guard: off`"
         case .trapUnderGuard:
             "If the program refuses to run under a debugger, set `signal_guard: off` in cluster.yaml"
         case .emptyConnection:

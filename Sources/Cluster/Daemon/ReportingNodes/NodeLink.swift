@@ -68,7 +68,7 @@ final class NodeLink: ConnectionOwner {
     private func register(_ message: WorkerMessage?) {
         guard case .register(let found) = message else { return refuse("the first message has to be a registration") }
         guard let driver = drivers.reporting[found.node], driver.owns(pid) else {
-            return refuse("process \(pid) tried to register as a node, but does not belong to the node that it named")
+            return refuse("process \(pid) tried to register under a node name that is not its own")
         }
         (self.driver, registration) = (driver, found)
         if found.answersQuestions { questions = PoolQuestions(to: found.node) { [weak self] in self?.send($0) } }
@@ -116,7 +116,8 @@ final class NodeLink: ConnectionOwner {
     private func refuse(_ reason: String, _ code: CloseCode = .policyViolation, detail: String? = nil) {
         let sender = driver ?? drivers.reporting.values.first { $0.owns(pid) }
         sender?.violatedProtocol(
-            "the supervisor has closed its link to this node, because the node broke the protocol: \(detail ?? reason)",
+            "the node used SUPERVISOR_SOCKET incorrectly, so the supervisor closed that connection: "
+                + (detail ?? reason),
             on: self
         )
         DaemonLog.write("closed the link of process \(pid): \(detail ?? reason)")

@@ -31,7 +31,7 @@ final class HostClaim {
         }
         throw APIError(
             .portInUse,
-            "the address \((recorded ?? choices[0]).host(of: 1)) of node-1 belongs to another running cluster. "
+            "another running cluster already uses the address of node-1, \((recorded ?? choices[0]).host(of: 1)). "
                 + "This happens if you copy a cluster's directory\n"
                 + layout.deletion.then("supervisor up").offered(
                     "Stop the other cluster, or start this one from scratch"

@@ -104,10 +104,11 @@ private struct ProgramSearch: Hashable {
     }
 
     private func missing(_ why: String) -> APIError {
-        let problem: Sentence = "cannot run \"\(name)\" from \(configured.key): \(why)"
-        guard name.contains(" ") else { return APIError(.configuration, problem) }
-        let advice = "If the command is a list, write each word as an item of its own, as in [python3, server.py]"
-        return APIError(.configuration, "\(problem). \(advice)")
+        let problem: Sentence = "cannot run \"\(name)\" from \(configured.key)"
+        guard name.contains(" ") else { return APIError(.configuration, "\(problem): \(why)") }
+        let words = name.split(separator: " ").joined(separator: ", ")
+        let advice = "If these are several words, write each word as an item of its own, as in [\(words)]"
+        return APIError(.configuration, "\(problem). \(advice)\nIf it is the name of one program: \(why)")
     }
 
     static func isExecutable(_ path: String) -> Bool {

@@ -45,9 +45,7 @@ extension DiskStore: IDStore {
                     + "That hook provides the id. But running it now might overwrite files in the node's folder, "
                     + "such as a private key\n"
                     + layout.deletion.offered("Start from scratch")
-                    + "\nOr keep the data, and let the hook run despite that risk. "
-                    + "The following command creates an empty marker folder, which the supervisor takes as your "
-                    + "permission to run the hook: "
+                    + "\nOr keep the data, and allow the hook to run in the existing folders. To allow that, type: "
                     + "\(removal)mkdir \(paths)"
             )
         }
@@ -70,11 +68,9 @@ extension DiskStore: IDStore {
         let paths = (try? templates.named(node.template))?.template.pathsHeldBack(node.values(among: all)) ?? []
         if paths.isEmpty { return "" }
         return
-            ". Perhaps the hook needs \(ReadableText.few(paths)). The node's id is unknown until the hook prints it. "
-            + "So template files that use {{id}}, even through a list or a variable, "
-            + "are not in the node's folder yet when the hook runs. "
-            + "If the hook has to read one of these files, add a second version of that file to the template. "
-            + "Give it another name, use no placeholder in it that contains an id, and let the hook read it"
+            ". Perhaps the hook needs \(ReadableText.few(paths)). "
+            + "Files that contain a node's id are created only after this hook, because the hook provides the ids. "
+            + "Let the hook read another file, which contains no ids"
     }
 
     func complete(_ pending: [StoredNode], among known: [NodeSettings], isFirst: Bool) throws(APIError) -> [(

@@ -123,7 +123,7 @@ struct LinkHistory {
             + "\(cause.text(ends)), and \(dial)"
         guard isReverseOpen else { return story }
         return loss.wasMutual && !loss.hasSpoken
-            ? "only the direction \(node: ends.to) → \(node: ends.from) is connected: \(story)" : nil
+            ? "\(story). Only the connection from \(node: ends.to) to \(node: ends.from) is open" : nil
     }
 
     private func hasExited(_ node: String, since instant: Instant) -> Bool {

@@ -249,7 +249,7 @@ final class RelayedLinks {
         let rest = findings.count - Self.maxFindings
         // `check` refuses a cluster with roles.
         let hasRoles = endpoints.all.contains { $0.settings.role != nil }
-        let test = hasRoles ? "" : ". To run only the check for that (number 14), type: supervisor check --only 14"
+        let test = hasRoles ? "" : ". To test whether it does, type: supervisor check --only 14"
         let shown = findings.sorted(on: \.plain).prefix(Self.maxFindings)
         let more: [Sentence] = rest > 0 ? ["and \(rest) more"] : []
         return shown + more + ["your program has to reconnect by itself after a connection is closed\(test)"]

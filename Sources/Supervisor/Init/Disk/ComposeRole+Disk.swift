@@ -101,7 +101,8 @@ extension ComposeRole {
             "another volume is mounted inside this one, at \(inner[0]). With such nested mounts, "
                 + "the nodes cannot share your folder, so each node gets its own copy. "
                 + "Files that a node writes into that copy do not reach your project or "
-                + "the other nodes, and are deleted with the node's folder. Check that the program keeps no data there"
+                + "the other nodes, and are deleted with the node's folder. "
+                + "Check that the program stores its data under \(inner[0]), and not in that copy"
         )
     }
 
@@ -116,12 +117,10 @@ extension ComposeRole {
         if mount.isInNodeFolder {
             addGap(
                 mount.entry,
-                "the node will not use this folder, because names such as node-1 are reserved for the "
-                    + "folders that the supervisor creates. The node will start without your files. "
-                    + "It will keep its data in its own folder, which `down --volumes` deletes. If that is fine, "
-                    + "change nothing. To use your files, rename the folder that has the reserved name, "
-                    + "both on disk and in \(source.name). Then delete the new cluster.yaml, "
-                    + "and run `init --from` again"
+                "the node will start without these files, because the supervisor reserves folder names such as "
+                    + "node-1 for itself. To use the files, rename your folder on disk and in \(source.name), "
+                    + "delete the new cluster.yaml, and run `init --from` again. "
+                    + "Otherwise, the node starts empty, and `down --volumes` deletes its data"
             )
         }
         if mount.isDataFile, disk.isLinked(mount) {
@@ -223,8 +222,8 @@ extension ComposeRole {
         section.set("directory", text: path)
         addGap(
             entry,
-            "the command needs \(name), but the Dockerfile copies no files into the image. "
-                + "This role therefore runs directly in your project's folder. "
+            "this role runs directly in your project's folder, so that it finds \(name) "
+                + "(the Dockerfile copies no files into the image). "
                 + "All nodes share the files that they write there, "
                 + "and `down` does not delete them. To give each node its own copy of the project, "
                 + "edit the new cluster.yaml, and replace the role's `directory` line with `template: [\"\(path):.\"]`"

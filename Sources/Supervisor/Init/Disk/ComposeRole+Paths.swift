@@ -36,7 +36,7 @@ extension ComposeRole {
             let place = disk.use(File.normalised(String(word)))
             if place == .onMachine(String(word)) { continue }
             let other =
-                place.map(pathForProgram) ?? "a relative path (for data) or a path on this machine"
+                place.map(pathForProgram) ?? "a relative path, or with a path on this machine if the nodes only read it"
             addGap(
                 entry,
                 "if \(word) is a path in the container, replace it with \(Self.withPlaceholder(other)). "

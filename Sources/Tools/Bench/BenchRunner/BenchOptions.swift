@@ -6,7 +6,8 @@ struct BenchOptions {
     static let rate = CommandOption(
         "rate",
         value: "COUNT",
-        "values per second, or max (default: 1000; 5 if cluster.yaml has a `network`; 1 if the nodes are polled)"
+        "how many values to write per second, or `max` (default: 1 if the nodes are polled, "
+            + "or else 5 if cluster.yaml has a `network`, or else 1000)"
     )
     static let seconds = CommandOption(
         "seconds",
@@ -27,12 +28,13 @@ struct BenchOptions {
     static let poll = CommandOption(
         "poll",
         value: "TIME",
-        "poll the nodes for the values, with at least this pause between two reads of a node (default: 10ms)"
+        "poll the nodes instead of joining the mesh, "
+            + "and pause for at least this time between two reads of a node (default: 10ms)"
     )
     static let churn = CommandOption(
         "churn",
         value: "RATE",
-        "replace this share of the nodes during the run, such as 50%/min"
+        "replace nodes at this rate; 50%/min replaces half of them each minute"
     )
     static let transactionBytes = 200
     private static let maxBytes = 65_536

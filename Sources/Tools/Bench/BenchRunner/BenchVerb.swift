@@ -26,13 +26,13 @@ extension Verb {
             SpreadPage.output, SpreadPage.label, SpreadPage.beside,
         ],
         details: """
-            Writes values to the nodes, and prints how long it takes until half, 90 % and all of the nodes have a value.
-            It also prints the share of nodes that never get a value, and the bytes sent for each byte delivered. A page
-            with a chart is saved. The values stay in the nodes afterwards.
+            Writes values to the nodes, and prints how long a value takes to reach 50 %, 90 % and 100 % of the nodes. It
+            also prints the share of nodes that a value never reaches, and the bytes sent for each byte delivered. A
+            page with a chart is saved. The values stay in the nodes afterwards.
 
             If the nodes accept transactions over WebSocket, the command joins the mesh as a peer to see them arrive. It
             then also prints the throughput, the messages per transaction and the duplicates. For other programs, it
-            uses `write` and `read` from hunt.yaml, and reads each node until the value appears.
+            uses `write` and `read` from hunt.yaml, and polls each node until the value appears.
 
             With --churn, nodes are replaced during the measurement. This happens in a temporary copy of the cluster, so
             your own nodes keep their data and do not have to be running.

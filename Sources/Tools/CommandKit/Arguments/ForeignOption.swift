@@ -68,7 +68,11 @@ package struct ForeignOption: Sendable {
             "leave it out: `down` always stops every process that the nodes have started"
         ),
         .init(["--rmi"], after: ["down"], "leave it out: there are no images"),
-        .init(["-v"], after: ["down"], "write --volumes to also delete the data that `keep_data` protects"),
+        .init(
+            ["-v"],
+            after: ["down"],
+            "if you meant --volumes, write it out. That option also deletes the data that `keep_data` protects"
+        ),
         .init(
             ["-v", "--volumes"],
             after: ["remove"],

@@ -88,7 +88,7 @@ extension Invocation {
                 let host = console.labels.number(ofHostNamed: word)
             else { continue }
             let problem =
-                "`\(word)` could mean two nodes: node number \(number), or node number \(host), whose host name is \(word)"
+                "`\(word)` is ambiguous: it is the name of node \(number), and also the host name of node \(host)"
             guard isDestructive else {
                 return console.note(
                     "\(problem)\nThis command uses node number \(number). "

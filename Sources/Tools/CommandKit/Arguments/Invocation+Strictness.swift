@@ -1,3 +1,4 @@
+import Basics
 import ClusterFiles
 import Posix
 
@@ -6,8 +7,9 @@ extension Invocation {
     /// Throws if the verb would pass over a part of the command line, and so might hit something that the user did not mean.
     package func refuseIgnoredParts() throws(Failure) {
         if let option = arguments.contradicted {
-            let name = option.name + (option.letter.map { " (or -\($0))" } ?? "")
-            throw .usage("--\(name) was given twice, with different values; nothing was changed", of: verb)
+            let name = option.letter.map { "-\($0) (--\(option.name))" } ?? "--\(option.name)"
+            let values = ReadableText.list(arguments.all(option).distinct.map { "\"\(ReadableText.harmless($0))\"" })
+            throw .usage("\(name) can have only one value, but you gave it \(values); nothing was changed", of: verb)
         }
         guard let typed = arguments[.file] else { return }
         let layout = try layout()

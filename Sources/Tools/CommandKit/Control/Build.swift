@@ -57,8 +57,7 @@ package struct Build {
     /// Make compares times, and so misses a save that is older than the end of the last build.
     package static func noteOnBuildingAgain(for names: [String]) -> String {
         "\(ReadableText.few(names)) changed during the build, so the build runs again. "
-            + "A tool such as make compares the times of files, and may still think that there is nothing to do. "
-            + "In that case, save your edit again, so that the file gets a newer time"
+            + "If your build tool then says that there is nothing to do, save your edit once more"
     }
 
     private static func noteOnGivingUp(_ names: [String]) -> String {

@@ -10,7 +10,7 @@ extension Failure {
     static func daemonWithoutSocket(_ layout: Layout, _ daemon: Int32) -> Failure {
         Failure(
             .noCluster,
-            "the daemon of \(layout.directory) (process \(daemon)) is running, but has no control socket",
+            "the daemon of \(layout.directory) (process \(daemon)) still exists, but has no control socket",
             advice: "If the socket was deleted, replace the daemon. To do that without stopping the nodes, type: "
                 + "kill -KILL \(daemon) && supervisor up"
         )
@@ -28,7 +28,7 @@ extension Failure {
         return Failure(
             .failed,
             "the cluster in \(layout.directory) belongs to another user: it was started by root",
-            advice: "To stop the cluster and become the owner of its files again: "
+            advice: "Stop it as root, which also gives its files back to you: "
                 + "sudo \(program) -C \(ReadableText.forShell(layout.directory)) down --keep"
         )
     }

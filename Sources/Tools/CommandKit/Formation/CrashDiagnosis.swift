@@ -76,7 +76,9 @@ package struct CrashDiagnosis: Equatable {
         if example.cause == nil, example.lines.isEmpty, let reason = example.reason {
             return "\(share) failed for the same reason: \(reason)"
         }
-        let cause: Sentence = example.cause.map { " (\($0.text))" } ?? example.reason.map { ": \($0)" } ?? ""
+        // An explanation names the deadline that a hanging node has missed, so the reason would only repeat it.
+        let reason = example.isExplained ? nil : example.reason
+        let cause: Sentence = example.cause.map { " (\($0.text))" } ?? reason.map { ": \($0)" } ?? ""
         let lines = example.lines.map { "\n    \($0)" }.joined()
         let verb = example.cause.map { $0 == .code(0) ? "end" : "crash" } ?? "fail"
         let log: Sentence =

@@ -181,8 +181,7 @@ package struct Formation {
         if !waiting.isEmpty {
             let awaited = status.nodes.flatMap(\.waitsFor).distinct
             reports.append(
-                "\(nodes: waiting) cannot start yet, because a role that has to start earlier is not ready"
-                    + (awaited.isEmpty ? "" : " (waiting for \(nodes: awaited))")
+                "\(nodes: waiting) cannot start before \(nodes: awaited) \(awaited.count == 1 ? "is" : "are") ready"
             )
         }
         let late = status.nodes.filter { $0.state == .starting && $0.waitsFor.isEmpty && failures[$0.name] == nil }

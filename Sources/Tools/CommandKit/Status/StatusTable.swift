@@ -175,7 +175,7 @@ package struct StatusTable {
     }
 
     private var summary: String {
-        guard let daemon = status.supervisor else { return "\(status.name): " + style(.bad, "no daemon is running") }
+        guard let daemon = status.supervisor else { return "\(status.name): " + style(.bad, "no daemon answers") }
         return "\(status.name): \(mesh.text), daemon PID \(daemon.pid)"
     }
 

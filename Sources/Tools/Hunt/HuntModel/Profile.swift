@@ -15,7 +15,7 @@ package struct Profile: FaultProfile {
     /// Messages are read in the first so many lives, and then in one of so many.
     private static let censusInterval = 16
     private static let reasonAgainstWipe: Sentence =
-        "the fault `wipe` empties a node's own folder, but your nodes work in another directory. "
+        "it empties a node's own folder, but your nodes work in another directory. "
         + "To let them work in their own folders, set `directory: \"{{name}}\"` in cluster.yaml"
 
     // MARK: What the user has said

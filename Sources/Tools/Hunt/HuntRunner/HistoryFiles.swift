@@ -12,8 +12,8 @@ struct HistoryFiles {
     static let keep = CommandOption(
         "keep",
         value: "PROMISE",
-        "the promise that `hunt judge` checks "
-            + "(default: the promise that the history file names, or `register` if it names none)"
+        "for `hunt judge`: the promise to check (default: the one in the history file, "
+            + "or else `register`, which checks that the history is linearizable)"
     )
     private static let defaultPromise = "register"
     private static let example =

@@ -43,8 +43,7 @@ extension Hunt {
                 if setup.kinds.isEmpty {
                     lines.append(
                         "`faults` in hunt.yaml is empty. "
-                            + "A hunt can run without faults only when it checks transactions, that is, "
-                            + "when `keep` is an isolation level such as `serializable`."
+                            + "Only a test of database isolation, such as `keep: serializable`, can run without faults."
                     )
                     lines.append("Name a fault, as in `faults: [kill]`, or delete that line to use the default faults.")
                 }

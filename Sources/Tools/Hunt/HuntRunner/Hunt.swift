@@ -50,17 +50,18 @@ extension Verb {
             code is 1 if a promise is broken, and 7 if the hunt cannot tell.
 
             A program needs no setup if it speaks the gossip protocol of the built-in node (the messages HANDSHAKE and
-            TRANSACTION). For any other program, hunt.yaml says how to write and how to read, as in
-            `write: {http: "PUT /kv/{value}"}` and `read: {http: GET /kv}`. Its key `keep` chooses the promise to
-            check, as in `keep: acknowledged`.
+            TRANSACTION). For any other program, hunt.yaml says how to write and how to read, as in `write: {http: "PUT
+            /kv/{value}"}` and `read: {http: GET /kv}`. To choose the promise, set `keep` in hunt.yaml, as in `keep:
+            acknowledged`.
 
-            The default faults, which you can select as `usual`, are \(ReadableText.list(Fault.Kind.usual.map(\.name))).
+            By default, the hunt uses the faults \(ReadableText.list(Fault.Kind.usual.map(\.name))).
+            In --faults, the word `usual` stands for all of these.
 
             Other faults are used only if you list them in --faults or in hunt.yaml. They are \(ReadableText.list(Fault.Kind.allCases.filter { !$0.isUsual }.map(\.name))).
 
             The faults `duplicate` and `reorder` affect only UDP datagrams. The fault `power` simulates a power cut,
-            which loses data that was not synced to disk. The fault `race` delivers the messages of one type in a chosen
-            order.
+            which loses data that was not synced to disk. With `race`, the hunt picks one type of message, and decides
+            in which order those messages arrive. The page docs/reference/stories.md explains every fault.
             """,
         examples: [
             ("hunt", "search for two minutes"),
@@ -97,8 +98,8 @@ final class Hunt {
     static let from = CommandOption(
         "from",
         value: "COMMAND",
-        "start the nodes with this old version of your program, and upgrade them during the run; "
-            + "to upgrade only the nodes of one role, write 'ROLE: COMMAND'"
+        "test an upgrade: the nodes start with this command, which runs an old version of your program, "
+            + "and switch to the current version during the run; for one role only, write 'ROLE: COMMAND'"
     )
     static let keepGoing = CommandOption("keep-going", "keep searching after the first bug, and group similar failures")
     static let times = CommandOption(
@@ -284,7 +285,7 @@ final class Hunt {
             guard report.interruption == nil, case let doubts = report.doubts, !doubts.isEmpty else { return }
             throw Failure(
                 .unknown,
-                "it is unknown whether the promise holds, because \(doubts.map(\.text).joined(separator: "; "))",
+                "the hunt has no verdict: \(doubts.map(\.text).joined(separator: "; "))",
                 advice: doubts.compactMap(\.advice).first
             )
         }

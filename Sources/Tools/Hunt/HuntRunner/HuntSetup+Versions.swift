@@ -38,8 +38,8 @@ extension HuntSetup {
         guard version.roles?.isEmpty != true else {
             throw Failure(
                 .configuration,
-                "no node would run the old version, because the command that you gave for that version "
-                    + "replaces only `worker.command`, and each role has a command of its own",
+                "the hunt does not know which role should run the old version. "
+                    + "Each role has its own command in cluster.yaml",
                 advice:
                     "Name the role, as in --from '\(cluster.largestRole.name ?? ""): ../old', or with `from_role` in hunt.yaml"
             )
@@ -47,8 +47,8 @@ extension HuntSetup {
         let key = name.map { "roles.\($0).command" } ?? "worker.command"
         throw Failure(
             .configuration,
-            "no node would run the old version, because the command that you gave for that version "
-                + "replaces only `\(key)`, and each node has its own command in `overrides`",
+            "no node can run the old version. Every node has its own command under `overrides` in cluster.yaml, "
+                + "and the hunt does not replace those commands",
             advice:
                 "In cluster.yaml, move the command of the nodes that you want to upgrade from `overrides` to `\(key)`"
         )

@@ -364,8 +364,8 @@ final class HuntedCluster {
         }
         if kind == .leave, nodes.count(where: { !mesh.node($0).place.canBeDialled }) > 1 {
             return
-                "it could remove the last public node. The private nodes accept no incoming connections, "
-                + "so they could not reach each other"
+                "it could remove the last public node. The other nodes would then be cut off from each other, "
+                + "because private nodes accept no incoming connections"
         }
         return kind.obstacle(among: nodes.count).map { Sentence($0) }
     }

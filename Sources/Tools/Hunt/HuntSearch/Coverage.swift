@@ -168,7 +168,7 @@ package struct Coverage: Sendable {
             .map {
                 Doubt(
                     "\($0.name) could not be checked: \($0.reason)",
-                    text: "the hunt could not complete the check named `\($0.name)`: \($0.reason)"
+                    text: "it could not check the promise `\($0.name)`, because \($0.reason)"
                 )
             }
             + [interrupted, spared].compactMap(\.self)
@@ -193,7 +193,7 @@ package struct Coverage: Sendable {
             "the supervisor itself may have caused the failure of \(ReadableText.lives(lives)): \(reason)",
             advice:
                 "Make the program retry system calls that fail with EINTR, "
-                + "or change what allowed the call to be interrupted (see above). Then hunt again"
+                + "or delete `signal_guard: off` from cluster.yaml if it is there. Then hunt again"
         )
     }
 
@@ -338,9 +338,8 @@ package struct Coverage: Sendable {
         let start = profile.startTime
         guard !faults.isEmpty, start >= Self.minTellingStart, longestFault < start else { return nil }
         let gap =
-            "long faults. The longest fault lasted only \(ReadableText.span(longestFault)), "
-            + "but the program needs \(ReadableText.span(start)) just to start, "
-            + "so it may not have had time to react"
+            "longer faults. No fault lasted more than \(ReadableText.span(longestFault)). "
+            + "That may be too short for your program to notice, since it takes \(ReadableText.span(start)) to start"
         let seconds = Int(start.seconds * 2) + 1
         if let life = profile.life, life >= .seconds(seconds) { return gap }
         return "\(gap). For longer faults, set `life: \(seconds)s` in hunt.yaml"
@@ -368,7 +367,7 @@ package struct Coverage: Sendable {
         crashes.map { crash, count in
             let subject: Sentence =
                 count == 1 ? "\(node: crash.node) has crashed" : "nodes have crashed \(ReadableText.times(count))"
-            return "\(subject) without being killed: \(crash.reason)"
+            return "\(subject), although the hunt did not kill \(count == 1 ? "it" : "them"): \(crash.reason)"
         }
     }
 

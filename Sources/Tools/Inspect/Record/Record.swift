@@ -30,9 +30,9 @@ extension Verb {
             The file can be up to 20 MB. If the run is too long for that, the page has the newest part, and says what is
             missing.
 
-            Messages are collected only while somebody is watching them, and for a minute afterwards. To record them
-            from now on, use --follow. The file is then written when you press Ctrl-C, when the cluster is taken down,
-            or when --timeout has passed.
+            The supervisor collects messages only while a command or the web page asks for them, and for a minute
+            afterwards. To record them from now on, use --follow. The file is then written when you press Ctrl-C, when
+            the cluster is taken down, or when --timeout has passed.
             """,
         examples: [
             ("record run.html", "save everything that is still available"),

@@ -29,8 +29,8 @@ extension Verb {
             node stops or falls behind, the command continues with another node, and prints no transaction twice. It
             fails if the cluster is taken down before it has printed every transaction.
 
-            With both -f and --node, the command waits for a stopped node to return. It switches to another node only if
-            you remove the node.
+            With both -f and --node, the command stays with the node that you chose. If that node stops, the command
+            waits for it to start again. It switches only if you remove that node.
             """,
         examples: [
             ("transactions", "print all transactions"),

@@ -83,7 +83,7 @@ import Testing
         link(3, 1)
         crashAndRestart(1, linkedWith: [2, 3])
         #expect([isFormed(atSecond: 1), isFormed(atSecond: 60)] == [false, isAccepted])
-        #expect(mesh.notesOnCrashes.first?.plain.contains("since node-1 crashed: node-2 and node-3") == true)
+        #expect(mesh.notesOnCrashes.first?.plain.contains("After node-1 crashed, node-2 and node-3") == true)
     }
 
     @Test mutating func aLinkOnDemandDoesNotExcuseTheOtherLinksOfACrashedNode() throws {

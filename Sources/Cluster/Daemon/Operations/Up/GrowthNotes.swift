@@ -52,8 +52,8 @@ enum GrowthNotes {
             }
             guard let folder = used.first else { return nil }
             return
-                "\(node: node.name) starts with existing data, because the folder \(layout.name(of: folder)) "
-                + "already has files. `template` in cluster.yaml links that folder into the node's folder"
+                "\(node: node.name) starts with existing data. It uses your folder \(layout.name(of: folder)), "
+                + "which already contains files"
         }
     }
 
@@ -79,8 +79,8 @@ enum GrowthNotes {
             if plan.overrides[new.number] != plan.overrides[present.number] { changes.append("other `overrides`") }
             if changes.isEmpty { return nil }
             return
-                "the roles that are listed before \(role.name ?? "") in cluster.yaml have changed. After the next "
-                + "`down` and `up`, \(role.name ?? "") will get \(ReadableText.list(changes))\n"
+                "after the next `down` and `up`, \(role.name ?? "") will get \(ReadableText.list(changes)). "
+                + "This is because you have changed the roles above it in cluster.yaml\n"
                 + "To prevent that, keep the roles in their order, and add new ones at the end"
         }
     }
@@ -101,9 +101,9 @@ enum GrowthNotes {
         hook.program = NodeProgram(command: node.hooks.commands[name] ?? [], key: "hooks.ready")
         // Filling in the placeholders cannot fail here, because `Preflight` has already done it for this command.
         let command = ((try? hook.filled(among: all)) ?? hook).program.command.map(ReadableText.forShell)
-        let owner = name == .readyOfRole ? node.role?.name ?? "" : "the cluster"
+        let owner = name == .readyOfRole ? "the role \(node.role?.name ?? "")" : "the cluster"
         return
-            "not running the hook `ready` of \(owner) again, because it could overwrite the kept data of \(keptStore)\n"
+            "skipped the `ready` hook of \(owner). It has run before, and could overwrite the data of \(keptStore)\n"
             + "To run the hook anyway, type: supervisor exec \(node: node.name) -- \(command.joined(separator: " "))"
     }
 

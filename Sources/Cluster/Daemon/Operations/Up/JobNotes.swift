@@ -16,7 +16,9 @@ struct JobNotes {
             let role = job.role ?? ""
             if awaited.contains(job.number), job.isRunningJob {
                 notes.append(
-                    Advice.stop([job]).offered("waiting for the job \(role) to finish first. If it hangs, stop it with")
+                    Advice.stop([job]).offered(
+                        "waiting for the job \(role), which has to finish first. To stop waiting, stop the job with"
+                    )
                 )
             }
             if let note = announceDecision(on: job) { notes.append(note) }

@@ -308,7 +308,7 @@ struct UpPlanner {
         let (exist, them) = taken.count == 1 ? ("exists", "it") : ("exist", "them")
         let origin =
             taken.allSatisfy(\.isUsers)
-            ? "the supervisor did not make \(them)"
+            ? "the supervisor did not create \(them)"
             : "this cluster has no record of \(them)"
         var text =
             "\(ReadableText.few(taken.map { layout.nodePath($0.name) })) \(exist), but \(origin); move \(them) away"
@@ -320,7 +320,7 @@ struct UpPlanner {
         }
         var paths: [String] = []
         for case (let name, _, let obstacle?) in taken {
-            text += "\n\(name) cannot be used as a copy of node-1: \(obstacle)"
+            text += "\n`up` would use the folder \(name) if it were a copy of node-1, but \(obstacle)"
             paths.append(ReadableText.forShell(layout.nodePath(name)))
         }
         if !paths.isEmpty {

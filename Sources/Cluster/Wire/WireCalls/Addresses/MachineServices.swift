@@ -90,9 +90,8 @@ struct MachineServices {
             if transport == .udp, address.port ?? 0 >= firstEphemeralPort { return Access(isAllowed: true) }
             let name = holder.map { ReadableText.harmless($0.command) } ?? "a process of another user"
             let remark =
-                "the nodes use \(port) of this machine, where \(name) listens. "
-                + "That server is outside the temporary cluster. "
-                + "Any changes that the nodes make on that server are permanent"
+                "the nodes talk to a server outside the temporary cluster (\(name), on \(port)). "
+                + "Any changes that they make on that server are permanent"
             return Access(isAllowed: true, remark: remark)
         }
         let remark =

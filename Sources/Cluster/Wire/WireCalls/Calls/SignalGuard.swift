@@ -80,7 +80,13 @@ package final class SignalGuard {
     package func adopt(processesUnder pid: Int32) {
         let signals = [SIGCHLD, SIGIO, SIGALRM, SIGVTALRM, SIGPROF].map(Signal.init)
         guard kinds.contains(.signals), !Self.processes(under: pid, catching: signals).isEmpty else { return }
-        unguarded(nil, policy == .off ? Self.reasonWhenOff : "the process was started by an earlier daemon")
+        unguarded(
+            nil,
+            policy == .off
+                ? Self.reasonWhenOff
+                : "the daemon was restarted after the node had started. "
+                    + "The protection returns when the node is restarted"
+        )
     }
 
     /// Returns the first process under this one that a guard traces.
@@ -108,9 +114,8 @@ package final class SignalGuard {
 
     /// Returns the sentence about a program that has no guard.
     package static func doubt(about name: String, because reason: String) -> String {
-        "a system call of \(name) may have failed with EINTR. "
-            + "The supervisor intercepts some system calls, and a signal can interrupt an intercepted call. "
-            + "The setting `signal_guard` normally prevents that, but it was not active: \(reason)"
+        "a system call of \(name) may have failed with EINTR, because the supervisor intercepted it. "
+            + "The supervisor normally protects a program against that error, but it could not do so here: \(reason)"
     }
 
     /// Returns the sentence about one of the ``GuardThread/strayInterruptions``.
@@ -122,10 +127,8 @@ package final class SignalGuard {
 
     /// The sentence about the ``GuardThread/shortenedWrites``.
     package static let doubtOnWrites =
-        "a signal interrupted a blocking write (or a read with MSG_WAITALL) in one of your programs, "
-        + "so the call transferred fewer bytes than requested. The supervisor may have caused this. "
-        + "While the setting `signal_guard` is on, the supervisor attaches to your program like a debugger. "
-        + "Even a signal that the program ignores can then interrupt a call. "
+        "one of your programs wrote or read fewer bytes than it asked for, because a signal interrupted the call. "
+        + "The supervisor may have caused this, because it is attached to the program like a debugger. "
         + "Make the program check how many bytes were transferred, or set `signal_guard: off` in cluster.yaml"
 
     /// The sentence about the ``GuardThread/fatalTraps`` of a test.

@@ -167,9 +167,9 @@ package final class SocketCalls {
     private func remarkOnUnwatchedSocket() {
         guard let node else { return }
         let cause =
-            ". The node has a UDP socket whose "
-            + "file descriptor is outside the range that the supervisor intercepts. "
-            + "The supervisor does not see what the node sends on that socket with `write`, `send` or `sendmsg`"
+            ". The supervisor watches one of the node's UDP sockets only in part. "
+            + "On that socket, it sees the datagrams that are sent with `sendto`, "
+            + "but not those that are sent with `write`, `send` or `sendmsg`"
         book.remark([.text("network faults may miss some UDP traffic of "), .node(name), .text(cause)], on: [node])
     }
 

@@ -34,7 +34,8 @@ struct CounterChecker: Checker {
             let text: Sentence = "\(node: read.node) reports a count of \(count), although \(reason)"
             let start =
                 earlier.isEmpty
-                ? "" : ". The hunt had already changed the counter before step 1, and that change is part of the sum"
+                ? ""
+                : ". The sum includes what the hunt added before step 1 (\(ReadableText.few(earlier.sorted())))"
             let spared =
                 history.excused.isEmpty ? "" : ". Changes that only a removed node may have had are not counted"
             return .broken(Breach(of: name, .convergence, text + Sentence(start + spared), witnesses: writes + [read]))

@@ -111,7 +111,8 @@ struct ListAppendChecker: Checker {
             ? "the transaction that appended it was acknowledged"
             : "a reader has seen an effect of the transaction that appended it (the commit was never acknowledged)"
         let text: Sentence =
-            "lost append: no node shows \(lost.value) in \(TransactionStep.listName(of: key)), although \(proof)"
+            "\(lost.value) is missing from the list \(TransactionStep.listName(of: key)) on every node, "
+            + "although \(proof). This is called a lost append"
         return Breach(of: name, .convergence, text, witnesses: [writer, read], values: [lost.value])
     }
 

@@ -23,8 +23,8 @@ package struct OneSenderChecker: Checker {
             firsts[value] = first
             if first.from == message.from { continue }
             let text: Sentence =
-                "\(node: first.from) and \(node: message.from) both send the message \(type) with `\(member)` set to \(value), "
-                + "although only one node may send it with that value"
+                "\(node: first.from) and \(node: message.from) both send \(type) with the same `\(member)` (\(value)), "
+                + "which only one node may do"
             var breach = Breach(of: name, .safety, text)
             breach.messages = [first, message]
             return .broken(breach)

@@ -82,7 +82,7 @@ struct FinalReads {
             return "a read at \(node: read.node) is too large for the hunt (\(read.answer.sentence))"
         }
         return pageSize.map {
-            "each read shows exactly \($0) values, so the program may limit its answers to that many values"
+            "every read returned exactly \($0) values. The program probably cuts off longer answers"
         }
     }
 

@@ -274,8 +274,8 @@ struct LogChecker: Checker {
             }
             if let first = byMessage.updateValue(entry, forKey: entry.name), first.offset != entry.offset {
                 return breach(
-                    "the same message appears at two offsets of a log: \(claim), "
-                        + "but \(node: first.call.node) has also reported that value at offset \(first.offset)",
+                    "the same value appears at two offsets: \(claim), "
+                        + "and \(node: first.call.node) has reported it at offset \(first.offset) as well",
                     [first.call, entry.call]
                 )
             }

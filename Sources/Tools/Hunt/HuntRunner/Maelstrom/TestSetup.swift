@@ -20,7 +20,7 @@ struct TestSetup {
     private static let nodeCount = CommandOption(
         "node-count",
         value: "N",
-        "the number of nodes, named n0, n1 and so on (default: five nodes, n1 to n5)"
+        "the number of nodes; their names begin at n0 (without this option, there are five nodes, n1 to n5)"
     )
     private static let nodes = CommandOption("nodes", value: "NAMES", "the names of the nodes, such as n1,n2,n3")
     private static let testCount = CommandOption(

@@ -96,8 +96,8 @@ package struct FirstWrite: Sendable {
                 """
             if traits.isAdjustable {
                 advice +=
-                    "\nIf \(old) just happens to appear in the answer and is not a stored value, "
-                    + "add `each` to `read` in hunt.yaml, with a pattern that matches only stored values"
+                    "\nIf \(old) is only other text in the answer, tell the hunt how to find the stored values. "
+                    + "In hunt.yaml, under `read`, add `each: PATTERN`"
             }
             let problem: Sentence = "a new cluster already holds the value \(old), so it seems to start with old data"
             var flaw = Flaw(problem: problem, call: read, advice: advice)

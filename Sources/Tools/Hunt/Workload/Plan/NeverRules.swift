@@ -22,12 +22,9 @@ package struct NeverRules {
                 continue
             }
             guard entries.allSatisfy({ NearestName.find($0.key, in: ["crash", "crashes", "alike"]) != nil }) else {
-                let expected =
-                    "expected a regular expression, {crash: true} or {alike: …}. "
-                    + "If a regular expression contains ':', put it in single quotes. "
-                    + "Without quotes, YAML reads the text before the colon as a key"
                 file.problems.report(
-                    "an item of `never` is a mapping with an unknown key; \(expected)",
+                    "this item of `never` is not valid. If it is a regular expression that contains a colon, "
+                        + "put it in single quotes. Otherwise, it has to be {crash: true} or {alike: …}",
                     at: item.position
                 )
                 continue
@@ -43,8 +40,8 @@ package struct NeverRules {
             if !alike.isEmpty {
                 file.report(
                     "never",
-                    "has no pattern to check. It contains only `alike`, which just groups similar log lines. "
-                        + "Add a pattern for the lines that must never be logged"
+                    "needs a pattern for the lines that must not be logged. "
+                        + "Its entry `alike` only groups similar lines"
                 )
             }
             return nil

@@ -207,7 +207,7 @@ struct RequestSection {
     private func quotedText(_ key: String) -> String? {
         guard let node = section.node(key) else { return nil }
         if case .scalar = node.content { return section.text(key) }
-        section.report(key, "is \(node.kind); expected a string, so put the value in single quotes")
+        section.report(key, "must be a string, but YAML reads it as \(node.kind); put the value in single quotes")
         return nil
     }
 

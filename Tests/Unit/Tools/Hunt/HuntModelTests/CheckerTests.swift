@@ -52,11 +52,11 @@ import Testing
         ),
         (
             "counter", ["2", "1"],
-            "node-2 reports a count of 1, although the acknowledged increments add up to 2. The hunt had already changed the counter before step 1, and that change is part of the sum"
+            "node-2 reports a count of 1, although the acknowledged increments add up to 2. The sum includes what the hunt added before step 1 (v0)"
         ),
         (
             "counter", ["3"],
-            "node-1 reports a count of 3, although the sum of all changes cannot be higher than 2. The hunt had already changed the counter before step 1, and that change is part of the sum"
+            "node-1 reports a count of 3, although the sum of all changes cannot be higher than 2. The sum includes what the hunt added before step 1 (v0)"
         ),
     ])
     func aBreachIsNamed(promise: String, holdings: [String], text: String) {
@@ -196,8 +196,8 @@ import Testing
         seen.messages.append(append(from: "node-3", term: 2))
         let breach = checker.verdict(on: seen).breach
         #expect(
-            breach?.text.plain == "node-2 and node-3 both send the message APPEND with `data.term` set to 2, "
-                + "although only one node may send it with that value"
+            breach?.text.plain == "node-2 and node-3 both send APPEND with the same `data.term` (2), "
+                + "which only one node may do"
         )
         #expect(breach?.messages == seen.messages.suffix(2))
     }

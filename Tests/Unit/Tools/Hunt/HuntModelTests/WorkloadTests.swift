@@ -140,7 +140,7 @@ private struct Script {
             ([[5, 1], [9, 2]], nil), ([[5, 1]], "no node returns the message 2"), ([[9, 2]], "which has the value 1"),
             ([[5, 2]], "has the value 2 at offset 5"),
             ([[5, 1], [9, 2], [10, 3]], "no client has sent"),
-            ([[5, 1], [9, 2], [10, 1]], "also reported that value at offset 5"),
+            ([[5, 1], [9, 2], [10, 1]], "reported it at offset 5 as well"),
             ([[9, 2], [5, 1]], "after offset 9"), ([], "2 of 2 acknowledged messages are missing"),
         ] as [(JSONValue, String?)]
     )

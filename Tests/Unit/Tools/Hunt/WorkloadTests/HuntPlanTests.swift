@@ -113,7 +113,7 @@ struct HuntPlanTests {
         ("write: {line: '{value}', yes: a, true: b}", "write has both 'yes' and 'true'"),
         ("keep: all", "hunt.yaml:1:7: keep is 'all'"),
         ("keep: register", "needs `write` and `read`"),
-        ("never: \n- panic: nil", "contains ':', put it in single quotes"),
+        ("never: \n- panic: nil", "contains a colon, put it in single quotes"),
         ("never: 'panic|'", "matches even an empty line"),
         ("never: [a, (]", "1:12: '(' in `never` is not a valid regular expression"),
         ("keys: 2", "needs {key}"),

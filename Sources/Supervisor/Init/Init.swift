@@ -85,7 +85,7 @@ enum Init {
             example.packages.isEmpty
             ? "Debian has no package for the program that this example runs. Install the program with: \(other ?? "")"
             : "The example needs these Debian packages: \(example.packages)"
-                + (other.map { "\nIf you cannot use these packages, \($0)" } ?? "")
+                + (other.map { "\nIf your system does not offer these packages, \($0)" } ?? "")
         let build = example.build.map { ["Build the program with: \($0)"] } ?? []
         return [needs] + build + [start, "Then try: \(example.trial)"]
     }

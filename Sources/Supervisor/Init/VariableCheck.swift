@@ -59,9 +59,8 @@ struct VariableCheck {
             if !extra.isEmpty { services.append(role.service.name) }
         }
         if names.isEmpty { return nil }
-        return "Compose uses .env only to fill in variables in the compose file itself. "
-            + "Unlike Compose, the supervisor also passes variables from .env (\(ReadableText.few(names.sorted()))) to "
-            + "\(ReadableText.few(services)). Check that this does no harm"
+        return "the supervisor also passes variables from .env (\(ReadableText.few(names.sorted()))) to "
+            + "\(ReadableText.few(services)). Compose did not do that, so check that it does no harm"
     }
 
     private func node(of section: Draft.Section) -> NodeSettings? {

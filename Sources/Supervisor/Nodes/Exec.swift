@@ -15,8 +15,8 @@ extension Verb {
             found, and 126 if it cannot be run. Everything after NODE is passed to COMMAND, including options. The node
             does not have to be running.
 
-            COMMAND is not part of the node. Faults do not affect it, and `down` does not stop it. If cluster.yaml gives
-            each node its own address (`hosts: separate`), COMMAND reaches this node when it connects to localhost.
+            COMMAND is not part of the node. Faults do not affect it, and `down` does not stop it. With
+            `hosts: separate` in cluster.yaml, each node has its own localhost, and COMMAND uses the localhost of NODE.
 
             To attach a debugger to a node, start the debugger with `exec`. For some programs, this is the only way,
             because the supervisor is already attached to them. In that case, `supervisor status NODE` shows what to

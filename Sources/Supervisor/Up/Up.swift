@@ -26,8 +26,9 @@ extension Verb {
             replaces a daemon of another version, while the nodes keep running.
 
             A role is a kind of node, such as `db` or `web`, that you define in cluster.yaml. If exactly one role has
-            several nodes, N is the number of nodes in that role. If that role is `peer` and there is also a role
-            `peer1`, N includes both: `up 5` starts peer1 and four nodes of peer.
+            several nodes, N is the number of nodes in that role. A role that has the same name with a number at the
+            end also counts towards N. For example, with the roles `peer` and `peer1`, `up 5` starts one node of `peer1`
+            and four nodes of `peer`.
 
             --timeout limits how long the command waits for the nodes to start. With --foreground, the command keeps
             running after that time.

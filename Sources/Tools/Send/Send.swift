@@ -46,7 +46,7 @@ extension Verb {
 
             Some nodes accept both transactions and the `write` request, because they speak WebSocket and have a
             transactions.json. To these nodes, the command sends transactions if you give a JSON object, `-` or no
-            argument. For any other argument, it sends the `write` request.
+            argument. If you give them anything else, such as `hello`, it sends the `write` request.
             """,
         examples: [
             ("send", "send a sample transaction"),

@@ -297,8 +297,8 @@ extension ClusterPlan {
         let other = nodes().first { $0.number != node.number && $0.listeningPorts.contains(node.port) }
         guard let other else { return nil }
         if let leftover = [node, other].first(where: { !hasRole(of: $0) }), let role = leftover.role {
-            return "the role \(role.name) is no longer in this file, but its node still exists and has the port "
-                + "\(node.port), which another node needs. Choose another port, or remove the old node and keep its "
+            return "another node needs the port \(node.port), but the node of the role `\(role.name)` still has it. "
+                + "That role is no longer in this file. Choose another port, or remove the old node and keep its "
                 + "folder with: supervisor remove \(role.name) --keep"
         }
         return "\(setting), but \(other.name) needs that port too; "

@@ -135,7 +135,7 @@ package struct ConfigSection {
         guard let node = values[key] else { return nil }
         guard let items = node.items else {
             problems.report(
-                "the key \(path(of: key)) is \(node.kind); expected a list such as \(example)",
+                "`\(path(of: key))` is \(node.kind); expected a list such as \(example)",
                 at: node.position
             )
             return nil

@@ -104,9 +104,8 @@ struct RoleRenames {
         let (name, old) = (new.role?.name ?? "", members[0].role ?? "")
         let places = ReadableText.few(members.map { $0.lastStart.settings.workingPath(in: layout) }.distinct)
         var way: Sentence =
-            "If you have renamed `\(old)` to `\(name)`, change the name and the command in two steps, because the "
-            + "supervisor recognises a renamed role by its command. "
-            + "First put the old `command` back, and type `supervisor up --update`. "
+            "If you have renamed `\(old)` to `\(name)`, the supervisor can recognise the role only by an unchanged "
+            + "command. First keep the new name, put the old `command` back, and type `supervisor up --update`. "
             + "Then set the new `command`, and type `supervisor up --update` again. "
             + "This works for one role at a time, and only if the role does not use {{role}}"
         let earlier = members[0].lastStart.settings

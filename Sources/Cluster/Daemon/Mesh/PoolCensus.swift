@@ -105,15 +105,12 @@ final class PoolCensus {
                 return hasLargerFile(node, than: ready)
                     ? describe(node, "its transactions.json is larger than that of any ready node") : nil
             }
-            let seen = "it was last seen with \(ReadableText.count(pool.transactions, "transaction"))"
             if pool.transactions > most {
+                let seen = "it was last seen with \(ReadableText.count(pool.transactions, "transaction"))"
                 return describe(node, "\(seen), but the ready nodes have \(most == 0 ? "none" : "at most \(most)")")
             }
             guard pool.transactions == most, most > 0, !readyPools.contains(pool) else { return nil }
-            return describe(
-                node,
-                "\(seen). It has at least one transaction that the ready nodes lack"
-            )
+            return describe(node, "it has at least one transaction that the ready nodes lack")
         }
     }
 

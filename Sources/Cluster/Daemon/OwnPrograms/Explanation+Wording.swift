@@ -66,9 +66,10 @@ extension LastExit.Explanation {
     /// Adds the supervisor's interference to an explanation, as a possible cause. Quotes the log's last line if `found`
     /// is nil.
     static func blaming(_ interference: Interference, besides found: Self?, log: [String]) -> Self {
-        let own: Sentence? = found?.summary ?? lastLine(of: log).map { "its last log line: \($0)" }
+        // The quotation comes last, because nothing would show the reader where it ends.
+        let quotation: Sentence? = found == nil ? lastLine(of: log).map { "its last log line: \($0)" } : nil
         return Self(
-            [own, Sentence(interference.text)].compactMap(\.self).joined(separator: "; "),
+            [found?.summary, Sentence(interference.text), quotation].compactMap(\.self).joined(separator: "; "),
             advice: [interference.advice, found?.advice].compactMap(\.self).joined(separator: beforeOtherAdvice)
         )
     }

@@ -61,7 +61,7 @@ final class NodeLink: ConnectionOwner {
                 try driver?.reported(messages: payload)
             }
         } catch {
-            refuse("not a message of a worker", .invalidPayload, detail: "it sent an invalid message (\(error))")
+            refuse("not a message of a worker", .invalidPayload, detail: "the message is not valid (\(error))")
         }
     }
 

@@ -46,8 +46,9 @@ extension Verb {
             breaks the promise, the hunt reduces it to the few steps that matter. It saves these steps in the folder
             `hunt`, as a file called a story.
 
-            `hunt again` replays saved stories. `hunt judge` checks recorded histories of reads and writes. The exit
-            code is 1 if a promise is broken, and 7 if the hunt cannot tell.
+            `hunt again` replays saved stories. `hunt judge` runs no nodes. It reads a log of reads and writes (a
+            history) from each FILE, and checks whether they break the promise. The exit code is 1 if a promise is
+            broken, and 7 if the hunt cannot tell.
 
             A program needs no setup if it speaks the gossip protocol of the built-in node (the messages HANDSHAKE and
             TRANSACTION). For any other program, hunt.yaml says how to write and how to read, as in `write: {http: "PUT

@@ -38,10 +38,13 @@ struct ConfigErrorTests {
             ("template: ..", "1:11", "the path of a folder"),
             ("template: ./", "1:11", "the path of a folder"),
             ("template: \"a\\0b\"", "1:11", "the path of a folder"),
-            ("worker: {command: {}}", "1:19", "worker.command is a mapping; expected a list such as [node, index.js]"),
+            (
+                "worker: {command: {}}", "1:19",
+                "`worker.command` is a mapping; expected a list such as [node, index.js]"
+            ),
             ("worker: {command: []}", "1:19", "names no program"),
             ("worker: {command: ['', a]}", "1:19", "names no program"),
-            ("overrides: {node-4: {command: {}}}", "1:31", "overrides.node-4.command is a mapping; expected a list"),
+            ("overrides: {node-4: {command: {}}}", "1:31", "`overrides.node-4.command` is a mapping; expected a list"),
             ("overrides: {node-4: {command: []}}", "1:31", "`overrides.node-4.command` names no program"),
             ("worker: {command: [a, null]}", "1:23", "worker.command[1] has no value"),
             ("worker: {command: [null]}", "1:20", "worker.command[0] has no value"),
@@ -61,7 +64,7 @@ struct ConfigErrorTests {
             ("lists: {a: {of: all}}", "1:12", "lists.a lacks the key 'each'"),
             ("lists: {A: {each: x}}", "1:9", "'A' in lists is not a name"),
             ("lists: [a]", "1:8", "lists is a list; expected a mapping"),
-            ("hooks: {ready: {}}", "1:16", "hooks.ready is a mapping; expected a list"),
+            ("hooks: {ready: {}}", "1:16", "`hooks.ready` is a mapping; expected a list"),
             ("health: {intervall: 1s}", "1:10", "unknown key 'intervall' in health; did you mean interval?"),
             (
                 "hooks: {begin: [a]}", "1:9",
@@ -105,7 +108,7 @@ struct ConfigErrorTests {
             ("logs: {max_size: 1KB}", "1:18", "from 4KiB to 1TiB"),
             ("logs: {max_size: 10 MiB}", "1:18", "a size such as 512KiB"),
             ("logs: {keep: 101}", "1:14", "from 0 to 100"),
-            ("mesh: {known_peers: 1}", "1:21", "mesh.known_peers is an integer; expected a list"),
+            ("mesh: {known_peers: 1}", "1:21", "`mesh.known_peers` is an integer; expected a list"),
             ("mesh: {known_peers: [1, 0]}", "1:25", "mesh.known_peers[1] is '0'; expected a whole number"),
             ("mesh: {known_peers: [1, 2, 1]}", "1:28", "names 1 twice"),
             ("mesh: {durability: fast}", "1:20", "one of normal, strict"),

@@ -26,7 +26,8 @@ struct JobNotes {
                 notes.append(
                     "the job `\(role)` has `job: true`, so it runs again whenever you edit it. "
                         + "Running it again may overwrite data that you keep with `keep_data`. "
-                        + "Write `job: once` if the job loads initial data, or `job: always` if it is a migration"
+                        + "If the job must run only once, for example to load initial data, write `job: once`. "
+                        + "If it is safe to run at every `up`, as a migration is, write `job: always`"
                 )
             }
         }

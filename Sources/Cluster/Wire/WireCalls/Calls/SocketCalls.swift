@@ -167,8 +167,7 @@ package final class SocketCalls {
     private func remarkOnUnwatchedSocket() {
         guard let node else { return }
         let cause =
-            ". The supervisor watches one of the node's UDP sockets only in part. "
-            + "On that socket, it sees the datagrams that are sent with `sendto`, "
+            ". On one of the node's sockets, they affect the datagrams that are sent with `sendto`, "
             + "but not those that are sent with `write`, `send` or `sendmsg`"
         book.remark([.text("network faults may miss some UDP traffic of "), .node(name), .text(cause)], on: [node])
     }

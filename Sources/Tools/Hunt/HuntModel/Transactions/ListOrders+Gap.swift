@@ -46,7 +46,7 @@ extension ListOrders {
 
     private static func note(onFirstAttempt call: Call) -> Sentence {
         let answer = call.answer.sentence
-        return answer.isEmpty ? "" : ". The first attempt ended with `\(answer)`"
+        return answer.isEmpty ? "" : ". The first such transaction ended with the error `\(answer)`"
     }
 
     /// Returns the matching calls if all have failed, and otherwise nothing. A transaction without an answer has

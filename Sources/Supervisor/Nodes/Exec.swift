@@ -19,8 +19,8 @@ extension Verb {
             `hosts: separate` in cluster.yaml, each node has its own localhost, and COMMAND uses the localhost of NODE.
 
             To attach a debugger to a node, start the debugger with `exec`. For some programs, this is the only way,
-            because the supervisor is already attached to them. In that case, `supervisor status NODE` shows what to
-            type.
+            because the supervisor is already attached to them. For such a program, `supervisor status NODE` prints
+            the command that attaches a debugger.
             """,
         examples: [
             ("exec node-1 ls -l", "list the files of node-1"),

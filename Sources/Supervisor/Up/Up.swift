@@ -30,8 +30,8 @@ extension Verb {
             end also counts towards N. For example, with the roles `peer` and `peer1`, `up 5` starts one node of `peer1`
             and four nodes of `peer`.
 
-            --timeout limits how long the command waits for the nodes to start. With --foreground, the command keeps
-            running after that time.
+            --timeout limits how long the command waits for the nodes to start. Once they are ready, --timeout has no
+            effect, even if the command keeps running because of --foreground.
             """,
         examples: [
             ("up 3", "start three nodes that are connected to each other"),

@@ -114,12 +114,12 @@ def test_clones_made_by_hand_run_follow_node_1_and_stay(own):
     assert (own.folder(4) / "node").read_text().endswith("# mended\n")
 
 
-@pytest.mark.parametrize(("file", "reason"), [("node", "it has another version of the file `node`"), (".env", "its .env has PORT=1")])
+@pytest.mark.parametrize(("file", "reason"), [("node", "the two folders differ in the file `node`"), (".env", "its .env has PORT=1")])
 def test_a_folder_that_is_no_true_clone_is_refused_with_the_reason(own, file, reason):
     clone(own, 2)
     (own.folder(2) / file).write_text("PORT=1")
     up = own.run("up")
-    assert up.returncode == 1 and f"the folder node-2 if it were a copy of node-1, but {reason}" in up.stderr
+    assert up.returncode == 1 and f"node-2 is not a copy of node-1, so `up` cannot use that folder: {reason}" in up.stderr
     assert (own.folder(2) / file).read_text() == "PORT=1"
 
 

@@ -10,7 +10,7 @@ extension ConfigSection {
             guard let text = ConfigValueKind.verbatim.read(item, path: path(of: key), problems) else { continue }
             let subject = path.isEmpty ? "the file" : path
             problems.report(
-                "\(subject) still has a `\(key)`: \(text). When that is settled, delete the `\(key)`",
+                "\(subject) still has a `\(key)`: \(text). Delete the `\(key)` when you have dealt with it",
                 at: item.position
             )
         }

@@ -36,7 +36,7 @@ struct HandMadeClone {
         let edited = try edited(among: code)
         guard !edited.isEmpty else { return nil }
         let names = ReadableText.few(edited.map { "`\($0)`" })
-        return "it has another version of the \(edited.count == 1 ? "file" : "files") \(names)"
+        return "the two folders differ in the \(edited.count == 1 ? "file" : "files") \(names)"
     }
 
     /// Returns the files that are neither as in node-1, nor as node-1 had them when the folder last ran.

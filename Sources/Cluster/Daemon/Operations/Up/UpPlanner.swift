@@ -320,7 +320,7 @@ struct UpPlanner {
         }
         var paths: [String] = []
         for case (let name, _, let obstacle?) in taken {
-            text += "\n`up` would use the folder \(name) if it were a copy of node-1, but \(obstacle)"
+            text += "\n\(name) is not a copy of node-1, so `up` cannot use that folder: \(obstacle)"
             paths.append(ReadableText.forShell(layout.nodePath(name)))
         }
         if !paths.isEmpty {

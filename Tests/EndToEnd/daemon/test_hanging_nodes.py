@@ -106,6 +106,8 @@ def test_up_names_the_deadline_that_a_slow_program_missed(own_program: MakeClust
     for nodes in (1, 2):
         error = cluster.run("up", nodes).stderr.partition("supervisor: ")[2]
         assert "not ready within 500 ms (the limit set by health.startup)" in error
+        if nodes == 1:
+            assert "gave up after 1 restart in 30 s" in error
     assert "it was waiting in sleep()" in cluster.do("events")
 
 

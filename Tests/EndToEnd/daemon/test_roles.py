@@ -179,7 +179,7 @@ def test_the_hook_init_of_a_role_concerns_only_its_nodes(running):
     configure(running, roles=swarm(**init) | {"signer": server(**init)})
     assert "added or removed the hook `init` of the role `peer`" in refusal(running, "up", "--update")
     running.do("down", "--keep")
-    advice = refusal(running, "up").partition("To allow that, type: ")[2].splitlines()[0]
+    advice = refusal(running, "up").partition("To create it, type: ")[2].splitlines()[0]
     subprocess.run(shell(advice), cwd=running.directory, check=True)
     running.do("up")
     assert [node["id"] for node in running.status()["nodes"]] == ["node-1", "key", "key", "key"]

@@ -45,7 +45,8 @@ extension DiskStore: IDStore {
                     + "That hook provides the id. But running it now might overwrite files in the node's folder, "
                     + "such as a private key\n"
                     + layout.deletion.offered("Start from scratch")
-                    + "\nOr keep the data, and allow the hook to run in the existing folders. To allow that, type: "
+                    + "\nOr keep the data, and allow the hook to run in the existing folders. "
+                    + "The supervisor takes an empty marker folder as your permission. To create it, type: "
                     + "\(removal)mkdir \(paths)"
             )
         }

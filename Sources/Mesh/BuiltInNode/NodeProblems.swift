@@ -34,7 +34,7 @@ struct NodeProblems {
                 "transactions.json was edited, and the running node has undone that edit. "
                     + "Stop a node before you edit that file. "
                     + "The edited version is saved as \(ReadableText.few(leftovers.edits)). "
-                    + "This note goes away when you delete the saved version"
+                    + "Delete the saved version when you no longer need it, and this note will disappear"
             )
         }
         if let lossyRepair { sentences.append("\(lossyRepair)") }

@@ -30,7 +30,7 @@ struct UnexplainedEdits {
             record.exists
             ? nil
             : "The supervisor has no earlier list of your project's files, "
-                + "so it cannot tell whether you have deleted one"
+                + "so it cannot tell whether you have deleted a file"
         if project.tree.isCut {
             doubt =
                 "The folder \(project.root) is too large to be searched; list the files that the nodes use under "

@@ -57,7 +57,7 @@ enum Export {
     static let main = CommandOption(
         "main",
         value: "NODE",
-        "for Kubernetes: if there are several StatefulSets, the one that contains NODE is named \"node\"; "
+        "for Kubernetes: choose which StatefulSet gets the name \"node\", by giving one of its nodes; "
             + "use this to keep the pod names of an earlier export"
     )
     static let hosts = CommandOption(

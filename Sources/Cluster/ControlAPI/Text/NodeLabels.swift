@@ -53,7 +53,7 @@ package struct NodeLabels: Sendable {
     /// Returns whether the node that had this name at a time, given as RFC 3339, has been removed since.
     package func wasRemoved(_ node: String, after time: String) -> Bool { removals[node].map { time <= $0 } ?? false }
 
-    /// Returns a list of the labels of all these nodes: `db, web-1 and web-2`.
+    /// Returns the labels of these nodes as an English list, such as `db, web-1 and web-2`.
     package func list(_ nodes: [String]) -> String { ReadableText.list(nodes.map { label(of: $0) }) }
 
     /// Returns a list of at most five labels, followed by the number of the remaining nodes: `a, b, c, d, e and 7 more`.

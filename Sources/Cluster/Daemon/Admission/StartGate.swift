@@ -41,7 +41,8 @@ final class StartGate {
         self.reconsider = reconsider
     }
 
-    /// Decides whether a node may start its next process. If the node has to wait, this queues it and returns nil.
+    /// Decides whether a node may start a new process now. If the node has to wait, the gate adds the node to its
+    /// queue, and this method returns nil.
     /// ``releaseWaiting()`` later passes the answer to ``Node/follow(_:for:)``.
     ///
     /// A restart that need not wait takes no timer and no turn of the loop.
@@ -95,7 +96,8 @@ final class StartGate {
 
     /// Returns `.skipJob` for a job with `job: once` that must not run again, and otherwise `.start`.
     ///
-    /// The check is here because every start calls this method: requests, automatic restarts and resets.
+    /// Every kind of start calls this method: a request by the user, an automatic restart and a reset. So this one
+    /// check covers all of them.
     private func startOrSkip(_ node: Node) -> Answer { onceJobs.admit(node) ? .start : .skipJob }
 
     private func mayStart(_ node: Node) -> Bool {

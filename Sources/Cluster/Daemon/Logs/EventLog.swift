@@ -30,8 +30,9 @@ final class EventLog: FollowedLog {
     /// - Parameters:
     ///   - path: evaluated at each write, since the cluster's directory may be moved.
     ///   - cursor: the event after which to continue if the file has none.
-    ///   - labels: evaluated when the events are written, at the end of the event loop's turn. A node's label depends
-    ///     on the size of its role (`web` or `web-1`), and more nodes may be added in the same turn.
+    ///   - labels: the names to show for the nodes. The log reads them only when it writes the events, at the end of
+    ///     the event loop's turn, because they can change until then. For example, `web` becomes `web-1` when its role
+    ///     gets a second node.
     init(
         _ path: @escaping @autoclosure () -> String,
         after cursor: Int = 0,

@@ -75,7 +75,7 @@ final class PoolCensus {
             handover.heir.map {
                 "\(node: handover.node) is removed, and is still handing over \(amount) to \(node: $0)"
             }
-            ?? "\(node: handover.node) is being removed, and will pass \(amount) to another node once its process has exited"
+            ?? "\(node: handover.node) is being removed. After it has stopped, another node will take over \(amount)"
         return OtherPool(.handover, of: handover.node, transactions: handover.transactions, note: note)
     }
 

@@ -66,7 +66,7 @@ extension LastExit.Explanation {
     /// Adds the supervisor's interference to an explanation, as a possible cause. Quotes the log's last line if `found`
     /// is nil.
     static func blaming(_ interference: Interference, besides found: Self?, log: [String]) -> Self {
-        // The quotation comes last, because nothing would show the reader where it ends.
+        // Put the program's log line last. It has no quotation marks, so any text after it would look like part of it.
         let quotation: Sentence? = found == nil ? lastLine(of: log).map { "its last log line: \($0)" } : nil
         return Self(
             [found?.summary, Sentence(interference.text), quotation].compactMap(\.self).joined(separator: "; "),

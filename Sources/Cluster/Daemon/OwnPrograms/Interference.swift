@@ -69,7 +69,7 @@ enum Interference: Equatable {
             "The best fix is to make the program repeat a call that fails with EINTR. "
                 + "You can also change a setting in cluster.yaml. "
                 + "If the call was bind, connect, sendto or fsync, set `signal_guard: all`. "
-                + "If the call was one that waits, such as epoll_wait, set `signal_guard: off`"
+                + "If the call was epoll_wait or a similar blocking call, set `signal_guard: off`"
         case .trapUnderGuard:
             "If the program refuses to run under a debugger, set `signal_guard: off` in cluster.yaml"
         case .emptyConnection:

@@ -76,7 +76,7 @@ package struct CrashDiagnosis: Equatable {
         if example.cause == nil, example.lines.isEmpty, let reason = example.reason {
             return "\(share) failed for the same reason: \(reason)"
         }
-        // An explanation names the deadline that a hanging node has missed, so the reason would only repeat it.
+        // For a node that hung, both the reason and the explanation name the timeout. Print only the explanation.
         let reason = example.isExplained ? nil : example.reason
         let cause: Sentence = example.cause.map { " (\($0.text))" } ?? reason.map { ": \($0)" } ?? ""
         let lines = example.lines.map { "\n    \($0)" }.joined()

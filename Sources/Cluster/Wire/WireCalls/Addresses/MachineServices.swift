@@ -91,7 +91,7 @@ struct MachineServices {
             let name = holder.map { ReadableText.harmless($0.command) } ?? "a process of another user"
             let remark =
                 "the nodes talk to a server outside the temporary cluster (\(name), on \(port)). "
-                + "Any changes that they make on that server are permanent"
+                + "Any changes that the nodes make on that server remain after the temporary cluster is deleted"
             return Access(isAllowed: true, remark: remark)
         }
         let remark =

@@ -136,6 +136,7 @@ extension OpenAPI {
             DeclaredField("text", schema: JSONSchema.orNull(JSONSchema.text)),
             DeclaredField("lost", isRequired: false, schema: JSONSchema.flag),
             DeclaredField("reason", isRequired: false, schema: JSONSchema.text),
+            DeclaredField("reason_parts", isRequired: false, schema: JSONSchema.list(SentencePart.schema)),
             DeclaredField("delay_seconds", isRequired: false, schema: JSONSchema.seconds),
             DeclaredField("latency_seconds", isRequired: false, schema: JSONSchema.seconds),
             DeclaredField("count", isRequired: false, schema: JSONSchema.count),

@@ -38,9 +38,13 @@ package struct Advice {
     /// Returns a line such as `Remove it (this deletes the data of node-3): supervisor remove node-3`.
     package func offered(_ purpose: Sentence) -> Sentence {
         if consequences.isEmpty { return "\(purpose): \(command)" }
-        // "Try again with (this runs…):" would not read well.
-        let lead = purpose.transformed { $0.hasSuffix(" with") ? String($0.dropLast(" with".count)) : $0 }
-        return "\(lead) (this \(Sentence.list(consequences))): \(command)"
+        return "\(purpose) (this \(Sentence.list(consequences))): \(command)"
+    }
+
+    /// Returns a line such as `Start it with: supervisor start node-3`. If the command has consequences, they take the
+    /// place of the word "with".
+    package func instruction(_ task: Sentence) -> Sentence {
+        offered(consequences.isEmpty ? "\(task) with" : task)
     }
 
     /// Appends a command that deletes nothing.

@@ -46,7 +46,11 @@ package enum PoolAnswer: Equatable, Sendable {
 
     init(_ fields: FieldReader) throws(DocumentError) {
         if fields.has("error") {
-            self = .refused(try APIError(fields))
+            var error = try APIError(fields)
+            if let parts = try fields.optional("message_parts", fields.objects) {
+                error.message = Sentence(parts: try parts.map(SentencePart.init))
+            }
+            self = .refused(error)
         } else if fields.has("start") {
             self = .piece(
                 start: try fields.string("start"),
@@ -62,11 +66,17 @@ package enum PoolAnswer: Equatable, Sendable {
     var json: JSONValue {
         switch self {
         case .transaction:
-            [:]
+            return [:]
         case .piece(let start, let end, let count, let remaining):
-            ["start": .string(start), "end": .string(end), "count": .integer(count), "remaining": .integer(remaining)]
+            return [
+                "start": .string(start), "end": .string(end), "count": .integer(count),
+                "remaining": .integer(remaining),
+            ]
         case .refused(let error):
-            error.json
+            // A node does not know its label, so the daemon has to put that in.
+            var object = JSONObject(uniqueMembers: error.jsonMembers)
+            object["message_parts"] = error.message.parts.map { .array($0.map(\.json)) }
+            return .object(object)
         }
     }
 }

@@ -151,8 +151,8 @@ struct ChangeNotes {
         let lists = ReadableText.few(nodes.flatMap(\.oldLists).distinct.map { "`\($0)`" })
         let problem =
             "\(text(of: nodes)) still \(nodes.count == 1 ? "has" : "have") the old list of nodes in \(lists)"
-        let purpose: Sentence = "If your program does not discover other nodes by itself, update the list with"
-        return ["\(problem)\n" + Advice.restart(nodes, updating: true).offered(purpose).text(with: labels)]
+        let purpose: Sentence = "If your program does not discover other nodes by itself, update the list"
+        return ["\(problem)\n" + Advice.restart(nodes, updating: true).instruction(purpose).text(with: labels)]
     }
 
     /// Prints ``oldLists`` after a command has added or removed nodes.

@@ -52,7 +52,7 @@ struct CrashNotes {
         switch event.code ?? TextFallback.code(of: event) {
         case .gaveUp:
             guard let status = nodes.first(where: { $0.name == node }) else { return message }
-            return message + Advice.start([status]).offered("\nStart it again with").text(with: labels)
+            return message + Advice.start([status]).instruction("\nStart it again").text(with: labels)
         case .folderDeleted: return message
         case .goingDown, nil: break
         }
@@ -60,7 +60,7 @@ struct CrashNotes {
         let exit = event.exit ?? TextFallback.exit(in: event)
         let verb = exit?.code == 0 ? "exited" : "crashed"
         // The message begins with the node's label at the time of the crash, which need not be the present one.
-        let beginsWithNode = event.message.begins(withNode: node)
+        let beginsWithNode = event.messageAfterNode != nil
         let details = (beginsWithNode ? message[...].cut(at: ": ")?.after : nil) ?? message[...]
         let line = "\(labels.label(of: node)) \(verb): \(details)"
         // The line already has the exit status.

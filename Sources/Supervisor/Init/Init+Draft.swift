@@ -28,7 +28,7 @@ extension Init {
         let parts = name == "Procfile" ? "processes" : "services"
         console.note(
             offer(
-                "The supervisor does not use your \(name). Translate its \(parts) into roles in cluster.yaml with",
+                "The supervisor does not use your \(name). Translate its \(parts) into roles in cluster.yaml",
                 "supervisor init --from \(name)"
             )
         )

@@ -72,7 +72,7 @@ enum Init {
         invocation.console.note(gitAdvice)
         for line in advice(example) { invocation.console.note(line) }
         if example == nil, layout.file == nil {
-            suggestDraft(in: layout, invocation.console) { "\($0): rm cluster.yaml && \($1)" }
+            suggestDraft(in: layout, invocation.console) { "\($0) with: rm cluster.yaml && \($1)" }
         }
     }
 

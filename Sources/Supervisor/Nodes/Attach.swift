@@ -76,7 +76,7 @@ enum Attach {
         guard let node = status.nodes.first(where: { $0.name == name }) else { throw .noNodes([name]) }
         let advice: Sentence = "Write `worker: {stdin: true}` into cluster.yaml, then: supervisor up --update"
         guard let pid = node.pid else {
-            throw Failure(.failed, node.stateText, advice: Advice.start([node]).offered("Start it with"))
+            throw Failure(.failed, node.stateText, advice: Advice.start([node]).instruction("Start it"))
         }
         let path = "/proc/\(pid)/fd/0"
         guard try reporting(Directory.linkTarget(path)).hasPrefix("pipe:") else {

@@ -88,8 +88,9 @@ struct NodeReport {
         guard let first = failures.first?.failure else { return }
         if done.isEmpty, failures.allSatisfy({ $0.failure == first }) { throw first }
         let lines = failures.map { node, failure -> Sentence in
-            // Most messages name their node already.
-            failure.message.mentions(node) ? failure.message : "\(node: node): \(failure.message)"
+            // Most messages name their node already. Whole words are compared, because node-12 begins with node-1.
+            let words = failure.message.plain.split { !$0.isLetter && !$0.isNumber && $0 != "-" }
+            return words.contains(node[...]) ? failure.message : "\(node: node): \(failure.message)"
         }
         let code = done.isEmpty ? first.exitCode : .someOnly
         throw Failure(code, lines.joined(separator: "\n"), advice: first.advice)

@@ -176,7 +176,7 @@ struct Up {
         if plan.hooks.build != nil { try reporting(BuildResult.record(nil, in: layout)) }
         invocation.noteUnused(by: plan, in: layout)
         if (try? FileInfo(at: layout.configFile)) == nil {
-            Init.suggestDraft(in: layout, console) { Advice.down().then($1).offered(Sentence($0)).plain }
+            Init.suggestDraft(in: layout, console) { Advice.down().then($1).instruction(Sentence($0)).plain }
         }
         if plan.original != nil {
             console.note(

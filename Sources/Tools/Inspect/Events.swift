@@ -84,7 +84,7 @@ enum Events {
     private static func text(_ event: ClusterEvent, _ labels: NodeLabels, _ console: Console) -> String {
         let style = console.style
         let tone: Style.Tone? = [.warning, .hookFailed].contains(event.kind) || event.state == .failed ? .bad : nil
-        let beginsWithNode = event.node.map(event.message.begins(withNode:)) ?? false
+        let beginsWithNode = event.messageAfterNode != nil
         let label = beginsWithNode ? nil : event.node.map { labels.label(of: $0, at: event.time) }
         let node = label.map { style(.strong, $0) + "  " } ?? ""
         // The label of a removed node may belong to another node by now.

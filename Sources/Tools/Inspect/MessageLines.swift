@@ -73,6 +73,11 @@ struct MessageLines {
         return style(.of(node: name), text) + text.padding(to: nodeWidth)
     }
 
+    /// Returns why the network has dropped a message, with the label that the node had then.
+    private func reason(forLossOf message: NodeMessage) -> String? {
+        message.reason?.replacingNodes { Sentence(labels.label(of: $0, at: message.time)) }.text(with: labels)
+    }
+
     /// Returns what a fault did to the message, then its data.
     private func text(_ message: NodeMessage, room: Int) -> String {
         var remark = ""
@@ -81,7 +86,7 @@ struct MessageLines {
         for (mark, word) in Self.markWords where message.marks.contains(mark) {
             remark += remark.isEmpty ? word : ", \(word)"
         }
-        if let reason = message.reason { remark = remark.isEmpty ? reason : "\(reason); \(remark)" }
+        if let reason = reason(forLossOf: message) { remark = remark.isEmpty ? reason : "\(reason); \(remark)" }
         if message.isLost { remark = remark.isEmpty ? "lost" : "lost: " + remark }
         remark = remark.truncated(to: room)
         // Only what is shown is worth escaping; one character more shows that the text is cut.

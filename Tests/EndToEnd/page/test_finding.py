@@ -362,7 +362,8 @@ def test_a_label_among_narrow_bars_covers_them(show, page: Tab) -> None:
 @pytest.mark.parametrize(("kind", "nodes"), [("kill", [1]), ("cut", [3]), ("cut", [3, 1]), ("cut", [3, 2]), ("oneway", [3, 2])])
 def test_the_label_of_a_fault_stays_within_its_area(show, page: Tab, device, kind: str, nodes: list[int]) -> None:
     deed = "some nodes are cut off from the others for 500 ms"
-    show("command", faults=[fault(kind, nodes, 1, 9, text=f"while node-1's COPY to node-2 is on its way, {deed}")], device=device)
+    text = f"while node-1's COPY to node-2 is on its way, {deed}"
+    show("command", faults=[fault(kind, nodes, 1, 9, text=text, short_text=deed)], device=device)
     [label], areas = boxes(page, "button.fault"), boxes(page, ".area")
     covered = sum(max(0, min(area["right"], label["right"]) - max(area["left"], label["left"])) for area in areas)
     assert covered == label["width"] and label["bottom"] <= areas[0]["bottom"]

@@ -56,11 +56,14 @@ package enum ReadableText {
         return items.dropLast().joined(separator: ", ") + " and " + last
     }
 
+    /// How many items ``few(_:unnamed:)`` names.
+    package static let maxListedItems = 5
+
     /// `a, b, c, d, e and 7 more`: at most five items.
     ///
     /// - Parameter unnamed: the number of further items, which only add to the count at the end.
     package static func few(_ items: [String], unnamed: Int = 0) -> String {
-        let shown = Array(items.prefix(5))
+        let shown = Array(items.prefix(maxListedItems))
         let rest = items.count - shown.count + unnamed
         return list(rest == 0 ? shown : shown + ["\(rest) more"])
     }

@@ -9,16 +9,17 @@ package enum DropReason: UInt8, Error, CaseIterable, Sendable {
     case uplinkFull
     case downlinkFull
 
-    package func text(from sender: String, to receiver: String) -> String {
+    /// Returns the reason in words. It names one node, at whose NAT, firewall or link the packet was dropped.
+    package func sentence(from sender: String, to receiver: String) -> Sentence {
         switch self {
-        case .unsolicited: "\(receiver) is private, and has not asked for it"
-        case .innerAddress: "\(receiver) is behind a NAT, and this is its inner address"
-        case .noMapping: "\(receiver)'s NAT has no mapping at this port"
-        case .unknownAddress: "\(receiver)'s NAT expects nothing from this address"
-        case .unknownPort: "\(receiver)'s NAT expects nothing from this port"
-        case .noFreePort: "\(sender)'s NAT cannot open another port"
-        case .uplinkFull: "the queue of \(sender)'s uplink was full"
-        case .downlinkFull: "the queue of \(receiver)'s downlink was full"
+        case .unsolicited: "\(node: receiver) is private, and has not asked for it"
+        case .innerAddress: "\(node: receiver) is behind a NAT, and this is its inner address"
+        case .noMapping: "\(node: receiver)'s NAT has no mapping at this port"
+        case .unknownAddress: "\(node: receiver)'s NAT expects nothing from this address"
+        case .unknownPort: "\(node: receiver)'s NAT expects nothing from this port"
+        case .noFreePort: "\(node: sender)'s NAT cannot open another port"
+        case .uplinkFull: "the queue of \(node: sender)'s uplink was full"
+        case .downlinkFull: "the queue of \(node: receiver)'s downlink was full"
         }
     }
 }

@@ -26,7 +26,7 @@ package struct NodeMessage: Equatable, Sendable {
     /// Whether a fault or the network dropped the message.
     package var isLost: Bool
     /// Why the network dropped it; nil if a fault did.
-    package var reason: String?
+    package var reason: Sentence?
     /// How long a fault delayed the message.
     package var delaySeconds: Double
     /// How long the message takes, with its delay. Only a simulation knows, and a cluster with a `network`.
@@ -75,7 +75,11 @@ package struct NodeMessage: Equatable, Sendable {
         readable = try fields.optional("readable", fields.string)
         for (mark, name) in Self.markNames where try fields.optional(name, fields.bool) == true { marks.insert(mark) }
         isLost = try fields.optional("lost", fields.bool) ?? false
-        reason = try fields.optional("reason", fields.string)
+        if let parts = try fields.optional("reason_parts", fields.objects) {
+            reason = Sentence(parts: try parts.map(SentencePart.init))
+        } else {
+            reason = try fields.optional("reason", fields.string).map(TextFallback.sentence)
+        }
         delaySeconds = try fields.optional("delay_seconds", fields.double) ?? 0
         latencySeconds = try fields.optional("latency_seconds", fields.double)
         count = try fields.optionalInteger("count", in: 1...Int.max) ?? 1
@@ -112,7 +116,11 @@ package struct NodeMessage: Equatable, Sendable {
         if isLost { output.append(literal: #","lost":true"#) }
         if let reason {
             output.append(literal: #","reason":"#)
-            output.appendJSONString(reason)
+            output.appendJSONString(reason.plain)
+        }
+        if let parts = reason?.parts {
+            output.append(literal: #","reason_parts":"#)
+            JSONValue.array(parts.map(\.json)).write(into: &output)
         }
         if delaySeconds > 0 {
             output.append(literal: #","delay_seconds":"#)

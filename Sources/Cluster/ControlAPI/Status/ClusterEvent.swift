@@ -118,6 +118,12 @@ package struct ClusterEvent: Equatable, Sendable {
         self.wave = wave
     }
 
+    /// The plain message without the name of ``node`` at its start, such as `: paused`; nil if it begins otherwise.
+    package var messageAfterNode: Substring? {
+        guard let node, let rest = message.plain[...].behind(node), rest.first?.isNumber != true else { return nil }
+        return rest
+    }
+
     /// The event in the format of server-sent events, with the cursor as its id.
     package var serverSentText: String {
         "id: \(cursor)\nevent: \(kind.rawValue)\ndata: \(json.text(.compact))\n\n"

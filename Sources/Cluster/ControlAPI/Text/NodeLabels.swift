@@ -7,7 +7,7 @@ import Basics
 /// that has to be written both ways is a ``Sentence``.
 package struct NodeLabels: Sendable {
     /// The label and the role of each node, by its name.
-    private var entries: [String: (label: String, role: String)] = [:]
+    private var entries: [String: (label: String, role: String?)] = [:]
     /// The host names that look like the name of a different node. For example, if node-2 has the host name `node-1`,
     /// this maps "node-1" to 2.
     private var misnamedHosts: [String: Int] = [:]
@@ -19,18 +19,25 @@ package struct NodeLabels: Sendable {
 
     /// - Parameter entries: the label and the role of each node, by its name.
     package init(entries: [String: (label: String, role: String)], misnamedHosts: [String: Int]) {
-        self.entries = entries
+        self.entries = entries.mapValues { ($0.label, $0.role) }
         self.misnamedHosts = misnamedHosts
+    }
+
+    /// Creates labels for nodes that have no roles.
+    ///
+    /// - Parameter labels: the label of each node, by its name.
+    package init(_ labels: [String: String]) {
+        entries = labels.mapValues { ($0, nil) }
     }
 
     package init(_ status: ClusterStatus) {
         for node in status.nodes { entries[node.name] = node.role.map { (node.label ?? node.name, $0) } }
     }
 
-    /// The nodes that have a role.
+    /// The nodes that have a label.
     package var nodes: [String] { Array(entries.keys) }
 
-    /// Whether no node has a role.
+    /// Whether no node has a label, as in a cluster without roles.
     package var isEmpty: Bool { entries.isEmpty }
 
     /// Takes over newer labels. Removed nodes keep theirs, because their last lines may still be on the way.

@@ -12,23 +12,40 @@ import Basics
 /// Only `\(node:)` and its relatives get labels. An ordinary interpolation is never changed, so a path such as
 /// `node-3/node.log` or a line of a program's log stays correct.
 package struct Sentence: Sendable {
-    private enum Labelling {
-        /// The sentence names no node.
-        case unneeded
-        /// The function writes the sentence with any labels.
-        case possible(@Sendable (NodeLabels) -> String)
-        /// The sentence has been written with labels already, usually by the daemon.
-        case done(String)
+    private enum Piece: Sendable {
+        case part(SentencePart)
+        /// Words that change as a whole with the labels, such as `node-1 to node-3`, which becomes a list of labels.
+        case phrase(plain: String, write: @Sendable (NodeLabels) -> String)
+
+        var plain: String {
+            switch self {
+            case .part(.text(let text)), .part(.node(let text)), .phrase(let text, _): text
+            }
+        }
+
+        func text(with labels: NodeLabels) -> String {
+            switch self {
+            case .part(let part): part.text(with: labels)
+            case .phrase(_, let write): write(labels)
+            }
+        }
     }
 
     /// The text in which each node is called `node-N`.
     package let plain: String
-    private var labelling: Labelling
+    /// The text for people, if it has been written already, usually by the daemon.
+    package var labelledText: String?
+    /// Empty if the sentence names no node.
+    private let pieces: [Piece]
 
     /// Creates a sentence that names no node.
     package init(_ text: String) {
         plain = text
-        labelling = .unneeded
+        pieces = []
+    }
+
+    package init(parts: [SentencePart]) {
+        self.init(pieces: parts.map(Piece.part))
     }
 
     /// Creates a sentence from a function that writes it with the given labels.
@@ -40,50 +57,81 @@ package struct Sentence: Sendable {
     }
 
     init(plain: String, writing write: @escaping @Sendable (NodeLabels) -> String) {
-        self.plain = plain
-        labelling = .possible(write)
+        self.init(pieces: [.phrase(plain: plain, write: write)])
     }
 
-    /// Returns one sentence that a function makes of the texts of several.
-    fileprivate static func combining(_ parts: [Sentence], with combine: @escaping @Sendable ([String]) -> String)
-        -> Sentence
-    {
-        let plain = combine(parts.map(\.plain))
-        guard parts.contains(where: \.namesNodes) else { return Sentence(plain) }
-        return Sentence(plain: plain) { labels in combine(parts.map { $0.text(with: labels) }) }
+    private init(pieces: [Piece]) {
+        plain = pieces.map { $0.plain }.joined()
+        self.pieces = pieces
+    }
+
+    /// Creates one sentence from several, with nothing between them.
+    fileprivate init(joining sentences: [Sentence]) {
+        if sentences.contains(where: { $0.namesNodes }) {
+            self.init(pieces: sentences.flatMap { $0.allPieces })
+        } else {
+            self.init(sentences.map { $0.plain }.joined())
+        }
     }
 
     package var isEmpty: Bool { plain.isEmpty }
 
-    /// Returns whether the sentence names a node, given as `node-3`, so that a caller need not add the name.
-    package func mentions(_ node: String) -> Bool { plain[...].has(node) }
+    private var namesNodes: Bool { labelledText != nil || !pieces.isEmpty }
 
-    /// Returns whether the sentence begins with a node, as the message of most events does.
-    package func begins(withNode node: String) -> Bool { plain.hasPrefix(node) }
+    /// The pieces that stand for this sentence within a longer one.
+    private var allPieces: [Piece] {
+        if let labelledText { return [.phrase(plain: plain, write: { _ in labelledText })] }
+        if !pieces.isEmpty { return pieces }
+        return plain.isEmpty ? [] : [.part(.text(plain))]
+    }
 
-    private var namesNodes: Bool {
-        if case .unneeded = labelling { false } else { true }
+    /// The sentence in a form that can be sent to another process; nil if it has more than text and single nodes.
+    package var parts: [SentencePart]? {
+        var parts: [SentencePart] = []
+        for piece in allPieces {
+            guard case .part(let part) = piece else { return nil }
+            parts.append(part)
+        }
+        return parts
     }
 
     /// Returns the text for people.
     ///
     /// - Parameter labels: evaluated only if they are needed, because a command may have to read them from a file.
     package func text(with labels: @autoclosure () -> NodeLabels) -> String {
-        switch labelling {
-        case .unneeded: plain
-        case .possible(let write): write(labels())
-        case .done(let text): text
-        }
+        if let labelledText { return labelledText }
+        if pieces.isEmpty { return plain }
+        let labels = labels()
+        return pieces.map { $0.text(with: labels) }.joined()
     }
 
-    /// Returns the sentence with a change to its whole text, such as an indentation or escaped control characters.
+    /// Returns the sentence with other words in place of each single node, from the first node to the last.
+    package func replacingNodes(with replacement: (_ node: String) -> Sentence) -> Sentence {
+        guard namesNodes else { return self }
+        let sentences = allPieces.map { piece in
+            if case .part(.node(let name)) = piece { replacement(name) } else { Sentence(pieces: [piece]) }
+        }
+        return Sentence(joining: sentences)
+    }
+
+    /// Returns the sentence with a change to its whole text, such as an indentation.
     package func transformed(by transform: @escaping @Sendable (String) -> String) -> Sentence {
         guard namesNodes else { return Sentence(transform(plain)) }
         return Sentence(plain: transform(plain)) { transform(text(with: $0)) }
     }
 
     /// The sentence with its line breaks and control characters escaped. A quotation of a program may contain them.
-    package var onOneLine: Sentence { transformed(by: ReadableText.onOneLine) }
+    package var onOneLine: Sentence {
+        guard namesNodes else { return Sentence(ReadableText.onOneLine(plain)) }
+        let sentences = allPieces.map { piece in
+            switch piece {
+            case .part(.text(let text)): Sentence(ReadableText.onOneLine(text))
+            case .part(.node(let name)): Sentence.node(name)
+            case .phrase: Sentence(pieces: [piece]).transformed(by: ReadableText.onOneLine)
+            }
+        }
+        return Sentence(joining: sentences)
+    }
 }
 
 // MARK: Writing a sentence
@@ -108,12 +156,17 @@ extension Sentence: ExpressibleByStringInterpolation {
     }
 
     package init(stringInterpolation: StringInterpolation) {
-        self = stringInterpolation.parts.joined(separator: "")
+        self.init(joining: stringInterpolation.parts)
     }
 
     /// Names one node, given as `node-3`.
     package static func node(_ name: String) -> Sentence {
-        Sentence(plain: name) { $0.label(of: name) }
+        Sentence(parts: [.node(name)])
+    }
+
+    /// Names one node as the owner of something, as in `node-3's`.
+    package static func possessive(of name: String) -> Sentence {
+        Sentence { "\($0.label(of: name))'s" }
     }
 
     /// Names one node with its role, as in `node-3 (web)`. The labelled text has only the label, which implies the role.
@@ -125,21 +178,24 @@ extension Sentence: ExpressibleByStringInterpolation {
 
     /// `a`, `a and b`, `a, b and c`.
     package static func list(_ items: [Sentence]) -> Sentence {
-        combining(items, with: ReadableText.list)
+        guard let last = items.last, items.count > 1 else { return items.first ?? "" }
+        return "\(Array(items.dropLast()).joined(separator: ", ")) and \(last)"
     }
 
     /// `a, b, c, d, e and 7 more`: at most five items.
     package static func few(_ items: [Sentence]) -> Sentence {
-        combining(items) { ReadableText.few($0) }
+        let shown = Array(items.prefix(ReadableText.maxListedItems))
+        let rest = items.count - shown.count
+        return list(rest == 0 ? shown : shown + ["\(rest) more"])
     }
 
-    package static func + (first: Sentence, second: Sentence) -> Sentence { [first, second].joined(separator: "") }
+    package static func + (first: Sentence, second: Sentence) -> Sentence { Sentence(joining: [first, second]) }
     package static func += (first: inout Sentence, second: Sentence) { first = first + second }
 }
 
 extension [Sentence] {
     package func joined(separator: String) -> Sentence {
-        .combining(self) { $0.joined(separator: separator) }
+        Sentence(joining: Array(flatMap { [Sentence(separator), $0] }.dropFirst()))
     }
 }
 
@@ -169,16 +225,6 @@ extension Sentence {
         var result = self
         result.labelledText = text
         return result
-    }
-
-    /// The text for people, if it has been written already. Setting it to nil changes nothing.
-    package var labelledText: String? {
-        get {
-            if case .done(let text) = labelling { text } else { nil }
-        }
-        set {
-            if let newValue { labelling = .done(newValue) }
-        }
     }
 }
 

@@ -2,9 +2,10 @@ import Basics
 
 /// Reads facts out of the sentences of older versions, which had no codes or values for them.
 ///
-/// Daemons before 0.27.0 send no codes, and daemons before 0.28.0 send no labelled sentences. The events that these
-/// versions have stored lack them too. The wording in this file is that of the old versions, and must not follow later
-/// changes of the messages. No other file may search a sentence for our own words.
+/// Daemons before 0.27.0 send no codes, daemons before 0.28.0 send no labelled sentences, and built-in nodes before
+/// 0.29.0 send no parts of sentences. The events that these versions have stored lack them too. The wording in this
+/// file is that of the old versions, and must not follow later changes of the messages. No other file may search a
+/// sentence for our own words.
 package enum TextFallback {}
 
 // MARK: Codes that older daemons do not send

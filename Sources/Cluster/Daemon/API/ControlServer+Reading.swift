@@ -95,7 +95,7 @@ extension ControlServer {
             throw APIError(
                 .conflict,
                 "\(node: old.name) runs an earlier release, which cannot be asked for transactions\n"
-                    + Advice.restart([old]).offered("Replace it with")
+                    + Advice.restart([old]).instruction("Replace it")
             )
         }
         if name != nil, let node = builtIn.first { throw node.notReady }

@@ -63,7 +63,7 @@ final class StatusReport {
         return
             "the program of \(Sentence.few(names.map(Sentence.node))) is too old for `messages`, "
             + "--rate, --drop and --silent; "
-            + Advice.restartServers(among: nodes).offered("update it with")
+            + Advice.restartServers(among: nodes).instruction("update it")
     }
 
     /// Names the built-in nodes that have outlived an upgrade from 0.21.0 or earlier; nil if there are none.
@@ -76,7 +76,7 @@ final class StatusReport {
         return
             "the program of \(Sentence.few(old.map { .node($0.name) })) is an older version, "
             + "which does not protect its transactions against edits of the file or against other clusters\n"
-            + Advice.restartServers(among: nodes).offered("Replace it with")
+            + Advice.restartServers(among: nodes).instruction("Replace it")
     }
 
     /// Names the nodes of one role that have separate hosts, and yet the same host name; nil if there are none.

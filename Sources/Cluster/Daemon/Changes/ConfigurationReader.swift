@@ -70,8 +70,8 @@ struct ConfigurationReader {
         let advice = Advice.update(outOfDate: [], resuming: leftBehind.contains { $0.state == .paused })
         throw APIError(
             .conflict,
-            advice.offered(
-                "\(problem). All nodes have to switch to their new ports at the same time\nRestart them with"
+            advice.instruction(
+                "\(problem). All nodes have to switch to their new ports at the same time\nRestart them"
             )
         )
     }

@@ -75,8 +75,8 @@ struct NodeUpdater {
         let problem =
             "nothing was restarted, because a node's command refers to \(first.program.missing[0]), "
             + "which does not exist"
-        let restart = Advice.restart(lacking.map(\.node), of: nodes.all.count).offered(
-            "If the program does not need that file, restart the nodes anyway with"
+        let restart = Advice.restart(lacking.map(\.node), of: nodes.all.count).instruction(
+            "If the program does not need that file, restart the nodes anyway"
         )
         let advice: Sentence =
             first.changes.contains(.setting(.command)) ? "Create that file, or correct `command`" : restart

@@ -77,7 +77,7 @@ struct FolderData {
         let lines: [Sentence] = [
             "\(wanted.mention) has a new working directory, \(to), but \(files) is still in \(from). "
                 + "The node would start without that data",
-            node.hasProcess ? Advice.stop([node]).offered("\(way). Before you move them, stop the node with") : way,
+            node.hasProcess ? Advice.stop([node]).instruction("\(way). Before you move them, stop the node") : way,
             Advice.remove([node]).offered("To start without that data, first remove the node"),
         ]
         return lines.joined(separator: "\n")

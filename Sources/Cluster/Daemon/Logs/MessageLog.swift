@@ -138,7 +138,7 @@ final class MessageLog: FollowedLog {
             count: header.count
         )
         message.marks = header.marks.subtracting([.binary, .anyReason])
-        message.reason = header.marks.reason?.text(from: message.from, to: message.to)
+        message.reason = header.marks.reason?.sentence(from: message.from, to: message.to)
         if header.latencyMicroseconds > 0 {
             message.latencySeconds = Double(header.latencyMicroseconds + header.delayMicroseconds) / 1e6
         }

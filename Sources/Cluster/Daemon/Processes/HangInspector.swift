@@ -111,7 +111,7 @@ final class HangInspector {
         node.warn(
             Sentence(facts.compactMap(\.self).joined(separator: "; ")),
             advice:
-                Advice.restart([node]).offered("If it hangs, restart it with")
+                Advice.restart([node]).instruction("If it hangs, restart it")
                 + ". To kill such a node automatically, set \(key) in cluster.yaml"
         )
     }

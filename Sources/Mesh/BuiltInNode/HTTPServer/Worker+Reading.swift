@@ -1,3 +1,4 @@
+import ControlAPI
 import Gossip
 import HTTP1
 import Hashing
@@ -16,18 +17,18 @@ extension Worker {
     }
 
     /// Returns why ``transaction(withID:)`` has found nothing.
-    func absence(ofTransaction text: String) -> String {
+    func absence(ofTransaction text: String) -> Sentence {
         guard TransactionID(hexadecimal: text) != nil else {
             return "\"\(text.prefix(80))\" is not the id of a transaction; an id has 64 hexadecimal digits"
         }
         let isBehind = node.catchUpGoal(now: loop.now) != nil
-        return "\(settings.name) has no transaction \(text)" + (isBehind ? ", but it is still catching up" : "")
+        return "\(node: settings.name) has no transaction \(text)" + (isBehind ? ", but it is still catching up" : "")
     }
 
     func sendTransaction(withID id: String, on connection: Connection) {
         do {
             guard let text = try transaction(withID: id) else {
-                return connection.respondError(status: 404, code: "not_found", absence(ofTransaction: id))
+                return connection.respondError(status: 404, code: "not_found", absence(ofTransaction: id).plain)
             }
             connection.respond(.json, text + [UInt8(ascii: "\n")])
         } catch {

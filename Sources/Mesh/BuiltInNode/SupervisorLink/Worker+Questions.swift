@@ -10,7 +10,7 @@ extension Worker {
             switch question {
             case .lookUp(let id):
                 guard let text = try transaction(withID: id) else {
-                    return (.refused(APIError(.transactionNotFound, Sentence(absence(ofTransaction: id)))), nil)
+                    return (.refused(APIError(.transactionNotFound, absence(ofTransaction: id))), nil)
                 }
                 return (.transaction, text)
             case .readFeed(let since, let limit, let asEvents):
@@ -18,7 +18,8 @@ extension Worker {
             }
         } catch {
             poolCannotBeRead(error)
-            return (.refused(APIError(.unavailable, "\(settings.name) cannot read transactions.json: \(error)")), nil)
+            let problem: Sentence = "\(node: settings.name) cannot read transactions.json: \(error)"
+            return (.refused(APIError(.unavailable, problem)), nil)
         }
     }
 
@@ -29,7 +30,7 @@ extension Worker {
         do {
             first = try position(of: start)
         } catch {
-            return (.refused(APIError(.unknownCursor, "\(settings.name): \(error)")), nil)
+            return (.refused(APIError(.unknownCursor, "\(node: settings.name): \(error)")), nil)
         }
         let piece = try feedPiece(first..<first + min(limit, node.storedCount - first), as: format)
         let answer = PoolAnswer.piece(

@@ -68,8 +68,8 @@ extension Invocation {
             let mayBeRenamed = role.nodes > 0 && known.count > configured.count
             let advice =
                 mayBeRenamed
-                ? Advice.update(outOfDate: []).offered("Apply cluster.yaml with")
-                : Advice.add(role).offered("Add one with")
+                ? Advice.update(outOfDate: []).instruction("Apply cluster.yaml")
+                : Advice.add(role).instruction("Add one")
             throw Failure(.failed, "the role \(word) has no nodes", advice: advice)
         }
         return roles

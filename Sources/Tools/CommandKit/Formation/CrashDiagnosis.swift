@@ -137,7 +137,7 @@ extension NodeStatus {
             } else {
                 "\(node: name) was stopped while this command waited for it"
             }
-        return Failure(.failed, message, advice: Advice.start([self]).offered("Start it again with"))
+        return Failure(.failed, message, advice: Advice.start([self]).instruction("Start it again"))
     }
 }
 

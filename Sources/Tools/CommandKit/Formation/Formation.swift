@@ -192,7 +192,7 @@ package struct Formation {
         let names = failed.map(\.name)
         // Without --update, the nodes would run their old command again although the user has corrected cluster.yaml.
         let again = Advice.start(failed, of: status.nodes.count, updating: true)
-            .offered("When you have fixed the cause, try again with")
+            .instruction("When you have fixed the cause, try again")
         return Failure(
             code,
             reports.joined(separator: "\n"),

@@ -123,7 +123,7 @@ package struct Shortfall {
             status.mesh.isFormed ? .failed : .timedOut,
             lines.joined(separator: "\n"),
             advice: "Find out why with: supervisor logs \(node: first.name)\n"
-                + Advice.start([first]).offered("Start it again with")
+                + Advice.start([first]).instruction("Start it again")
                 + Advice.remove([first]).offered("\nOr remove it")
         )
     }

@@ -39,8 +39,9 @@ extension Fault.Trigger {
         guard let delay, fields.has("delayed") else { return [] }
         let entry = try FileCallLog.Entry(try fields.object("delayed"))
         let call = "\(entry.call.operation.rawValue) \(entry.call.file == "." ? "its folder" : entry.call.file)"
+        let whose = Sentence.possessive(of: entry.node)
         let text: Sentence =
-            "the disk holds \(node: entry.node)'s call to \(call), for up to \(ReadableText.span(.milliseconds(delay)))"
+            "the disk holds \(whose) call to \(call), for up to \(ReadableText.span(.milliseconds(delay)))"
         return [ToldStep(at: now - .microseconds(Timestamp.microsecondsNow() - entry.time), text)]
     }
 }

@@ -124,7 +124,7 @@ import Testing
     @Test func messagesAreReadAsTheyWereWritten() throws {
         var silent = message
         (silent.type, silent.text, silent.isLost, silent.delaySeconds, silent.count) = (nil, nil, true, 0.05, 3)
-        silent.reason = "node-2 is private"
+        silent.reason = "\(node: "node-2") is private"
         silent.latencySeconds = 0.1
         for message in [message, silent] {
             var bytes: [UInt8] = []

@@ -1,6 +1,7 @@
-import ControlAPI
 import JSON
 import Testing
+
+@testable import ControlAPI
 
 @Suite struct SentenceTests {
     private let shop = NodeLabels.shop
@@ -46,6 +47,13 @@ import Testing
         let shouted = error.message.transformed { $0.uppercased() }
         #expect(shouted.plain == "NODE-1 IS PAUSED")
         #expect(shouted.text(with: shop) == "DB IS PAUSED")
+    }
+
+    @Test func eachNodeCanBeReplacedButAQuotationCannot() {
+        let nodes = Sentence.few((1...7).map { .node("node-\($0)") })
+        let sentence = ("\(nodes) say\n\("node-1")" as Sentence).onOneLine
+        let replaced = sentence.replacingNodes { Sentence($0.uppercased()) }
+        #expect(replaced.plain == #"NODE-1, NODE-2, NODE-3, NODE-4, NODE-5 and 2 more say\nnode-1"#)
     }
 
     @Test func labelsAreNotReadForASentenceWithoutNodes() {
@@ -102,6 +110,22 @@ import Testing
 
         let notes = try PowerCutResult(parsing: #"{"nodes":[],"lost":[],"notes":["node-1 is away"]}"#.utf8).notes
         #expect(notes.map { $0.text(with: shop) } == ["db is away"])
+    }
+
+    @Test func aRefusalOfANodeArrivesWithItsNodeAsAValue() throws {
+        let refusal = APIError(.unknownCursor, "\(node: "node-2") has no cursor \("node-1")")
+        guard case .refused(let read) = try PoolAnswer(FieldReader(parsing: PoolAnswer.refused(refusal).json.bytes()))
+        else { throw refusal }
+        #expect(read == refusal)
+        #expect(read.message.text(with: shop) == "web-1 has no cursor node-1")
+    }
+
+    @Test func anEventBeginsWithItsOwnNodeOnly() {
+        var paused = event("\(node: "node-12"): paused")
+        paused.node = "node-12"
+        #expect(paused.messageAfterNode == ": paused")
+        paused.node = "node-1"
+        #expect(paused.messageAfterNode == nil)
     }
 
     @Test func theWordsOfAProgramStayAsTheyAre() throws {

@@ -70,6 +70,19 @@ import Testing
         #expect(shown.count <= 80)
     }
 
+    @Test func theReasonForADroppedMessageHasLabels() throws {
+        var dropped = topMessage(1, 2)
+        dropped.isLost = true
+        dropped.reason = DropReason.uplinkFull.sentence(from: "node-1", to: "node-2")
+        var bytes: [UInt8] = []
+        dropped.write(into: &bytes)
+        guard case .message(let read) = try MessageEvent(parsing: bytes) else { throw APIError(.internalError, "") }
+        #expect(read.reason?.parts == [.text("the queue of "), .node("node-1"), .text("'s uplink was full")])
+        var lines = MessageLines(Style(hasColours: false))
+        lines.labels = Self.labels("db", "web")
+        #expect(lines.text(of: [read], width: nil)[0].contains("lost: the queue of db's uplink was full"))
+    }
+
     @Test func anUnlinkedNodeIsNamedIfAnotherOfItsRoleIsLinked() {
         var status = clusterStatus(of: 4)
         for (index, role) in ["db", "peer", "peer", "web"].enumerated() {

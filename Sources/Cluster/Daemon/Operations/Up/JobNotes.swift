@@ -16,8 +16,8 @@ struct JobNotes {
             let role = job.role ?? ""
             if awaited.contains(job.number), job.isRunningJob {
                 notes.append(
-                    Advice.stop([job]).offered(
-                        "waiting for the job \(role), which has to finish first. To stop waiting, stop the job with"
+                    Advice.stop([job]).instruction(
+                        "waiting for the job \(role), which has to finish first. To stop waiting, stop the job"
                     )
                 )
             }

@@ -51,6 +51,7 @@
  * @property {'kill' | 'node' | 'partition' | 'tear' | 'block' | 'impair' | 'hold' | 'race' | 'join' | 'leave'} effect
  * @property {string[]} nodes
  * @property {string} text
+ * @property {string} [short_text] the text without the clause about the message at which the fault began
  * @property {boolean} met whether the fault affected traffic or a process
  * @property {{from: string, to: string, name: string}} [message]
  * @property {{from: string, to: string, type: string | null, began: number, ended: number}[]} [held] the links that a race has blocked

@@ -138,7 +138,7 @@ function fateText({ fate, began, ended, duplicated, reordered, reason }) {
  * Returns the text of a fault without the clause about its message, which has an arrow of its own.
  * @param {PastFault} fault
  */
-const faultLabel = ({ text }) => text.replace(/^while .* is on its way, /, '');
+const faultLabel = ({ text, short_text: shortText }) => shortText ?? text;
 
 /** @param {PastCrash} crash */
 const crashText = ({ reason, repeats }) => `crashes${repeats.length ? ` (first of ${repeats.length + 1})` : ''}: ${reason}`;

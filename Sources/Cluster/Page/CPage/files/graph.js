@@ -314,11 +314,11 @@ class Graph {
     if (shown.lost) cross(c, shaft.to, head, palette.ink); else arrow(c, shaft.to, tip, head, palette.ink);
   }
 
-  // The share of its way that a lost message covers. The network drops it at the wall of the node that the reason names
-  // first, and a fault loses it half way.
-  #reachOf({ from, reason }, way) {
+  // The share of its way that a lost message covers. The network drops it at the wall of the node that the reason names,
+  // and a fault loses it half way.
+  #reachOf({ from, reason, reasonParts }, way) {
     const wall = reason ? Math.min(0.5, 1.75 * this.layout.size / distance(way.from, way.to)) : 0.5;
-    return reason?.match(/node-\d+/)?.[0] === from ? wall : 1 - wall;
+    return reasonParts?.some(({ node }) => node === from) ? wall : 1 - wall;
   }
 
   // Messages of waves, and those that a story follows, are comets. All others are dashes, painted in one go.

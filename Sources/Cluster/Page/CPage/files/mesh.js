@@ -22,7 +22,7 @@ const UNKNOWN_ROLE = '?';            // of a node that was removed before the pa
 const nodeNumber = (name) => (name === CLIENT ? 0 : Number(name.slice(name.lastIndexOf('-') + 1)));
 const shortName = (name) => (name === CLIENT ? name : nodeNumber(name));
 const isImpaired = ({ delayMs, loss, rate, duplicate, reorder }) => delayMs > 0 || loss > 0 || rate > 0 || duplicate > 0 || reorder > 0;
-const fatesOf = (message, mesh) => (message.reason ? [`dropped: ${mesh.labelled(message.reason)}`] : ['lost', 'duplicated', 'reordered'].filter((fate) => message[fate]));
+const fatesOf = (message, mesh) => (message.reason ? [`dropped: ${mesh.dropReasonOf(message)}`] : ['lost', 'duplicated', 'reordered'].filter((fate) => message[fate]));
 
 class Mesh {
   constructor() {
@@ -123,11 +123,16 @@ class Mesh {
   // Returns what a line of the log says after the name of its node, with labels.
   textOf({ text, labelledText, drop, time }) {
     if (!drop) return labelledText ?? this.labelled(text, time);
-    return `missed a ${drop.datagram ? 'datagram' : 'dial'} from ${this.labelOf(drop.from, time)}: ${this.labelled(drop.reason, time)}`;
+    return `missed a ${drop.datagram ? 'datagram' : 'dial'} from ${this.labelOf(drop.from, time)}: ${this.dropReasonOf(drop, time)}`;
+  }
+
+  // Returns why the network has dropped a message, with labels.
+  dropReasonOf({ reason, reasonParts }, time) {
+    return reasonParts?.map(({ node, text }) => (node ? this.labelOf(node, time) : text)).join('') ?? this.labelled(reason, time);
   }
 
   // Searches a sentence for the names of nodes, and replaces them with labels. Use this only if the daemon has sent no
-  // labelled text. Older daemons and older saved runs never have one, and neither has the reason for a dropped message.
+  // labelled text and no parts. Older daemons and older saved runs have neither.
   // A sentence about a fault has bare numbers instead of names, as in "set: partitioned 2 | 1,3" or "healed: 1 – 2: down".
   labelled(text, time) {
     if (!this.hasLabels) return text;

@@ -14,13 +14,13 @@
 //   link      link ("node-1 node-2"), state (open, closed, cut), delayMs, loss, rate, duplicate, reorder
 //   message   id, from, to, type, kind, bytes, text, transaction, latencyMs, lost, and if true: datagram, duplicated,
 //             reordered; told when it is sent. A message without a type has a name in its place. One that the
-//             network has dropped without a fault has a `reason`
+//             network has dropped without a fault has a `reason` and its `reasonParts`
 //   value     transaction, text, start, node; a client has written a value, or with `node`, has first read it there
 //   faults    partition (groups of nodes), slowMotion (every link takes a second longer), any
 //   verdict   formed, converged, isLinkless (some nodes need no links), lacksLinks, isSplit, hasNoPools, cannotSend; what the
 //             daemon says about the mesh as a whole
 //   log       node, level, text, labelledText, kind, isWarning; lines of one kind can be gathered. A line about a dropped
-//             message has `drop` (from, datagram, reason) in place of a text
+//             message has `drop` (from, datagram, reason, reasonParts) in place of a text
 //   missed    count; messages that cannot be shown. With `since`, nobody watched from then on
 
 const FLIGHT_MS = 0.1;            // how long a message takes on one machine; nobody measures it
@@ -177,7 +177,7 @@ class Reports {
     }
     const time = timeOf(written);
     if (count) return this.tell({ event: 'missed', time, count });
-    const { type = null, hex, datagram, duplicated, reordered, reason } = entry;
+    const { type = null, hex, datagram, duplicated, reordered, reason, reason_parts: reasonParts } = entry;
     if (reason) this.#logDrop(entry, time); else this.#useLink(this.#link(from, to), time);
     const seconds = entry.latency_seconds ?? FLIGHT_MS / 1000 + delay;
     const { id: transaction = null, missed = false } = type === 'TRANSACTION' ? this.#identify(text ?? '') : {};
@@ -185,7 +185,7 @@ class Reports {
       event: 'message', id: cursor, time, from, to, type: type ?? nameOf(entry), kind: messageKind(entry), bytes, lost, transaction, missed,
       text: hex ? [entry.readable, firstBytes(entry, Infinity)].filter(Boolean).join('\n\n') : text ?? '',
       latencyMs: 1000 * seconds, delayMs: 1000 * delay,
-      datagram, duplicated, reordered, reason,
+      datagram, duplicated, reordered, reason, reasonParts,
     });
   }
 
@@ -195,10 +195,10 @@ class Reports {
     this.#showLink(link, time);
   }
 
-  #logDrop({ from, to, reason, datagram }, time) {
+  #logDrop({ from, to, reason, reason_parts: reasonParts, datagram }, time) {
     if (time - this.drops.get(to) < DROP_LOG_EVERY_MS) return;
     this.drops.set(to, time);
-    this.tell({ event: 'log', time, node: to, level: 'info', kind: 'drop', drop: { from, datagram, reason } });
+    this.tell({ event: 'log', time, node: to, level: 'info', kind: 'drop', drop: { from, datagram, reason, reasonParts } });
   }
 
   // A node sends the same text to one peer after the other, and parsing it is most of what a message costs.

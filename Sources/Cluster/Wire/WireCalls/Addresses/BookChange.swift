@@ -57,19 +57,6 @@ package struct Detour: Equatable, Sendable {
 
 /// Something that users have to know about the traffic of some nodes.
 package struct Remark: Hashable, Sendable {
-    /// A piece of a remark's text. A ``Sentence`` could not travel between the processes with its nodes as values.
-    package enum Part: Hashable, Sendable {
-        case text(String)
-        case node(String)
-
-        var sentence: Sentence {
-            switch self {
-            case .text(let text): Sentence(text)
-            case .node(let name): .node(name)
-            }
-        }
-    }
-
     package let text: String
     /// The remark ends with a process of these nodes.
     let nodes: [Int]
@@ -78,22 +65,9 @@ package struct Remark: Hashable, Sendable {
     /// Whether it names a Unix socket outside a temporary copy. A hunt then runs only one copy at a time.
     let isAboutSharedSocket: Bool
     /// The pieces of ``text``; nil if the remark has passed through a process of an older version.
-    var parts: [Part]?
+    var parts: [SentencePart]?
 
-    package var sentence: Sentence { parts?.map(\.sentence).joined(separator: "") ?? TextFallback.sentence(text) }
-}
-
-extension Remark.Part {
-    fileprivate init(_ fields: FieldReader) throws(DocumentError) {
-        self = fields.has("node") ? .node(try fields.string("node")) : .text(try fields.string("text"))
-    }
-
-    fileprivate var json: JSONValue {
-        switch self {
-        case .text(let text): ["text": .string(text)]
-        case .node(let name): ["node": .string(name)]
-        }
-    }
+    package var sentence: Sentence { parts.map(Sentence.init(parts:)) ?? TextFallback.sentence(text) }
 }
 
 /// A change of the ``SocketBook``. The daemon and the wire process send these to each other to keep their books equal.
@@ -155,7 +129,7 @@ extension BookChange {
                 nodes: nodes,
                 limitsFaults: try fields.bool("limits"),
                 isAboutSharedSocket: try fields.optional("shared_socket", fields.bool) ?? false,
-                parts: try fields.optional("parts", fields.objects)?.map(Remark.Part.init)
+                parts: try fields.optional("parts", fields.objects)?.map(SentencePart.init)
             )
             self = .remark(remark)
         case "rebound": self = .rebound(node: try fields.integer("node"))

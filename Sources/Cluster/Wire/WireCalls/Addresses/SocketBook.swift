@@ -1,5 +1,6 @@
 import ClusterConfig
 import ClusterFiles
+import ControlAPI
 import Posix
 import Supervision
 
@@ -240,12 +241,12 @@ package final class SocketBook {
 
     /// Records a remark, unless it is known.
     package func remark(
-        _ parts: [Remark.Part],
+        _ parts: [SentencePart],
         on nodes: [Int],
         limitsFaults: Bool = true,
         isAboutSharedSocket: Bool = false
     ) {
-        let text = parts.map(\.sentence.plain).joined()
+        let text = Sentence(parts: parts).plain
         let alike = remarks.filter { $0.limitsFaults == limitsFaults }
         guard alike.count < Self.maxRemarks, !alike.contains(where: { $0.text == text }) else { return }
         let remark = Remark(

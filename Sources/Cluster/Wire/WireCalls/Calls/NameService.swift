@@ -1,6 +1,7 @@
-import ClusterFiles
 import Basics
 import ClusterConfig
+import ClusterFiles
+import ControlAPI
 import Posix
 import WireModel
 
@@ -142,7 +143,7 @@ package struct NameService {
         }
     }
 
-    private var subject: Remark.Part { asker.map { .node(NodeName.name(of: $0)) } ?? .text("a command") }
+    private var subject: SentencePart { asker.map { .node(NodeName.name(of: $0)) } ?? .text("a command") }
 
     private func remark(_ reason: String) {
         let text =

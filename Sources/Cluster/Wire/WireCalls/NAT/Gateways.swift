@@ -110,7 +110,7 @@ package final class Gateways {
 
     func remark(on node: Int, _ text: String) {
         let kind = book.gateway(of: node) == nil ? "firewall" : "NAT"
-        let parts: [Remark.Part] = [.text("the \(kind) of "), .node(NodeName.name(of: node)), .text(" \(text)")]
+        let parts: [SentencePart] = [.text("the \(kind) of "), .node(NodeName.name(of: node)), .text(" \(text)")]
         book.remark(parts, on: [node], limitsFaults: false)
     }
 }

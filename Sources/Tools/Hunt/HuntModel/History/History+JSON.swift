@@ -12,12 +12,12 @@ extension History {
     /// - Parameters:
     ///   - keep: the name of the promise.
     ///   - breach: marks its witnesses.
-    ///   - rename: changes the names of nodes in what is said about faults.
+    ///   - ids: the names that replace `node-N` in the faults, such as `n0` in a test of Maelstrom.
     ///   - labels: only for a page, whose faults then have a `labelled_text`.
     package func json(
         keep: String,
         breach: Breach? = nil,
-        renaming rename: (String) -> String = { $0 },
+        ids: NodeLabels = NodeLabels(),
         labels: NodeLabels = NodeLabels()
     ) -> JSONValue {
         // A counter has thousands of witnesses.
@@ -30,7 +30,7 @@ extension History {
         var members: JSONObject = [
             "keep": .string(keep), "habits": .strings(habits.map(\.rawValue).sorted()),
             "earlier": .strings(earlier.sorted()), "initial": .optional(initial, JSONValue.string),
-            "calls": documents(calls), "faults": .array(faults.map { $0.json(renaming: rename, labels: labels) }),
+            "calls": documents(calls), "faults": .array(faults.map { $0.json(ids: ids, labels: labels) }),
             "crashes": .array(crashes.map(\.json)),
             "healed": .optional(healed, JSONValue.microseconds), "after": documents(after),
         ]

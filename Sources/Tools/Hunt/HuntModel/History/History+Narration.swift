@@ -69,24 +69,11 @@ extension History {
     }
 
     /// Adds a node's role where a sentence first names it, as in "node-1 (tracker) is killed", if there are several roles.
-    /// The text after a colon quotes the program, so it stays as it is. A label tells the role by itself.
+    /// A label tells the role by itself.
     package func namingRoles(in sentence: Sentence) -> Sentence {
         guard Set(roles.values).count > 1 else { return sentence }
-        return Sentence { [roles] labels in
-            let text = labels.isEmpty ? sentence.plain : sentence.text(with: labels)
-            return Self.adding(roles.filter { labels.role(of: $0.key) == nil }, to: text)
-        }
-    }
-
-    private static func adding(_ roles: [String: String], to text: String) -> String {
         var unnamed = roles
-        return text.split(separator: " ", omittingEmptySubsequences: false).map { word -> String in
-            let name = word.last.map(",;:".contains) == true ? word.dropLast() : word
-            let role = unnamed.removeValue(forKey: String(name))
-            if word.last == ":" { unnamed = [:] }
-            return role.map { "\(name) (\($0))\(word[name.endIndex...])" } ?? String(word)
-        }
-        .joined(separator: " ")
+        return sentence.replacingNodes { .node($0, role: unnamed.removeValue(forKey: $0)) }
     }
 
     /// Returns this life with only one fault of its story, and what that has caused.

@@ -45,7 +45,7 @@ struct TestFolder {
                 try reporting(File.replace("\(folder)/\(name)", with: Array(text.utf8), isDurable: false))
             }
             let keep = result.record.workload.checker.name
-            let history = result.history.json(keep: keep, breach: result.breach, renaming: setup.renamed)
+            let history = result.history.json(keep: keep, breach: result.breach, ids: setup.ids)
             try reporting(File.create("\(folder)/\(Self.history)", with: history.bytes()))
             saved.history = "\(shown)/\(Self.history)"
             guard let breach = result.breach else { return saved }

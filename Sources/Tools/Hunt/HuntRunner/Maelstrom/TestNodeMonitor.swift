@@ -84,15 +84,15 @@ final class TestNodeMonitor: EventSource {
         } else if event.kind == .warning, event.node == nil {
             // A fault of ours, such as the exit of the wire process, must not count against the program.
             trouble = .failure(Failure(.unknown, "the test cannot go on: \(event.message)"))
-        } else if event.kind == .warning {
-            say(setup.renamed(event.message.plain))
+        } else if event.kind == .warning, let node = event.node {
+            say(event.messageAfterNode.map { setup.ids.label(of: node) + $0 } ?? event.message.plain)
         }
     }
 
     /// Returns the first mishap; nil while there is none.
     func mishap() throws(Failure) -> Mishap? {
         guard let event = try trouble?.get(), let name = event.node else { return nil }
-        let node = setup.renamed(name)
+        let node = setup.ids.label(of: name)
         if let mistake = event.mistake {
             return Mishap(node: node, text: "\(node) \(mistake.problem)", advice: mistake.advice)
         }

@@ -47,6 +47,7 @@ struct TestPage {
 
     func document(_ cluster: HuntedCluster) throws(Failure) -> [UInt8] {
         let (history, checker) = (excerpt, result.record.workload.checker)
+        let ids = setup.ids
         var run = SavedRun()
         let omitted = result.record.requestCount - history.calls.count
         if omitted > 0 {
@@ -59,7 +60,7 @@ struct TestPage {
             for line in logs.lines(until: call, among: witnesses, count: Self.logLines) { run.add(line) }
         }
         for sentence in history.sentences(witnesses: witnesses, writes: checker.needs.writes) {
-            run.add(step: setup.renamed(sentence.text.plain), atMicroseconds: microseconds(at: sentence.at))
+            run.add(step: sentence.text.text(with: ids), atMicroseconds: microseconds(at: sentence.at))
         }
         run.add(
             step: ReadableText.onOneLine(breach.text.plain),
@@ -74,7 +75,7 @@ struct TestPage {
             "start": .string(Timestamp.text(microseconds: result.start)),
             "promise": .string(breach.marking(promise)),
             "command": .string(setup.again),
-            "history": history.json(keep: checker.name, breach: breach, renaming: setup.renamed),
+            "history": history.json(keep: checker.name, breach: breach, ids: ids),
         ])
         var status = try cluster.status()
         for index in status.nodes.indices { status.nodes[index].name = setup.plan.id(of: status.nodes[index].number) }
@@ -83,12 +84,13 @@ struct TestPage {
 
     private func addMessages(of cluster: HuntedCluster, to run: inout SavedRun) throws(Failure) {
         let all = try cluster.messages(after: 0)
+        let ids = setup.ids
         let stamp = { Timestamp.text(microseconds: microseconds(at: $0)) }
         let periods = periods.map { stamp($0.lowerBound)...stamp($0.upperBound) }
         for var message in all.lazy.filter({ message in periods.contains { $0.contains(message.time) } }).prefix(
             Self.maxMessages
         ) {
-            (message.from, message.to) = (setup.renamed(message.from), setup.renamed(message.to))
+            (message.from, message.to) = (ids.label(of: message.from), ids.label(of: message.to))
             run.add(.message(message))
         }
         guard let oldest = all.first else { return run.note("No message between nodes was recorded") }

@@ -120,7 +120,7 @@ struct TestReport {
             faults.suffix(Self.maxFaults).map {
                 (
                     $0.time.lowerBound,
-                    [row(style(.caution, setup.renamed($0.active.beginning.plain)), at: $0.time.lowerBound)]
+                    [row(style(.caution, $0.active.beginning.text(with: setup.ids)), at: $0.time.lowerBound)]
                 )
             } + witnesses.map { ($0.began, rows(of: $0)) }
         let omitted = (result.breach?.witnesses.count ?? 0) - witnesses.count
@@ -277,7 +277,7 @@ struct TestReport {
             "messages_per_request": .optional(perRequest, JSONValue.decimal),
             "stable_latency_seconds": latencies.isEmpty
                 ? .null : ["median": quantile(0.5), "p95": quantile(0.95), "p99": quantile(0.99), "max": quantile(1)],
-            "faults": .strings(result.history.faults.map { setup.renamed($0.active.beginning.plain) }),
+            "faults": .strings(result.history.faults.map { $0.active.beginning.text(with: setup.ids) }),
             "logs": text(saved.logs), "history": text(saved.history), "page": text(saved.page),
         ]
     }

@@ -298,13 +298,10 @@ struct TestSetup {
         ).joined(separator: " ")
     }
 
-    /// Returns one of our own sentences with the names that the program knows: `n0` for node-1.
-    func renamed(_ text: String) -> String {
-        let pieces = text.split(separator: "node-", omittingEmptySubsequences: false)
-        return pieces.dropFirst().reduce(String(pieces[0])) { result, piece in
-            let digits = piece.prefix { $0.isASCII && $0.isNumber }
-            return result + (Int(digits).map(plan.id) ?? "node-\(digits)") + piece.dropFirst(digits.count)
-        }
+    /// The names that the program knows, such as `n0` for node-1.
+    var ids: NodeLabels {
+        let pairs = (1...cluster.nodes).map { (NodeName.name(of: $0), plan.id(of: $0)) }
+        return NodeLabels(Dictionary(uniqueKeysWithValues: pairs))
     }
 }
 

@@ -101,10 +101,10 @@ package struct ActiveFault: Equatable, Sendable {
 
 /// The sentences about a fault, and the phrases from which its kind builds them.
 extension ActiveFault {
-    package var beginning: Sentence {
-        let occasion: Sentence = message == nil || kind.needsTrigger ? "" : "while \(subject) is on its way, "
-        return occasion + kind.beginning(self)
-    }
+    package var beginning: Sentence { occasion + kind.beginning(self) }
+
+    /// The clause about the message at which the fault has begun; empty if there is none, or if the kind names it.
+    var occasion: Sentence { message == nil || kind.needsTrigger ? "" : "while \(subject) is on its way, " }
 
     var ending: Sentence? { kind.ending?(self) }
 
@@ -140,7 +140,7 @@ extension ActiveFault {
 
     var way: Sentence { nodes.isEmpty ? "between all nodes" : "from \(firstNode) to \(mention(nodes[1]))" }
     var linksRecover: Sentence { "messages \(way) pass as usual again" }
-    var subject: Sentence { message.map { "\(mention($0.from))'s \($0.name) to \(mention($0.to))" } ?? "a message" }
+    var subject: Sentence { message.map { "\(possessive($0.from)) \($0.name) to \(mention($0.to))" } ?? "a message" }
     var datagrams: String { traffic == .messages ? "messages" : "datagrams" }
 
     var version: ProgramVersion? { oldNodes.map { $0.contains(nodes[0]) ? .old : .new } }
@@ -160,3 +160,6 @@ package func nodeName(_ node: Int) -> String { NodeName.name(of: node) }
 
 /// Names a node in a sentence.
 func mention(_ node: Int) -> Sentence { .node(nodeName(node)) }
+
+/// Names a node as the owner of something, as in `node-3's`.
+func possessive(_ node: Int) -> Sentence { .possessive(of: nodeName(node)) }

@@ -3,15 +3,20 @@ import ControlAPI
 import JSON
 
 extension PastFault {
-    /// - Parameter labels: if there are any, the document also has the text for people.
-    package func json(renaming rename: (String) -> String, labels: NodeLabels) -> JSONValue {
+    /// - Parameters:
+    ///   - ids: the names that replace `node-N`, such as `n0` in a test of Maelstrom.
+    ///   - labels: if there are any, the document also has the text for people.
+    package func json(ids: NodeLabels, labels: NodeLabels) -> JSONValue {
         var members: JSONObject = [
             "kind": .string(kind.jsonName), "name": .string(kind.name), "effect": .string(kind.effect.name),
-            "nodes": .strings(active.nodes.map(nodeName).map(rename)),
+            "nodes": .strings(active.nodes.map { ids.label(of: nodeName($0)) }),
             "began": .microseconds(time.lowerBound), "ended": .microseconds(time.upperBound), "met": .bool(hadEffect),
-            "text": .string(rename(beginning.plain)),
+            "text": .string(beginning.text(with: ids)),
         ]
         members["labelled_text"] = beginning.labelled(with: labels).labelledText.map(JSONValue.string)
+        if !active.occasion.isEmpty {
+            members["short_text"] = .string(shortBeginning.text(with: labels.isEmpty ? ids : labels))
+        }
         if kind.losesWrites { members["lost"] = .array(losses.map(\.json)) }
         members["held"] = race.map { .array($0.holds.map(\.json)) }
         members["passed"] = race.map { .array($0.passes.map { $0.message.json(at: $0.at) }) }

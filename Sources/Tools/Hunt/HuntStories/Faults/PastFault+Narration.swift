@@ -69,7 +69,7 @@ extension [PastFault] {
             if !receivers.contains(pass.message.to) { runs[runs.count - 1].receivers.append(pass.message.to) }
         }
         return runs.map { first, receivers in
-            let subject: Sentence = "\(mention(first.message.from))'s \(first.message.name)"
+            let subject: Sentence = "\(possessive(first.message.from)) \(first.message.name)"
             let deed: Sentence = "\(subject) is let through to \(Sentence.list(receivers.map(mention)))"
             return (first.at, deed + (first.areSeveral ? ", together with what followed it" : ""))
         }
@@ -90,7 +90,12 @@ extension [PastFault] {
 extension PastFault {
     private static let maxToldLosses = 4
 
-    var beginning: Sentence { active.beginning + (kind == .command && !hadEffect ? ", without success" : "") }
+    var beginning: Sentence { active.occasion + shortBeginning }
+
+    /// The ``beginning`` without the clause about the message at which the fault has begun.
+    var shortBeginning: Sentence {
+        kind.beginning(active) + (kind == .command && !hadEffect ? ", without success" : "")
+    }
 
     fileprivate var ending: Sentence? {
         kind.changesMembers && (isStuck || !hadEffect)

@@ -1,3 +1,4 @@
+import ControlAPI
 import ClusterConfig
 import Testing
 
@@ -67,9 +68,12 @@ import Testing
     @Test func sentencesNameRolesOutsideQuotes() {
         var history = History()
         history.roles = ["node-1": "db", "node-2": "web"]
-        #expect(history.namingRoles(in: "node-1, node-2 and node-1") == "node-1 (db), node-2 (web) and node-1")
-        #expect(history.namingRoles(in: "node-2 crashes: no node-1") == "node-2 (web) crashes: no node-1")
+        let (db, web) = (Sentence.node("node-1"), Sentence.node("node-2"))
+        #expect(history.namingRoles(in: .list([db, web, db]).onOneLine) == "node-1 (db), node-2 (web) and node-1")
+        #expect(history.namingRoles(in: "\(web) crashes: no node-1") == "node-2 (web) crashes: no node-1")
+        let message = Sentence.possessive(of: "node-1") + " PING"
+        #expect(history.namingRoles(in: "\(message) reaches \(db)") == "node-1's PING reaches node-1 (db)")
         history.roles["node-1"] = "web"
-        #expect(history.namingRoles(in: "node-1 is killed") == "node-1 is killed")
+        #expect(history.namingRoles(in: "\(db) is killed") == "node-1 is killed")
     }
 }

@@ -149,8 +149,8 @@ package struct Advice {
         var advice = remove(nodes)
         let folders = nodes.count == 1 ? "folder" : "folders"
         advice.consequences[0] =
-            "deletes the \(folders) of \(nodes: nodes.map(\.name)), "
-            + "but passes the transactions to the other nodes first"
+            "passes the transactions to the other nodes, and then deletes the \(folders) of "
+            + "\(nodes: nodes.map(\.name))"
         return advice
     }
 

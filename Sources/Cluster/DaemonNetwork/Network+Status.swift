@@ -101,12 +101,12 @@ extension Network {
         if names.isEmpty { return [] }
         let reason =
             hasWire
-            ? "for datagrams, because an older version of the supervisor still relays the traffic; "
-                + "\(WireSupervisor.renewal)"
-            : "while the supervisor is not observing the nodes' connections"
+            ? "has no effect for datagrams, because an older version of the supervisor still relays the "
+                + "traffic; \(WireSupervisor.renewal)"
+            : "works only while the supervisor intercepts the nodes' connections (see the setting `wire`)"
         return [
-            "other nodes can still reach \(Sentence.few(names.map(Sentence.node))), "
-                + "because `public: false` has no effect \(reason)"
+            "other nodes can still reach \(Sentence.few(names.map(Sentence.node))) despite `public: false`. "
+                + "That setting \(reason)"
         ]
     }
 }

@@ -43,9 +43,11 @@ extension Network {
         else { return }
         throw APIError(
             .configuration,
-            "`hosts: separate` needs the supervisor to intercept connections, which is not possible here: \(reason)\n"
-                + "If you cannot fix that, let all nodes share this machine's address: delete `hosts` and "
-                + "`worker.port` from cluster.yaml, and write {{port}} wherever you give a node its port number"
+            "`hosts: separate` needs the supervisor to intercept connections, which is not possible here: "
+                + "\(reason)\n"
+                + "If you cannot fix that, let all nodes share this machine's address, each with its own port. "
+                + "Delete `hosts` and `worker.port` from cluster.yaml. "
+                + "Then replace the fixed port number in the nodes' commands and files with {{port}}"
         )
     }
 

@@ -14,7 +14,10 @@ import Posix
 
 /// The sentences about a comparison.
 struct ChangeNotes {
-    static let option = CommandOption("update", "apply your changes to cluster.yaml, the template and the program")
+    static let option = CommandOption(
+        "update",
+        "update the nodes with the changes that you have made in cluster.yaml, the template or your program"
+    )
 
     private typealias Group = (nodes: [Comparison.Node], items: [String])
 
@@ -47,17 +50,19 @@ struct ChangeNotes {
         let adopted = comparison.nodes.filter { !$0.areVariablesKnown }
         if !adopted.isEmpty {
             doubts.append(
-                "The environment variables of \(text(of: adopted)) were not checked. "
-                    + "The daemon has been restarted, so it no longer knows their old values"
+                "The environment variables of \(text(of: adopted)) were not checked, because their old values "
+                    + "were lost at an earlier restart of the daemon. "
+                    + "If you have changed a variable, restart the nodes that use it"
             )
         }
         if !comparison.unresolved.isEmpty {
             let words = ReadableText.few(comparison.unresolved.map(ReadableText.harmless))
             return
                 "no node was restarted, but a change may have been missed. "
-                + "The supervisor cannot tell which files a node uses, because the node's command contains "
-                + "\(words)\nIf the command uses files of yours, list them under "
-                + "\(comparison.placeOfSources). If the command uses none, write `sources: []`"
+                + "The supervisor looks for changes in the files that a node's command refers to, and it cannot do "
+                + "that for \(words)\n"
+                + "If changes to some files should restart the nodes, list those files in \(comparison.file), "
+                + "under \(comparison.placeOfSources). If there are no such files, write `sources: []`"
         }
         return (["found no change"] + doubts).joined(separator: ". ")
     }
@@ -135,11 +140,10 @@ struct ChangeNotes {
         groups(of: names, by: \.kept).map { nodes, items in
             let (keep, folder) =
                 nodes.count == 1 ? ("keeps its", "the node's folder") : ("keep their", "the nodes' folders")
-            let were = items.count == 1 ? "was" : "were"
-            return "\(text(of: nodes)) \(keep) own \(ReadableText.few(items)), which \(were) changed in \(folder). "
-                + "The supervisor does not overwrite such a file with the template's version. "
-                + "To get that version, delete the node's file (if it is a database, delete its journal too), "
-                + "then type: supervisor up --update"
+            return "\(text(of: nodes)) \(keep) own \(ReadableText.few(items)) instead of the template's version, "
+                + "because the supervisor does not overwrite a file that was changed in \(folder). "
+                + "To get the template's version, delete the node's file (if it is a database, delete its journal "
+                + "too), then type: supervisor up --update"
         }
     }
 
@@ -219,7 +223,8 @@ struct ChangeNotes {
         let rolling = Advice.restart(servers, of: comparison.nodes.count, updating: true)
         return "\(warning)\n"
             + rolling.offered(
-                "It is safer to restart the nodes one at a time. To do that"
+                "If you restart them one at a time instead, each node has a chance to get its data back from the "
+                    + "others. To do that"
             ).text(with: labels)
     }
 

@@ -29,8 +29,8 @@ struct UnexplainedEdits {
         var doubt =
             record.exists
             ? nil
-            : "The supervisor has no earlier list of your project's files, "
-                + "so it cannot tell whether you have deleted a file"
+            : "Deleted files could not be detected this time, because the supervisor had not yet recorded "
+                + "which files your project has"
         if project.tree.isCut {
             doubt =
                 "The folder \(project.root) is too large to be searched; list the files that the nodes use under "
@@ -45,8 +45,9 @@ struct UnexplainedEdits {
             let outputs = ReadableText.few(outputs(among: project).map(layout.name))
             if !outputs.isEmpty {
                 doubt =
-                    "The supervisor assumes that the nodes themselves write \(outputs), so it ignores changes there. "
-                    + "If that is wrong, list your source files under \(comparison.placeOfSources)"
+                    "Changes to \(outputs) are ignored, because the supervisor assumes that the nodes write "
+                    + "there. If such a change should restart the nodes, list all files that the nodes depend on "
+                    + "under \(comparison.placeOfSources)"
             }
             return (notesOnPatterns + notes(about: changes), doubt)
         } catch {
@@ -99,15 +100,17 @@ struct UnexplainedEdits {
         let (have, them) = names.count == 1 ? ("has", "it") : ("have", "them")
         let choice =
             nodes.contains { $0.jobKind == .whenChanged }
-            ? "\nIf a job should not depend on files, set `job: once` in its role to run it only once, "
-                + "or `job: always` to run it at every `up`"
+            ? "\n"
+                + "By default, a job runs again when its files change. "
+                + "To run it only once instead, set `job: once` in its role. "
+                + "To run it at every `up`, set `job: always`"
             : ""
         return [
-            "\(ReadableText.few(names)) \(have) changed; the supervisor cannot tell whether \(labels.text(of: nodes.map(\.name))) "
-                + "\(nodes.count == 1 ? "uses" : "use") \(them)\n"
-                + "If the change matters, edit \(comparison.file) and list the "
-                + "\(names.count == 1 ? "file" : "files") under "
-                + "\(comparison.placeOfSources(for: nodes)). That key tells the supervisor which files a node uses"
+            "\(ReadableText.few(names)) \(have) changed; the supervisor cannot tell whether "
+                + "\(labels.text(of: nodes.map(\.name))) \(nodes.count == 1 ? "uses" : "use") \(them)\n"
+                + "If a node does use \(names.count == 1 ? "this file" : "these files"), edit \(comparison.file), and "
+                + "add \(them) to \(comparison.placeOfSources(for: nodes)). "
+                + "The supervisor then knows which nodes to restart after a change"
                 + advice.joined() + choice
         ]
     }

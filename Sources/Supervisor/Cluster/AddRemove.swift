@@ -37,8 +37,8 @@ extension Verb {
             Stops the nodes, and deletes their folders with everything in them. This also works while the cluster is
             down.
 
-            A running node first hands its transactions over to another node. If that fails, the supervisor keeps these
-            transactions until `down`, and tells you how to send them again.
+            Before a running node is removed, it passes its transactions to another node. If that fails, the supervisor
+            saves them in a file, and tells you how to send them again. `supervisor down` deletes that file.
             """,
         examples: [
             ("remove node-3", "stop node-3 and delete its folder"),

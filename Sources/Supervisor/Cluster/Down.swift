@@ -13,9 +13,9 @@ extension Verb {
             Stops all nodes and the daemon. Then it deletes the folders that the supervisor created, with everything in
             them. It does not delete a folder that you created, and tells you what it has left.
 
-            Nodes with `keep_data` in cluster.yaml keep their folders. If a job, such as a migration, runs before or
-            after these nodes, its folder is kept too. From that folder, the next `up` knows that the job has already
-            run.
+            Nodes with `keep_data` in cluster.yaml keep their folders. A job is a command in cluster.yaml that runs and
+            then ends, such as a database migration. If cluster.yaml tells a job to run before or after such a node
+            starts, the job's folder is kept too. That way, the next `up` knows that the job has already run.
 
             The command also stops nodes that are still running after their daemon was killed.
             """,
@@ -86,9 +86,10 @@ enum Down {
         if !result.kept.isEmpty {
             if result.kept.count == nodeCount { return "kept all folders, because of `keep_data`" }
             let folders = result.kept.count == 1 ? "folder" : "folders"
-            let others = result.left.isEmpty ? "the others" : "the others, except those named above"
-            return
-                "kept the \(folders) of \(labels.text(of: result.kept)) because of `keep_data`, and deleted \(others)"
+            let kept = "kept the \(folders) of \(labels.text(of: result.kept)) because of `keep_data`"
+            return result.left.isEmpty
+                ? "\(kept), and deleted the others"
+                : "\(kept), and also kept what is named above; deleted the other folders"
         }
         return result.left.isEmpty
             ? "deleted the nodes' folders" : "deleted the nodes' folders, except those named above"

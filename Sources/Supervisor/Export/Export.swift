@@ -27,8 +27,9 @@ extension Verb {
             have to be running, and it is not changed. Notes on standard error list the settings that could not be
             translated, and anything that you have to add.
 
-            The output never contains the secrets of the built-in node. Comments in the output explain how to create
-            them. The values in your own commands and variables are exported as they are, even if they are secret.
+            If the built-in nodes use secrets, such as a token, these are left out of the output. Comments in the output
+            explain how to create them. The values in your own commands and variables are exported as they are, even if
+            they are secret.
             """,
         examples: [
             ("export kubernetes | kubectl apply -f -", "run the cluster in the current Kubernetes namespace"),
@@ -57,8 +58,9 @@ enum Export {
     static let main = CommandOption(
         "main",
         value: "NODE",
-        "for Kubernetes: choose which StatefulSet gets the name \"node\", by giving one of its nodes; "
-            + "use this to keep the pod names of an earlier export"
+        "for Kubernetes. Nodes with different settings are exported as separate StatefulSets. "
+            + "With `--main node-3`, the set that contains node-3 gets the plain name \"node\". "
+            + "Use this to keep the pod names of an earlier export"
     )
     static let hosts = CommandOption(
         "hosts",

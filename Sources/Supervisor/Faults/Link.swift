@@ -27,8 +27,9 @@ extension Verb {
             TCP sends a lost packet again, so with --packet-loss every message still arrives, but late. A lost UDP
             datagram is not sent again. Only UDP datagrams can be duplicated or reordered.
 
-            To use --packet-loss with built-in nodes, set `wire: all` in cluster.yaml. With that setting, --delay also
-            affects TCP's handshake and slow start between these nodes.
+            To use --packet-loss with built-in nodes, set `wire: all` in cluster.yaml. That setting also changes how
+            --delay works for built-in nodes. Without it, only their messages are delayed. With it, their TCP
+            connections also take longer to open and to reach full speed.
 
             \(Link.networks) You can override a single value with another option, such as --delay.
             """,

@@ -11,8 +11,9 @@ extension Verb {
         operandCount: 1...1_000,
         options: [Partition.silent],
         details: """
-            Cuts the links between the groups until you run `heal`. A GROUP is a list of nodes or roles, such as 1,2,5
-            or 1-5. A new partition replaces the previous one.
+            Cuts the links between the groups until you run `heal`. A GROUP is a list of nodes, such as 1,2,5 or 1-5. If
+            cluster.yaml gives the nodes roles, you can write a role's name to mean all nodes with that role. A new
+            partition replaces the previous one.
 
             If you give one group, it is cut off from all other nodes. If you give several groups, a node that is in
             none of them stays connected to all groups, and forwards transactions between them.

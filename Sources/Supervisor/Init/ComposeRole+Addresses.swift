@@ -33,9 +33,10 @@ extension ComposeRole {
         section.set("health", "{check: none}", comment: "delete this line if the program listens on `port`")
         guard port == nil else { return }
         section.addGap(
-            "\(source.name):\(service.position.line) has no port for the service `\(service.name)`. "
-                + "If the service is a server, set `port` in its role in the new cluster.yaml, "
-                + "and delete `health` there. If it is a task that ends, add `job: once` or `job: always`. "
+            "\(source.name):\(service.position.line) has no port for the service `\(service.name)`, so the new "
+                + "cluster.yaml turns its health check off. If the service is a server, set `port` in its role, and "
+                + "delete the line `health` to turn the check back on. "
+                + "If it is a task that ends, add `job: once` or `job: always`. "
                 + "If it keeps running without a port, change nothing"
         )
     }

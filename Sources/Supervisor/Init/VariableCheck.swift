@@ -59,8 +59,8 @@ struct VariableCheck {
             if !extra.isEmpty { services.append(role.service.name) }
         }
         if names.isEmpty { return nil }
-        return "the supervisor also passes variables from .env (\(ReadableText.few(names.sorted()))) to "
-            + "\(ReadableText.few(services)). Compose did not do that, so check that it does no harm"
+        return "\(ReadableText.few(services)) will get variables from .env that Compose did not pass on "
+            + "(\(ReadableText.few(names.sorted()))). Check that they do no harm"
     }
 
     private func node(of section: Draft.Section) -> NodeSettings? {

@@ -18,9 +18,10 @@ extension Verb {
             COMMAND is not part of the node. Faults do not affect it, and `down` does not stop it. With
             `hosts: separate` in cluster.yaml, each node has its own localhost, and COMMAND uses the localhost of NODE.
 
-            To attach a debugger to a node, start the debugger with `exec`. For some programs, this is the only way,
-            because the supervisor is already attached to them. For such a program, `supervisor status NODE` prints
-            the command that attaches a debugger.
+            To attach a debugger to a node, start the debugger with `exec`. The supervisor traces some programs in the
+            way that a debugger does, and Linux allows only one tracer for each process. If you start your debugger with
+            `exec`, the supervisor stops tracing and lets it take over. For such a program, `supervisor status NODE`
+            prints the command to type.
             """,
         examples: [
             ("exec node-1 ls -l", "list the files of node-1"),

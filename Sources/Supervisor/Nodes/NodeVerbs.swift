@@ -39,8 +39,9 @@ extension Verb {
             whether the nodes are restarted. With --for, they stay down for that time, unless you run `start` or `up`
             earlier.
 
-            A killed node keeps everything that it has written to its files. With --power, all the nodes die at the same
-            moment, and lose the data that they have not synced to disk. This needs `power_cuts: true` in cluster.yaml.
+            A killed node keeps everything that it has written to its files. With --power, the nodes that you name die
+            at the same moment, and lose the data that they have not synced to disk. This needs `power_cuts: true` in
+            cluster.yaml.
             """,
         examples: [
             ("kill node-2", "watch node-2 crash and come back"),

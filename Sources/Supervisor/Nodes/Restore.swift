@@ -8,8 +8,9 @@ extension Verb {
         name: "restore",
         summary: "restore transactions.json after an endless loop of messages",
         details: """
-            A faulty program can make the nodes send each other the same TRANSACTION message forever. When the
-            supervisor detects such a loop, it saves what each node's transactions.json contained before the loop.
+            A faulty program can make the nodes send each other the same TRANSACTION message forever. Such a loop can
+            fill each node's transactions.json with duplicates. When the supervisor detects a loop, it saves a copy of
+            each file as it was before the loop began.
 
             This command stops the nodes, puts the saved files back, and starts the nodes again. It also works while the
             cluster is down. The files that it replaces are kept in .supervisor until `down`.

@@ -30,9 +30,10 @@ extension Verb {
             Run.fixture,
         ],
         details: """
-            Starts a temporary copy of your cluster with N new nodes, and waits until it is ready. Then it runs COMMAND,
-            deletes the temporary cluster, and exits with the exit code of COMMAND. N means the same as in `up N`.
-            --timeout limits only the time for starting.
+            Starts a temporary cluster from your cluster.yaml, and waits until it is ready. Then it runs COMMAND,
+            deletes the temporary cluster, and exits with the exit code of COMMAND. N is the number of nodes, as in `up
+            N`. The general option --timeout limits how long to wait for the cluster to be ready. It does not limit how
+            long COMMAND runs.
 
             If COMMAND fails or a node crashes, the logs are kept, together with a page that replays the run.
 
@@ -40,8 +41,12 @@ extension Verb {
             gives the nodes more ports, there is one variable for each. For example, a port named `admin` is in
             SUPERVISOR_NODES_ADMIN. SUPERVISOR_SOCKET is the path of the control socket.
 
-            If COMMAND runs `supervisor` without -C, that acts on the temporary cluster. If a node tells COMMAND an
-            address, for example in a redirect, that address leads to the temporary cluster, and not to your real one.
+            Any `supervisor` command that COMMAND runs acts on the temporary cluster, unless it selects another folder
+            with -C.
+
+            The temporary nodes appear to use the same ports as your real nodes, so a node may reply with an address
+            such as localhost:4001. When COMMAND connects to that address, the supervisor sends the connection to the
+            temporary node, and not to your real one.
 
             With --client-faults, you can use the name `client` for COMMAND in `link`, `partition`, `heal` and
             `messages`, as in `link client 1 --delay 300ms`. A fault affects COMMAND only if you name `client` in it.

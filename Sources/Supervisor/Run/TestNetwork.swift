@@ -11,7 +11,8 @@ import WireCalls
 final class TestNetwork {
     static let direct = CommandOption(
         "direct",
-        "do not redirect the command's connections to the temporary cluster; they may then reach your real cluster"
+        "leave COMMAND's connections alone, so that they may reach your real cluster. "
+            + "By default, a connection to a node's usual port is sent to the temporary cluster"
     )
     static let clientFaults = CommandOption(
         "client-faults",

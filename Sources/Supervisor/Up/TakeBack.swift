@@ -68,8 +68,8 @@ struct TakeBack {
             if let twin {
                 let label = console.labels.label(of: twin.name)
                 console.note(
-                    "skipped \(node.name). Its folder and the folder of \(label) are copies of the same node, "
-                        + "so only one of them can be recovered"
+                    "skipped \(node.name). Its folder has the same identity as the folder of \(label), probably "
+                        + "because one was copied from the other. Only one of the two can be recovered"
                 )
             } else {
                 console.note(note(on: node))
@@ -114,7 +114,8 @@ struct TakeBack {
         guard node.isDone else {
             let isProtected = plan.node(node.number, as: node.role).keepsData == true
             return "\(taken) with its data"
-                + (isProtected ? "; `keep_data` protects its folder" : Self.warning(in: layout))
+                + (isProtected
+                    ? ". Because of `keep_data`, `down` will not delete its folder" : Self.warning(in: layout))
         }
         // The other kinds of job do not depend on the record of their last run.
         guard plan.role(named: node.role?.name)?.job == .whenChanged else { return taken }

@@ -22,13 +22,16 @@ extension Verb {
             Creates a folder for each node, starts the nodes, and returns when they are ready and connected to each
             other. Without N, it starts as many nodes as cluster.yaml asks for. `up` never removes a node.
 
-            A background process, the daemon, keeps the nodes running. `up` starts the daemon if necessary. It also
-            replaces a daemon of another version, while the nodes keep running.
+            A background process, the daemon, keeps the nodes running. `up` starts the daemon if necessary. If the
+            running daemon belongs to a different version of `supervisor`, for example after an upgrade, `up` replaces
+            it. The nodes keep running meanwhile.
 
-            A role is a kind of node, such as `db` or `web`, that you define in cluster.yaml. If exactly one role has
-            several nodes, N is the number of nodes in that role. A role that has the same name with a number at the
-            end also counts towards N. For example, with the roles `peer` and `peer1`, `up 5` starts one node of `peer1`
-            and four nodes of `peer`.
+            A role is a kind of node, such as `db` or `web`, that you define in cluster.yaml. If one role has several
+            nodes and the other roles do not, N sets the size of that larger role. For example, if cluster.yaml has one
+            `db` node and three `web` nodes, `up 5` gives you one `db` node and five `web` nodes.
+
+            If the larger role is called `peer`, then N also includes the nodes of roles called `peer1`, `peer2` and so
+            on. For example, if `peer1` has one node, `up 5` starts that node and four nodes of `peer`.
 
             --timeout limits how long the command waits for the nodes to start. Once they are ready, --timeout has no
             effect, even if the command keeps running because of --foreground.

@@ -51,8 +51,9 @@ extension TemporaryMesh {
         let outside =
             warningsOfDirectories + [warningOfRunningServer(labels)].compactMap(\.self)
             + contents.outside.map {
-                "the temporary cluster uses your real \($0), because that path is outside the cluster's directory. "
-                    + "If the program writes there, give it a copy with: --copy \(ReadableText.forShell($0))"
+                "the nodes run in a temporary copy of your cluster's directory. "
+                    + "\($0) is outside that directory and was not copied, so the nodes use the original. "
+                    + "If your program writes there, have it copied with: --copy \(ReadableText.forShell($0))"
             }
         guard enclosure.barrier == nil, !contents.originals.isEmpty else { return outside }
         let linked = contents.linked.isEmpty ? "" : ", or to \(ReadableText.few(contents.linked)), which is not copied,"

@@ -33,14 +33,14 @@ package struct TemporaryMesh {
     package static let copy = CommandOption(
         "copy",
         value: "PATHS",
-        "copy these files or folders, such as `data,target`, into the temporary cluster "
-            + "(by default, large ones are not copied)"
+        "the temporary cluster gets a copy of your project, except for large files and folders. "
+            + "List here the ones that it needs too, such as `data,target`"
     )
 
     package static let freePorts = CommandOption(
         "free-ports",
-        "give the temporary nodes unused ports instead of their usual ones; "
-            + "use this if a script looks for a node's port with `ss` or `lsof`"
+        "tell each temporary node to listen on a free port. By default, a node asks for its usual port and "
+            + "secretly gets a different one, which can confuse scripts that use `ss` or `lsof`"
     )
 
     package let layout: Layout

@@ -17,9 +17,9 @@ extension Verb {
             Shows each message with its time, sender, receiver, type, size and data. A message that a fault has dropped
             or delayed is marked. With NODE, it shows only the messages that these nodes send or receive.
 
-            The supervisor collects messages only while a command or the web page asks for them, and for a minute
-            afterwards. So the first time, use -f. It shows new messages until the cluster is taken down or --timeout
-            has passed.
+            The supervisor collects messages only while you watch them, and for a minute afterwards. If you have not
+            watched them recently, there may be no earlier messages to show. Use -f to see new messages as they are
+            sent. The command then runs until the cluster is taken down or --timeout has passed.
 
             With --json, it prints one message per line, with the complete text.
             """,

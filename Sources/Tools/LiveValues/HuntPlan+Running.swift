@@ -56,7 +56,8 @@ extension HuntPlan {
         throw Failure(
             .failed,
             "cannot tell \(question), because the supervisor cannot read the nodes' data. "
-                + "Your program is set up for the `\(keep.name)` test, which has no request that lists stored values",
+                + "Your configuration selects the `\(keep.name)` test, and that test has no way to ask a node for its "
+                + "stored values",
             advice: traits.isAdjustable
                 ? "If the nodes store values, give hunt.yaml a `read`, and `keep: acknowledged`"
                 : "To check by hand, send the same read request to each node, and compare the answers: "

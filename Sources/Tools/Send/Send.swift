@@ -37,16 +37,18 @@ extension Verb {
             message that carries the transaction. The command waits until every reachable node has it, or until
             --timeout has passed (default: 30s).
 
-            If the nodes speak Maelstrom's protocol, the command sends your argument as the body of a request, and
-            prints the body of the reply.
+            Maelstrom is a test tool for distributed systems. If your program is written for it, the command sends your
+            argument as the body of a Maelstrom request, and prints the body of the reply.
 
-            If hunt.yaml has the keys `write` and `read`, the command sends the `write` request instead, and replaces
-            {value} in it with your argument. Without an argument, it makes up a value such as v1234567. --trace then
-            reads each node until the value appears.
+            In the file hunt.yaml, the keys `write` and `read` can describe the requests that store and fetch a value in
+            your program. If both keys are set, the command sends the `write` request instead of a transaction. Your
+            argument replaces the placeholder {value} in that request. Without an argument, the command makes up a value
+            such as v1234567. With --trace, the command repeats the `read` request on each node until that node returns
+            the value.
 
-            Some nodes accept both transactions and the `write` request, because they speak WebSocket and have a
-            transactions.json. To these nodes, the command sends transactions if you give a JSON object, `-` or no
-            argument. If you give them anything else, such as `hello`, it sends the `write` request.
+            A node accepts transactions if it speaks WebSocket and has a file transactions.json. If hunt.yaml also has a
+            `write` request for such a node, your argument decides what is sent. With a JSON object, `-` or no argument,
+            the command sends transactions. With anything else, such as `hello`, it sends the `write` request.
             """,
         examples: [
             ("send", "send a sample transaction"),

@@ -18,9 +18,10 @@ extension Verb {
             Runs the code of the built-in nodes on a network in memory. It needs no cluster, ports or files, and all
             times are simulated. The same seed and options always give exactly the same run.
 
-            After each step, the command checks that no transaction was stored twice, made up or lost, and that no limit
-            was exceeded. At the end, all running nodes must hold the same transactions. If a check fails, the command
-            exits with code 1, and tells you how to repeat the run.
+            After each step, the command checks that no transaction was lost or stored twice, and that no node holds a
+            transaction that nobody has sent. It also checks that the nodes stay within their limits, such as the size
+            of their queues. At the end, all running nodes must hold the same transactions. If a check fails, the
+            command exits with code 1, and tells you how to repeat the run.
 
             --record saves the run as a page that opens in a browser, even if a check has failed. With --seeds, it saves
             the last run.

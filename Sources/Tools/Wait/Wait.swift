@@ -22,12 +22,16 @@ extension Verb {
             example after too many crashes. With --converged, it also happens if the supervisor has no way to read the
             data of your program.
 
-            --converged also waits for a removed node to hand over its transactions. If a stopped or paused node was
-            last seen with more transactions than the others, the command succeeds, but tells you about that node.
+            If a node is being removed, --converged also waits until that node has passed its transactions to another
+            node.
 
-            For your own program, --converged compares the nodes' transactions.json files. If your program does not use
-            them, the command sends the `read` request from hunt.yaml to all ready nodes, and waits until they return
-            the same values. This includes the values that `supervisor bench broadcast` has written.
+            A stopped or paused node may hold transactions that the running nodes lack. --converged does not wait for
+            these. If such a node has more transactions than the others, the command tells you so, but still succeeds.
+
+            For your own program, --converged compares the nodes' transactions.json files. If your program has no such
+            file, describe how to read its data under the key `read` in hunt.yaml. The command then sends that request
+            to all ready nodes, and waits until they return the same values. If you have written values with the
+            benchmark `supervisor bench broadcast`, the command also waits until all nodes return those values.
             """,
         examples: [
             ("wait --formed --converged", "wait until all nodes are connected and hold the same transactions"),
@@ -136,7 +140,9 @@ enum Wait {
             } else if missing.isEmpty {
                 let doubt =
                     hasValues
-                    ? cluster.doubtAboutAgreement : "the nodes agree, but only because none of them returned a value"
+                    ? cluster.doubtAboutAgreement
+                    : "every node answered the `read` request with no values. "
+                        + "The nodes count as converged, but there was nothing to compare"
                 if let doubt { invocation.console.note(doubt) }
                 status.mesh.isConverged = true
                 if invocation.wantsJSON { try invocation.console.print(status.json) }

@@ -75,7 +75,7 @@ def test_a_folder_of_the_command_that_is_too_large_to_search_is_named(project):
     project.worker(command=["python3", "../server.py", "../classes"])
     project.say("up", 1)
     said = project.say("up", 1, "--update")
-    assert f"command contains the large folder {project.path('classes')}" in said and "no change" not in said
+    assert f"cannot do that for the large folder {project.path('classes')}" in said and "no change" not in said
 
 
 def test_sources_replace_the_guess_for_the_cluster_or_a_role(project):
@@ -268,7 +268,7 @@ def test_a_wildcard_is_followed_and_a_word_that_cannot_be_is_named(project):
     project.worker(command="exec python3 ../server.py '../lib/*' $HOME/plugins/extra.jar")
     project.say("up", 1)
     said = project.say("up", 1, "--update")
-    assert "command contains $HOME/plugins/extra.jar" in said and "no change" not in said
+    assert "cannot do that for $HOME/plugins/extra.jar" in said and "no change" not in said
     for name in "lib/app.jar", "lib/new.jar":
         project.write(name, "two")
         assert f"restarted node-1 because of changes to {name}" in project.say("up", 1, "--update")
@@ -278,7 +278,7 @@ def test_a_wildcard_is_followed_and_a_word_that_cannot_be_is_named(project):
 def test_a_state_file_that_a_variable_names_restarts_no_node(project, name):
     project.worker(command='echo $$ > "$STATE"; exec python3 ../server.py', env={"STATE": f"../{name}"})
     project.say("up", 1)
-    assert f"found no change. The supervisor assumes that the nodes themselves write {name}" in project.say("up", 1, "--update")
+    assert f"found no change. Changes to {name} are ignored" in project.say("up", 1, "--update")
 
 
 def test_a_file_that_a_failed_node_has_lacked_is_not_its_output(project):

@@ -141,7 +141,7 @@ def test_a_crash_at_the_stop_signal_is_a_crash(store):
 def test_an_old_version_that_no_node_would_run_is_refused(store):
     overrides = {f"node-{number}": {"command": ["true"]} for number in (1, 2, 3)}
     store.write("cluster.yaml", json.dumps({"overrides": overrides}))
-    assert "no node can run the old version" in store.run("hunt", "--from", "true", code=WRONG_FILE).stderr
+    assert "cannot start any node with the old version" in store.run("hunt", "--from", "true", code=WRONG_FILE).stderr
 
 
 def test_a_hook_that_always_fails_accuses_nobody(store):

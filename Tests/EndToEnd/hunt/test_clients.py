@@ -85,7 +85,7 @@ def test_a_wrong_answer_is_shown_with_its_request(lists, keep, code, problem):
 
 def test_a_failed_read_is_not_taken_for_an_empty_key(lists):
     store = lists("acknowledged", code="if answer.get('values') == []: answer = {'outcome': 'unknown'}")
-    assert "reading a key that was never written fails" in store.run("hunt", "--seconds", 1, code=WRONG_FILE).stderr
+    assert "your client fails when it reads a key that does not exist" in store.run("hunt", "--seconds", 1, code=WRONG_FILE).stderr
 
 
 def test_a_client_that_cannot_start_is_named(lists):

@@ -259,4 +259,4 @@ def test_keep_going_saves_each_bug_once(steps):
 def test_the_last_lives_have_a_limit(lists):
     store = lists("acknowledged", code="if request.get('value') == 'v2': time.sleep(999)", settle="1s", timeout="10m")
     said = store.run("hunt", "--seconds", 1, "--clusters", 1, "--faults", "pause", code=UNKNOWN).stderr
-    assert "more seconds for the runs in progress" in said and "not counted: 1 run that did not end in time" in said
+    assert "more seconds for the current runs to end" in said and "not counted: 1 run that did not end in time" in said

@@ -255,7 +255,7 @@ def test_a_story_chooses_the_sectors_and_its_finding_tells_them(store):
         store.story(f"0ms power keeping sectors {pattern} for 1ms before 1 sync data", write, nodes=1)
         outcomes.append(store.run(*AGAIN, code=None))
     [broken] = [outcome for outcome in outcomes if "has lost" in outcome.stdout]
-    assert "node-1/data had 2 sectors overwritten since its last sync, and only 1 reached the disk" in broken.stdout
+    assert "had overwritten 2 sectors of node-1/data since its last sync, and only 1 reached the disk" in broken.stdout
 
 
 @pytest.mark.parametrize(

@@ -59,7 +59,7 @@ def test_the_summary_says_that_the_faults_were_shorter_than_the_start(store):
     program = (store.folder / "store.py").read_text()
     store.write("store.py", f"import time\ntime.sleep(2)\n{program}")
     said = store.run(*SEARCH, "--faults", "pause", "--clusters", 2).stdout
-    gap = r"not checked: longer faults\. No fault lasted more than .*s\. That may be too short .*, since it takes .*s to start\. "
+    gap = r"not checked: longer faults\. No fault lasted more than .*s\. Your program takes .*s to start, .* may not trigger them\. "
     assert re.search(gap + r"For longer faults, set `life: \d+s` in hunt.yaml", said), said
 
 

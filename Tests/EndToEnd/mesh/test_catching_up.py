@@ -55,7 +55,7 @@ def test_a_pool_in_the_order_of_its_identities_opens_and_spreads(cluster):
 def test_up_says_that_removing_built_in_nodes_loses_no_transaction(new_cluster):
     cluster = new_cluster("nodes: 2")
     cluster.do("up", 3)
-    advice = "(this deletes the folder of node-3, but passes the transactions to the other nodes first): supervisor remove node-3"
+    advice = "(this passes the transactions to the other nodes, and then deletes the folder of node-3): supervisor remove node-3"
     assert advice in cluster.run("up").stderr
     assert advice in cluster.run("up", 2).stderr
     cluster.do("stop", 3)

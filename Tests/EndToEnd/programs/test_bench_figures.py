@@ -128,7 +128,7 @@ def test_churn_takes_whole_copies(store):
 def test_wait_compares_the_keys_of_a_bench_even_if_that_was_killed(store):
     cluster = store()
     assert bench(cluster, "--seconds", 3, "--rate", 50)["sent"] > 0
-    assert "none of them returned a value" not in cluster.run("wait", "--converged").stderr
+    assert "there was nothing to compare" not in cluster.run("wait", "--converged").stderr
     cluster.do("partition", 3)
     written = (cluster.folder(1) / "node.log").read_text().count("written")
     with start_bench(cluster, lambda: (cluster.folder(1) / "node.log").read_text().count("written") > written) as running:

@@ -233,7 +233,7 @@ health: {ready: [test, -s, got]}
 
 def test_a_failed_hook_is_told_which_files_it_lacks(make: MakeCluster) -> None:
     said = make(init="cat peers.json").run("up", 2).stderr
-    assert "Perhaps the hook needs peers.json. Files that contain a node's id are created only after this hook" in said
+    assert "Perhaps the hook needs peers.json, which the supervisor has not created yet" in said
 
 
 def test_check_runs_the_hook_and_lets_its_files_differ(new_cluster: MakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -147,7 +147,7 @@ def test_a_watcher_gets_the_wave(cluster):
 
 def test_inside_run_the_copy_is_meant(cluster):
     assert "read from 3 of 3" in cluster.do("run", "--", cluster.command()[0], "send", "--trace")
-    assert "none of them returned a value" in cluster.run("wait", "--converged").stderr
+    assert "there was nothing to compare" in cluster.run("wait", "--converged").stderr
 
 
 def test_churn_spares_the_users_nodes_and_pages_are_compared(cluster):
@@ -156,7 +156,7 @@ def test_churn_spares_the_users_nodes_and_pages_are_compared(cluster):
     assert run["churn_per_minute"] > 0 and run["found_share"] is not None and "spared node-1." in str(run["notes"])
     assert "ready when it was written" in str(run["notes"]) and " 0 cases" not in str(run["notes"])
     assert pids == [node["pid"] for node in cluster.status()["nodes"]]
-    assert "none of them returned a value" in cluster.run("wait", "--converged").stderr
+    assert "there was nothing to compare" in cluster.run("wait", "--converged").stderr
     first, second, third = (cluster.directory / f"spread-{number}.html" for number in (1, 2, 3))
     runs = [run, bench(cluster), bench(cluster, "--beside", first, "--beside", second)]
     assert json.loads(re.search(r'id="run">([^<]*)', third.read_text())[1])["runs"] == runs

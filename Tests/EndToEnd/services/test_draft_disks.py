@@ -269,14 +269,14 @@ def test_the_advice_for_a_large_project_works(project):
 @pytest.mark.parametrize(
     ("settings", "dockerfile", "gap"),
     [
-        ({}, 'FROM a\nCMD ["python3", "peer.py"]', "All nodes share the files that they write there"),
+        ({}, 'FROM a\nCMD ["python3", "peer.py"]', "All nodes therefore write to the same folder"),
         ({"environment": {"LOG": "/tmp/wal.log"}}, DOCKERFILE, "If you leave it, all nodes write to the same place"),
-        ({"volumes": ["data#:/data"]}, DOCKERFILE, "If it writes to /data, all nodes share those files"),
+        ({"volumes": ["data#:/data"]}, DOCKERFILE, "all nodes write to the same /data on this machine"),
         ({"volumes": ["data:/app/data"]}, DOCKERFILE, "all nodes with this volume share the folder volumes/data"),
         ({}, DOCKERFILE, "/data in settings.py and /app/state.json in store.py"),
         ({"env_file": "paths.env"}, DOCKERFILE, "LOG in paths.env is a path in the container"),
         ({"volumes": ["./node-#/data:/app/data"]}, DOCKERFILE, "`down --volumes` deletes its data"),
-        ({"volumes": [".:/app", "data#:/app/data"]}, DOCKERFILE, "do not reach your project or the other nodes"),
+        ({"volumes": [".:/app", "data#:/app/data"]}, DOCKERFILE, "gives each node a private copy of your folder"),
         ({"volumes": ["./sql:/docker-entrypoint-initdb.d"]}, DOCKERFILE, "a role with `job: once`"),
     ],
 )

@@ -44,7 +44,7 @@ services:
     )
     result = json.loads(fresh.cluster.do("init", "--from", "deploy/compose.yaml", "--json"))
     assert [gap["role"] for gap in result["gaps"]] == [None, "the_leader", "seed", "worker"]
-    assert "also passes variables from .env (OUTER and WORD) to seed" in result["gaps"][0]["text"]
+    assert "seed will get variables from .env that Compose did not pass on (OUTER and WORD)" in result["gaps"][0]["text"]
     assert "keep `job: once`" in result["gaps"][2]["text"] and "`job: always`" in result["gaps"][2]["text"]
     refusal = fresh.say("up", code=4)
     assert all(gap["text"] in refusal for gap in result["gaps"])

@@ -92,10 +92,10 @@ def test_a_host_name_that_is_another_nodes_number_never_harms_the_wrong_node(sho
     shop.configure(roles={"web": {}, "node": {"hostname": "node-{{index}}", "nodes": 2}}, mesh={"links": "none"})
     shop.say("up")
     assert labels(shop) == ["web", "node_1", "node_2"]
-    assert "the name of node 2, and also the host name of node 3" in shop.say("status", "node-2")
+    assert "node number 2, or it could mean node number 3, whose host name is `node-2`" in shop.say("status", "node-2")
     pids = shop.cluster.pids()
     for verb in "kill", "stop", "restart", "start", "pause", "partition":
-        assert "the name of node 2, and also the host name of node 3; nothing was changed" in shop.say(verb, "node-2", code=2)
+        assert "node number 2, or it could mean node number 3, whose host name is `node-2`; nothing was changed" in shop.say(verb, "node-2", code=2)
     shop.say("kill", "node-2..node-3", code=2)
     assert shop.cluster.pids() == pids
     shop.say("restart", 2)

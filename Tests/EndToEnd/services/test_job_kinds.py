@@ -395,7 +395,7 @@ def test_a_plain_up_names_the_files_that_job_true_may_need(shop):
     shop.project.write("migrations/2.sql", "two")
     said = shop.say("up")
     assert "migrations/2.sql has changed; the supervisor cannot tell whether migrate uses it" in said
-    assert "under `sources` in the role migrate" in said
+    assert "to `sources` in the role `migrate`" in said
 
 
 def test_down_says_so_if_it_has_kept_all_folders(shop):
@@ -409,7 +409,7 @@ def test_recover_says_that_keep_data_protects_a_folder(shop):
     shop.say("down", "--keep")
     shutil.rmtree(shop.path(".supervisor"))
     said = shop.say("up", "--recover")
-    assert "recovered node-1 (role db) with its data; `keep_data` protects its folder" in said
+    assert "recovered node-1 (role db) with its data. Because of `keep_data`, `down` will not delete its folder" in said
     assert "recovered node-4 (role web) with its data. As usual, `down` deletes this data" in said
 
 

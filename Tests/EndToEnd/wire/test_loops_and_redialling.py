@@ -124,7 +124,7 @@ def test_a_program_that_does_not_dial_again_is_told_what_it_lost(lab: Cluster) -
     lab.do("partition", "1,2", "3")
     lab.do("heal")
     lab.do("kill", 2)
-    assert "when node-2 exited" in notes_with(lab, "Only the connection from node-2 to node-1 is open")
+    assert "when node-2 exited" in notes_with(lab, "the other direction, from node-2 to node-1, is open")
     said = lab.run("wait", "--timeout", "1s").stderr
     assert "node-1 lost its connection to node-3" in said and "in a partition, and has not dialled it since" in said
     assert "supervisor check --only 14" in said
@@ -147,7 +147,7 @@ def test_the_last_messages_of_a_connection_do_not_hide_its_loss(lab: Cluster) ->
     pings = "setInterval(() => openLinks().forEach((link) => send(link, 'PING', {})), 1);"
     up_without_redialling(lab, ("const server =", f"{pings} const server ="))
     lab.do("kill", 2)
-    notes_with(lab, "Only the connection from node-2 to node-1 is open")
+    notes_with(lab, "the other direction, from node-2 to node-1, is open")
 
 
 DIAL = "import socket; link = socket.create_connection(('127.0.0.1', ports[2])); kept.append(link); "

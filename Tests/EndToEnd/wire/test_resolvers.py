@@ -114,4 +114,4 @@ def test_a_name_that_the_machine_has_taken_is_named(cluster, tmp_path):
     (tmp_path / "hosts").write_text("127.0.0.1 localhost\n127.0.1.1 node-2.example.test node-2 # not node-1\n")
     launcher = ["unshare", "--mount", "sh", "-c", f'mount --bind {tmp_path}/hosts /etc/hosts && exec "$@"', "sh"]
     [note] = Hosts(cluster, 2, f"hosts: separate\n{LINKLESS}", {"port": 7000}, launcher).synced_status()["caveats"]
-    assert "node-2 does not lead to your node, because /etc/hosts" in note and "{{host}}" in note
+    assert "/etc/hosts has an entry for `node-2`" in note and "{{host}}" in note

@@ -89,7 +89,7 @@ def assert_probe_is_named_and_then_stays_away(cluster, error: str) -> None:
     eventually(has_recovered, "the second process lasts", within=40)
     status = cluster.do("status")
     assert cluster.restarts() == 1 and error in cluster.do("logs")
-    assert "health check had just connected to the program without sending anything" in status and "check: none" in status
+    assert "health check, which had just connected to the program without sending anything" in status and "check: none" in status
 
 
 @pytest.mark.parametrize("start", ["serve()", "threading.Thread(target=serve).start(); threading.Event().wait()"])
@@ -114,7 +114,7 @@ def test_the_same_in_javascript(own_program):
 def test_the_probe_is_not_blamed_for_a_crash_before_the_first_accept(own_program):
     program = LISTEN + "while not select.select([listener], [], [], 0)[0]: time.sleep(0.05)\n1 / 0"
     said = python(own_program, program, QUICK + "restart: {policy: never}\n").run("up", 1).stderr
-    assert "ZeroDivisionError" in said and "health check had just" not in said
+    assert "ZeroDivisionError" in said and "health check, which had just" not in said
 
 
 # Ends without an error

@@ -155,7 +155,7 @@ struct DraftTests {
         ("command: sh -c 'say $QUOTED'", "writes the value of QUOTED into the script"),
         ("command: sh -c 'PLAIN=2; say $PLAIN'", "writes the value of PLAIN into the script"),
         ("env_file: own.env", "own.env both sets and uses PLAIN"),
-        ("command: say $PLAIN", "also passes variables from .env (PLAIN and QUOTED) to a"),
+        ("command: say $PLAIN", "a will get variables from .env that Compose did not pass on (PLAIN and QUOTED)"),
     ])
     func aValueThatMayDifferIsAGap(setting: String, gap: String) throws {
         let files = [".env": "PLAIN=1\nQUOTED=\"'secret'\"", "own.env": "PLAIN=2\nOTHER=${PLAIN}"]

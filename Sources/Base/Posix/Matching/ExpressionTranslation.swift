@@ -75,8 +75,8 @@ struct ExpressionTranslation {
         if skip("?:") { return }
         if skip("?") {
             throw InvalidExpression(
-                reason: "only (…) and (?:…) are supported as groups. "
-                    + "The expression has another kind that begins with `(?`, such as a lookahead or a flag"
+                reason: "it uses syntax that is not supported, such as a lookahead (?=…) or a flag (?i). "
+                    + "Use only groups of the form (…) or (?:…)"
             )
         }
         firstCapture = firstCapture ?? groups

@@ -297,9 +297,10 @@ extension ClusterPlan {
         let other = nodes().first { $0.number != node.number && $0.listeningPorts.contains(node.port) }
         guard let other else { return nil }
         if let leftover = [node, other].first(where: { !hasRole(of: $0) }), let role = leftover.role {
-            return "another node needs the port \(node.port), but the node of the role `\(role.name)` still has it. "
-                + "That role is no longer in this file. Choose another port, or remove the old node and keep its "
-                + "folder with: supervisor remove \(role.name) --keep"
+            return "the port \(node.port) is still taken by the node of the role `\(role.name)`. "
+                + "You have deleted that role from this file, but its node still exists. "
+                + "Choose another port, or remove the old node and keep its folder with: supervisor remove "
+                + "\(role.name) --keep"
         }
         return "\(setting), but \(other.name) needs that port too; "
             + "choose another port, or add `hosts: separate` to give each node its own IP address"

@@ -54,8 +54,8 @@ package enum PrintedID: Equatable, Sendable {
             return nil
         }
         return
-            "a shell command uses {{id}}, but the id \(id.abridged) contains the character `\(sign)`, "
-            + "which the shell would treat as code. "
+            "a shell command uses {{id}}, but the id `\(id.abridged)` contains the character `\(sign)`, which "
+            + "the shell would treat as code. Pass the id in an environment variable instead. "
             + #"Add `worker: {env: {ID: "{{id}}"}}` to cluster.yaml, and write "$ID" instead of {{id}} in that command"#
     }
 

@@ -37,7 +37,7 @@ extension Comparison {
     /// would then run a job with `job: true` again.
     package func placeOfSources(for candidates: [Node]) -> String {
         let roles = candidates.compactMap(\.role).distinct
-        if roles.count == 1 { return "`sources` in the role \(roles[0])" }
+        if roles.count == 1 { return "`sources` in the role `\(roles[0])`" }
         if roles.count > 1 { return "`sources` in each role that is affected (\(roles.joined(separator: ", ")))" }
         return self.roles.isEmpty ? "`sources`" : "`sources` in each role that is affected"
     }

@@ -104,7 +104,7 @@ package struct FileLoss: Equatable, Sendable {
         }
         if let sectors {
             let count = ReadableText.count(sectors.changed, "sector")
-            let start = "\(file) had \(count) overwritten since its last sync"
+            let start = "the program had overwritten \(count) of \(file) since its last sync"
             return ReadableText.onOneLine(
                 sectors.kept < sectors.changed
                     ? "\(start), and only \(sectors.kept) reached the disk; the first lost byte is at offset \(offset)"

@@ -104,23 +104,24 @@ struct RoleRenames {
         let (name, old) = (new.role?.name ?? "", members[0].role ?? "")
         let places = ReadableText.few(members.map { $0.lastStart.settings.workingPath(in: layout) }.distinct)
         var way: Sentence =
-            "If you have renamed `\(old)` to `\(name)`, the supervisor can recognise the role only by an unchanged "
-            + "command. First keep the new name, put the old `command` back, and type `supervisor up --update`. "
+            "If you have renamed the role and changed its `command`, make these two changes one after the other. "
+            + "First put the old `command` back under the new name, and type `supervisor up --update`. "
             + "Then set the new `command`, and type `supervisor up --update` again. "
-            + "This works for one role at a time, and only if the role does not use {{role}}"
+            + "Rename only one role at a time. This does not work if the role uses the placeholder {{role}}"
         let earlier = members[0].lastStart.settings
         if let pattern = earlier.worker.hostName, new.worker.command == earlier.worker.command,
             new.configuredHostName != earlier.configuredHostName
         {
             let kept = pattern.replacing("{{role}}", with: old)
             way =
-                "If you have renamed `\(old)` to `\(name)`, set `hostname: \"\(kept)\"` in that role. "
-                + "This keeps the old host names of its nodes. "
-                + "Some servers cannot find their data under a new host name"
+                "If you have only renamed the role, its nodes can keep their data. "
+                + "They also have to keep their old host names, because some servers find their data by the host "
+                + "name. So set `hostname: \"\(kept)\"` in the role `\(name)`, and try again"
         }
         let lines: [Sentence] = [
-            "cannot tell whether the new role \(name) should get the data of the old role \(old), "
-                + "which is in \(places); nothing was changed",
+            "the role `\(old)` is gone from cluster.yaml, and the role `\(name)` is new. "
+                + "The supervisor cannot tell whether `\(name)` should get the old data in \(places), so nothing was "
+                + "changed",
             way,
             Advice.remove(members, keepingFolders: true).offered(
                 "If the role \(name) should start without that data, first remove the old nodes but keep their folders"

@@ -105,7 +105,8 @@ final class Handovers {
             reportKept(
                 try files.keep(pool, of: node),
                 of: node,
-                because: "some of them are in a separate file, \(File.split(pool).name)"
+                because: "some of them had been set aside earlier, in the file \(File.split(pool).name), which the "
+                    + "node does not read"
             )
         }
     }

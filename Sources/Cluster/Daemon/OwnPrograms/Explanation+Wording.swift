@@ -113,5 +113,5 @@ extension LastExit.Explanation {
     }
 
     private static let maxQuoteLength = 200
-    private static let beforeOtherAdvice = ". Another suggestion: "
+    private static let beforeOtherAdvice = ". If that does not help, here is another hint. "
 }

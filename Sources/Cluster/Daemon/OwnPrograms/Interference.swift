@@ -51,13 +51,14 @@ enum Interference: Equatable {
                 + "(the setting `wire`)"
         case .noNewPrivileges: "sudo and other setuid programs do not work while `wire` is on"
         case .interruptedCall:
-            "the supervisor may have caused this failure. It watches the program's system calls, "
-                + "and as a side effect, a signal can make one of them fail with EINTR"
+            "this may be a side effect of the supervisor, which watches the program's system calls and can make "
+                + "them fail with EINTR"
         case .trapUnderGuard:
             "one of the node's processes died of SIGTRAP while the supervisor was tracing it. "
                 + "The setting `signal_guard` turns this tracing on, and a program may mistake it for a debugger"
         case .emptyConnection:
-            "the supervisor's health check had just connected to the program without sending anything"
+            "this may have been caused by the supervisor's health check, which had just connected to the program "
+                + "without sending anything"
         }
     }
 

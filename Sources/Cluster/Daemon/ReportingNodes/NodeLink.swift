@@ -61,7 +61,11 @@ final class NodeLink: ConnectionOwner {
                 try driver?.reported(messages: payload)
             }
         } catch {
-            refuse("not a message of a worker", .invalidPayload, detail: "the message is not valid (\(error))")
+            refuse(
+                "the node has sent an invalid message to the supervisor",
+                .invalidPayload,
+                detail: "the message is not valid (\(error))"
+            )
         }
     }
 

@@ -61,7 +61,9 @@ final class ReportingNode: NodeDriver {
 
     func attach(to process: LatestProcess) {
         if program != nil {
-            complaint = "it has not registered at SUPERVISOR_SOCKET, as `worker.reports: true` requires"
+            complaint =
+                "it has not registered at SUPERVISOR_SOCKET. "
+                + "A node has to do that if cluster.yaml has `worker.reports: true`"
         }
     }
 

@@ -108,7 +108,11 @@ private struct ProgramSearch: Hashable {
         guard name.contains(" ") else { return APIError(.configuration, "\(problem): \(why)") }
         let words = name.split(separator: " ").joined(separator: ", ")
         let advice = "If these are several words, write each word as an item of its own, as in [\(words)]"
-        return APIError(.configuration, "\(problem). \(advice)\nIf it is the name of one program: \(why)")
+        return APIError(
+            .configuration,
+            "\(problem). \(advice)\n"
+                + "If it really is a single file name, with a space in it, the problem is this: \(why)"
+        )
     }
 
     static func isExecutable(_ path: String) -> Bool {

@@ -69,9 +69,9 @@ extension DiskStore: IDStore {
         let paths = (try? templates.named(node.template))?.template.pathsHeldBack(node.values(among: all)) ?? []
         if paths.isEmpty { return "" }
         return
-            ". Perhaps the hook needs \(ReadableText.few(paths)). "
-            + "Files that contain a node's id are created only after this hook, because the hook provides the ids. "
-            + "Let the hook read another file, which contains no ids"
+            ". Perhaps the hook needs \(ReadableText.few(paths)), which the supervisor has not created yet. "
+            + "Such a file contains node ids, and the ids come from this hook, so the file is written only after "
+            + "the hook has ended. Move the settings that the hook needs into a separate file without ids"
     }
 
     func complete(_ pending: [StoredNode], among known: [NodeSettings], isFirst: Bool) throws(APIError) -> [(

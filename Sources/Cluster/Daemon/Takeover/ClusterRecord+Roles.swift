@@ -55,9 +55,9 @@ extension ClusterRecord {
             )
             : (
                 "its command `\(program)` does not match exactly one role",
-                "The supervisor recognises a node's role by its command. For the moment, edit the file so that "
-                    + "only the role that you want for this node has `\(program)` as its `command`. "
-                    + "Start the cluster once, so that the node gets that role. Then undo your edit"
+                "The supervisor recognises a node's role by its command. "
+                    + "Choose a role for this node, and temporarily set that role's `command` to `\(program)`. "
+                    + "No other role may have that command. Start the cluster once, and then undo your edit"
             )
         return APIError(
             .configuration,

@@ -123,7 +123,8 @@ struct LinkHistory {
             + "\(cause.text(ends)), and \(dial)"
         guard isReverseOpen else { return story }
         return loss.wasMutual && !loss.hasSpoken
-            ? "\(story). Only the connection from \(node: ends.to) to \(node: ends.from) is open" : nil
+            ? "\(story). The connection in the other direction, from \(node: ends.to) to \(node: ends.from), is open"
+            : nil
     }
 
     private func hasExited(_ node: String, since instant: Instant) -> Bool {

@@ -18,7 +18,8 @@ package indirect enum ReplyShape: Sendable {
         guard let flaw = flaw(of: reply, members) else { return }
         let own = members.map { #", "\#($0.key)": \#($0.value.example)"# }.joined()
         let advice =
-            "The body of the reply may have a msg_id, and must otherwise have exactly the fields of this example: "
+            "The body of the reply has to have the fields of the following example. "
+            + "The only other field that is allowed is `msg_id`. Example: "
             + #"{"type": "\#(request)_ok", "in_reply_to": 1\#(own)}"#
         throw .wrongReply(reply, to: request, flaw: flaw, advice: advice)
     }

@@ -98,11 +98,10 @@ extension ComposeRole {
         if isDotEnv || mount.volume.isReadOnly { return }
         addGap(
             mount.entry,
-            "another volume is mounted inside this one, at \(inner[0]). With such nested mounts, "
-                + "the nodes cannot share your folder, so each node gets its own copy. "
-                + "Files that a node writes into that copy do not reach your project or "
-                + "the other nodes, and are deleted with the node's folder. "
-                + "Check that the program stores its data under \(inner[0]), and not in that copy"
+            "another volume is mounted inside this one, at \(inner[0]). "
+                + "To make that work, the supervisor gives each node a private copy of your folder. "
+                + "Whatever a node writes outside \(inner[0]) stays in that copy, and is deleted with the node. "
+                + "Check that the program writes its data only to \(inner[0])"
         )
     }
 
@@ -151,7 +150,11 @@ extension ComposeRole {
         } else {
             advice = "use that path instead"
         }
-        let danger = mount.volume.isReadOnly ? "" : ". If it writes to \(mount.target), all nodes share those files"
+        let danger =
+            mount.volume.isReadOnly
+            ? ""
+            : ". Otherwise, all nodes write to the same \(mount.target) on this machine, and may overwrite each "
+                + "other's files"
         addGap(
             mount.entry,
             "the supervisor does not mount volumes, so make the program \(Self.withPlaceholder(advice))\(danger)"
@@ -222,11 +225,11 @@ extension ComposeRole {
         section.set("directory", text: path)
         addGap(
             entry,
-            "this role runs directly in your project's folder, so that it finds \(name) "
-                + "(the Dockerfile copies no files into the image). "
-                + "All nodes share the files that they write there, "
-                + "and `down` does not delete them. To give each node its own copy of the project, "
-                + "edit the new cluster.yaml, and replace the role's `directory` line with `template: [\"\(path):.\"]`"
+            "your Dockerfile copies no files into the image, so this role runs in your project's folder, where "
+                + "\(name) is. "
+                + "All nodes therefore write to the same folder, and `down` does not delete what they write. "
+                + "To give each node its own copy of the project, edit the new cluster.yaml, and replace the role's "
+                + "`directory` line with `template: [\"\(path):.\"]`"
         )
     }
 

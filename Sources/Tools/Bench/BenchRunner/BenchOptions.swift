@@ -6,8 +6,9 @@ struct BenchOptions {
     static let rate = CommandOption(
         "rate",
         value: "COUNT",
-        "how many values to write per second, or `max` (default: 1 if the nodes are polled, "
-            + "or else 5 if cluster.yaml has a `network`, or else 1000)"
+        "how many values to write per second, or `max` for as many as possible. The default is 1000. "
+            + "It is 5 if cluster.yaml sets the key `network`. "
+            + "When the command polls the nodes, the default is always 1"
     )
     static let seconds = CommandOption(
         "seconds",
@@ -28,8 +29,9 @@ struct BenchOptions {
     static let poll = CommandOption(
         "poll",
         value: "TIME",
-        "poll the nodes instead of joining the mesh, "
-            + "and pause for at least this time between two reads of a node (default: 10ms)"
+        "poll the nodes, even if the command could join the mesh. "
+            + "TIME is the shortest pause between two reads of a node. "
+            + "If the command has to poll anyway, the default pause is 10ms"
     )
     static let churn = CommandOption(
         "churn",

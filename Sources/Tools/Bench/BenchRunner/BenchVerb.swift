@@ -27,8 +27,9 @@ extension Verb {
         ],
         details: """
             Writes values to the nodes, and prints how long a value takes to reach 50 %, 90 % and 100 % of the nodes. It
-            also prints the share of nodes that a value never reaches, and the bytes sent for each byte delivered. A
-            page with a chart is saved. The values stay in the nodes afterwards.
+            also prints the share of nodes that a value never reaches. And it prints the network overhead: how many
+            bytes the nodes send in order to deliver one byte of a value to one node. A page with a chart is saved. The
+            values stay in the nodes afterwards.
 
             If the nodes accept transactions over WebSocket, the command joins the mesh as a peer to see them arrive. It
             then also prints the throughput, the messages per transaction and the duplicates. For other programs, it

@@ -21,7 +21,8 @@ struct SpreadPage {
     static let beside = CommandOption(
         "beside",
         value: "FILE",
-        "also draw the runs from this earlier page; can be given several times"
+        "add earlier results to the chart, for comparison. FILE is a page that an earlier run has saved. "
+            + "You can repeat this option"
     )
     /// The page has colours for so many.
     private static let maxRuns = 8

@@ -88,11 +88,13 @@ extension Invocation {
                 let host = console.labels.number(ofHostNamed: word)
             else { continue }
             let problem =
-                "`\(word)` is ambiguous: it is the name of node \(number), and also the host name of node \(host)"
+                "`\(word)` is ambiguous. It could mean node number \(number), or it could mean node number "
+                + "\(host), whose host name is `\(word)`"
             guard isDestructive else {
                 return console.note(
-                    "\(problem)\nThis command uses node number \(number). "
-                        + "To choose the other node, write the number \(host) instead of \(word)"
+                    "\(problem)\n"
+                        + "The supervisor assumes that you meant number \(number). "
+                        + "If you meant the other node, repeat the command with \(host) in place of `\(word)`"
                 )
             }
             guard verb.name == "remove" else {
@@ -106,7 +108,9 @@ extension Invocation {
             throw Failure(
                 .usage,
                 "\(problem); nothing was removed",
-                advice: Advice.remove(number: host).offered("To remove the node with that host name")
+                advice: Advice.remove(number: host).offered(
+                    "If you meant the node whose host name is `\(word)`, remove it by its number"
+                )
             )
         }
     }

@@ -23,7 +23,9 @@ extension Invocation {
         guard project.isOwn else {
             return console.note("\(unused) is in a parent folder, but is not used, because it belongs to another user")
         }
-        let removal = "first delete the current folder's own cluster with `\(command(in: nil)) down`"
+        let removal =
+            "first run `\(command(in: nil)) down` to delete the separate cluster that `up` runs in the current "
+            + "folder"
         let way = verb.name == "up" ? "\(removal), then type" : "type"
         let isFixture = verb.options.contains { $0.name == "fixture" && arguments.has($0) }
         let remedy = isFixture ? "pass that folder as `directory`" : "\(way): \(command(words, in: project))"

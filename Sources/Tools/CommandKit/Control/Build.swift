@@ -57,7 +57,8 @@ package struct Build {
     /// Make compares times, and so misses a save that is older than the end of the last build.
     package static func noteOnBuildingAgain(for names: [String]) -> String {
         "\(ReadableText.few(names)) changed during the build, so the build runs again. "
-            + "If your build tool then says that there is nothing to do, save your edit once more"
+            + "Your build tool may miss the change, because its output is now newer than your edit. "
+            + "If it says that there is nothing to do, save the file again"
     }
 
     private static func noteOnGivingUp(_ names: [String]) -> String {

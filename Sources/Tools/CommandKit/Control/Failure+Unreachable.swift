@@ -11,8 +11,8 @@ extension Failure {
         Failure(
             .noCluster,
             "the daemon of \(layout.directory) (process \(daemon)) still exists, but has no control socket",
-            advice: "If the socket was deleted, replace the daemon. To do that without stopping the nodes, type: "
-                + "kill -KILL \(daemon) && supervisor up"
+            advice: "The daemon's socket may have been deleted. "
+                + "To start a new daemon without stopping the nodes, type: kill -KILL \(daemon) && supervisor up"
         )
     }
 

@@ -90,7 +90,7 @@ package struct Shortfall {
         }
         let looping = status.nodes.filter { status.mesh.crashLoops[$0.name] != nil }
         if let crashed = (looping + restarting + crashedWithoutLinks).first {
-            return "Find out why \(node: crashed.name) has crashed with: supervisor logs \(node: crashed.name)"
+            return "To find out why \(node: crashed.name) has crashed, type: supervisor logs \(node: crashed.name)"
         }
         let explained = status.nodes.filter { $0.reason != nil && !$0.isSlowToStart && $0.waitsFor.isEmpty }
         if status.mesh.hook == nil, let waiting = explained.first(where: { $0.state != .ready }) {

@@ -47,13 +47,19 @@ extension Verb {
             `hunt`, as a file called a story.
 
             `hunt again` replays saved stories. `hunt judge` runs no nodes. It reads a log of reads and writes (a
-            history) from each FILE, and checks whether they break the promise. The exit code is 1 if a promise is
-            broken, and 7 if the hunt cannot tell.
+            history) from each FILE, and checks whether they break the promise.
+
+            `hunt`, `hunt again` and `hunt judge` all exit with code 1 if a promise is broken, and with code 7 if they
+            cannot decide whether it is.
 
             A program needs no setup if it speaks the gossip protocol of the built-in node (the messages HANDSHAKE and
             TRANSACTION). For any other program, hunt.yaml says how to write and how to read, as in `write: {http: "PUT
-            /kv/{value}"}` and `read: {http: GET /kv}`. To choose the promise, set `keep` in hunt.yaml, as in `keep:
-            acknowledged`.
+            /kv/{value}"}` and `read: {http: GET /kv}`.
+
+            The key `keep` in hunt.yaml selects the promise that your program must keep. For example, `keep:
+            acknowledged` means that every acknowledged write must reach every node.
+
+            Each kind of fault has a short name. The page docs/reference/stories.md explains them all.
 
             By default, the hunt uses the faults \(ReadableText.list(Fault.Kind.usual.map(\.name))).
             In --faults, the word `usual` stands for all of these.
@@ -62,7 +68,7 @@ extension Verb {
 
             The faults `duplicate` and `reorder` affect only UDP datagrams. The fault `power` simulates a power cut,
             which loses data that was not synced to disk. With `race`, the hunt picks one type of message, and decides
-            in which order those messages arrive. The page docs/reference/stories.md explains every fault.
+            in which order those messages arrive.
             """,
         examples: [
             ("hunt", "search for two minutes"),
@@ -99,8 +105,9 @@ final class Hunt {
     static let from = CommandOption(
         "from",
         value: "COMMAND",
-        "test an upgrade: the nodes start with this command, which runs an old version of your program, "
-            + "and switch to the current version during the run; for one role only, write 'ROLE: COMMAND'"
+        "test an upgrade. COMMAND starts an old version of your program. "
+            + "The nodes begin with that version, and switch to the current one during the run. "
+            + "To upgrade only the nodes with a certain role, write 'ROLE: COMMAND'"
     )
     static let keepGoing = CommandOption("keep-going", "keep searching after the first bug, and group similar failures")
     static let times = CommandOption(

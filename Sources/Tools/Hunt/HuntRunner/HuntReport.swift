@@ -170,7 +170,8 @@ struct HuntReport {
         let activity =
             time < limit
             ? "searching: \(Int(time.seconds)) of \(Int(limit.seconds)) s,"
-            : "time is up; waiting up to \(Int((end - time).seconds) + 1) more seconds for the runs in progress;"
+            : "time is up; waiting up to \(Int((end - time).seconds) + 1) more seconds for the current runs to "
+                + "end; completed"
         return
             "\(activity) \(ReadableText.lives(coverage.lives)), \(ReadableText.count(coverage.faultCount, "fault")) so far"
     }

@@ -47,8 +47,8 @@ extension HuntSetup {
         let key = name.map { "roles.\($0).command" } ?? "worker.command"
         throw Failure(
             .configuration,
-            "no node can run the old version. Every node has its own command under `overrides` in cluster.yaml, "
-                + "and the hunt does not replace those commands",
+            "the hunt cannot start any node with the old version. "
+                + "It replaces only `\(key)`, but every node has its own command under `overrides` in cluster.yaml",
             advice:
                 "In cluster.yaml, move the command of the nodes that you want to upgrade from `overrides` to `\(key)`"
         )

@@ -184,7 +184,12 @@ package struct Coverage: Sendable {
         let needed = Self.minFaults[min(Set(profile.kinds).count, Self.minFaults.count - 1)]
         guard all.isEmpty, faultCount < needed else { return all }
         let reason: Sentence = "only \(ReadableText.count(faultCount, "fault")) had an effect"
-        return [Doubt(reason, advice: "That is too few for a verdict. Use --seconds to hunt for longer")]
+        return [
+            Doubt(
+                reason,
+                advice: "The hunt has tested too little for a verdict. Use --seconds to hunt for longer"
+            )
+        ]
     }
 
     private var interrupted: Doubt? {
@@ -339,7 +344,8 @@ package struct Coverage: Sendable {
         guard !faults.isEmpty, start >= Self.minTellingStart, longestFault < start else { return nil }
         let gap =
             "longer faults. No fault lasted more than \(ReadableText.span(longestFault)). "
-            + "That may be too short for your program to notice, since it takes \(ReadableText.span(start)) to start"
+            + "Your program takes \(ReadableText.span(start)) to start, so its timeouts may be long too, and such "
+            + "short faults may not trigger them"
         let seconds = Int(start.seconds * 2) + 1
         if let life = profile.life, life >= .seconds(seconds) { return gap }
         return "\(gap). For longer faults, set `life: \(seconds)s` in hunt.yaml"

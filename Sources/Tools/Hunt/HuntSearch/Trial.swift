@@ -46,9 +46,9 @@ package struct Trial: Sendable {
         }
         if !wereMovesComplete {
             return
-                "the story was only partly replayed. Its `race` step lists messages to deliver in a fixed order, "
-                + "but not all of them could be delivered in that order. "
-                + "Check that the program still sends these messages"
+                "the story was only partly replayed. "
+                + "Its `race` step has to deliver certain messages in a fixed order, and could not do so. "
+                + "Your program may no longer send some of the messages that the step lists"
         }
         return hadEffect ? nil : Coverage.noEffect
     }

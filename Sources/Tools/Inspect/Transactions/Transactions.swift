@@ -26,8 +26,8 @@ extension Verb {
             it.
 
             With -f, it keeps printing new transactions until the cluster is taken down or --timeout has passed. If the
-            node stops or falls behind, the command continues with another node, and prints no transaction twice. It
-            fails if the cluster is taken down before it has printed every transaction.
+            node stops or falls behind, the command continues with another node, and prints no transaction twice. If
+            some transactions have not been printed yet when the cluster is taken down, the command exits with an error.
 
             With both -f and --node, the command stays with the node that you chose. If that node stops, the command
             waits for it to start again. It switches only if you remove that node.

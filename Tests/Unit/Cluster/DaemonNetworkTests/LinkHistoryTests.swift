@@ -63,7 +63,7 @@ import WireModel
         close(.webSocket, by: .fault, mutual: false)
         #expect(finding(isReverseOpen: true) == nil)
         close(.webSocket, by: .fault)
-        #expect(finding(isReverseOpen: true)?.hasSuffix("Only the connection from node-2 to node-1 is open") == true)
+        #expect(finding(isReverseOpen: true)?.hasSuffix("the other direction, from node-2 to node-1, is open") == true)
         history.spoke(ends)
         #expect(finding(isReverseOpen: true) == nil)
     }

@@ -136,9 +136,10 @@ package struct NameService {
         guard book.loopback.hosts != nil, let asker else { return }
         for name in book.aliases.names(of: asker) where Self.shadowedNames.contains(name) {
             let text =
-                "the host name \(name) does not lead to your node, because /etc/hosts maps it to another address. "
-                + "If cluster.yaml or the template uses \(name) as the node's own address, write {{host}} instead. "
-                + "To let other nodes reach the node by this name, remove \(name) from /etc/hosts"
+                "/etc/hosts has an entry for `\(name)`, so that name does not resolve to your node. "
+                + "If other nodes connect to the node by that name, remove the entry from /etc/hosts. "
+                + "If the node uses the name only for itself, for example to listen on it, replace the name with "
+                + "{{host}} in cluster.yaml or the template"
             book.remark(text, on: [asker], limitsFaults: false)
         }
     }

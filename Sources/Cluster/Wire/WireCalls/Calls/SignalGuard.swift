@@ -114,8 +114,9 @@ package final class SignalGuard {
 
     /// Returns the sentence about a program that has no guard.
     package static func doubt(about name: String, because reason: String) -> String {
-        "a system call of \(name) may have failed with EINTR, because the supervisor intercepted it. "
-            + "The supervisor normally protects a program against that error, but it could not do so here: \(reason)"
+        "the supervisor watches the system calls of \(name), and as a side effect, one of them may have failed "
+            + "with EINTR. "
+            + "The supervisor normally prevents this side effect, but it could not do so here, because \(reason)"
     }
 
     /// Returns the sentence about one of the ``GuardThread/strayInterruptions``.

@@ -167,8 +167,8 @@ package final class SocketCalls {
     private func remarkOnUnwatchedSocket() {
         guard let node else { return }
         let cause =
-            ". On one of the node's sockets, they affect the datagrams that are sent with `sendto`, "
-            + "but not those that are sent with `write`, `send` or `sendmsg`"
+            ". On one of the node's sockets, the supervisor can disturb only the datagrams that are sent with "
+            + "`sendto`. Datagrams that are sent with `write`, `send` or `sendmsg` pass unaffected"
         book.remark([.text("network faults may miss some UDP traffic of "), .node(name), .text(cause)], on: [node])
     }
 

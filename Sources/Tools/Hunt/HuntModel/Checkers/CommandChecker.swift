@@ -13,7 +13,7 @@ package struct CommandChecker: Checker {
         var breach = Breach(
             of: name,
             .convergence,
-            "the hunt runs the command that `keep` names in hunt.yaml, and the command fails: \(result.text)"
+            "the hunt runs your check command (`keep` in hunt.yaml), and the command fails: \(result.text)"
         )
         breach.isUsersVerdict = true
         return .broken(breach)

@@ -35,7 +35,8 @@ struct CounterChecker: Checker {
             let start =
                 earlier.isEmpty
                 ? ""
-                : ". The sum includes what the hunt added before step 1 (\(ReadableText.few(earlier.sorted())))"
+                : ". The sum includes \(ReadableText.count(earlier.count, "increment")) that the hunt sent "
+                    + "before step 1"
             let spared =
                 history.excused.isEmpty ? "" : ". Changes that only a removed node may have had are not counted"
             return .broken(Breach(of: name, .convergence, text + Sentence(start + spared), witnesses: writes + [read]))

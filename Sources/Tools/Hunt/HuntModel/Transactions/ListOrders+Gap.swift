@@ -29,7 +29,7 @@ extension ListOrders {
             let failed = failures { $0.step?.transactions == shape }
             guard failed.count > 1, let first = failed.first else { continue }
             let reason = Self.note(onFirstAttempt: first)
-            return "your program never acknowledged the transaction \"\(shape.text)\"\(reason)"
+            return "your program did not acknowledge any of the transactions of the form \"\(shape.text)\"\(reason)"
         }
         return nil
     }
@@ -39,14 +39,14 @@ extension ListOrders {
             let failed = failures(where: kind.includes)
             guard let first = failed.first, first.isOfBurst || failed.count >= Self.minFailures else { continue }
             let reason = Self.note(onFirstAttempt: first)
-            return "your program acknowledged no transaction that contains \(kind.steps)\(reason)"
+            return "your program did not acknowledge any of the transactions that contain \(kind.steps)\(reason)"
         }
         return nil
     }
 
     private static func note(onFirstAttempt call: Call) -> Sentence {
         let answer = call.answer.sentence
-        return answer.isEmpty ? "" : ". The first such transaction ended with the error `\(answer)`"
+        return answer.isEmpty ? "" : ". The first of them failed with the error `\(answer)`"
     }
 
     /// Returns the matching calls if all have failed, and otherwise nothing. A transaction without an answer has

@@ -207,7 +207,8 @@ struct LogChecker: Checker {
     private static let minMissedCommits = 10
 
     let name = "kafka"
-    let promise = "no message that a client appends to a Kafka-style log is lost, duplicated, skipped or out of order"
+    let promise =
+        "clients append messages to a Kafka-style log, and no message is lost, duplicated, skipped or reordered"
     let needs = CheckerNeeds(distinctValues: true, readsDuringFaults: true)
 
     func verdict(on observation: Observation) -> Verdict {

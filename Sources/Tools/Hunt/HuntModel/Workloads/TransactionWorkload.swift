@@ -59,7 +59,8 @@ struct TransactionWorkload: MaelstromWorkload {
         let first = 5 * Self.valuesPerStoryWrite
         return
             "each write in this report stands for a whole transaction. "
-            + "For example, `write v5` is a transaction that writes numbers from \(first) to \(first + maxLength - 1)"
+            + "For example, `write v5` is a transaction that writes numbers from \(first) to "
+            + "\(first + maxLength - 1)"
     }
 
     private func request(_ steps: [Step], as operation: ClientOperation) -> Request {
@@ -139,8 +140,8 @@ struct IsolationChecker: Checker {
     var promise: String {
         isolation == .readUncommitted
             ? "transactions do not overwrite each other in a cycle"
-            : "each transaction sees only final, committed values, and there is no circular dependency between "
-                + "transactions"
+            : "transactions read only committed values, and never another transaction's intermediate values. "
+                + "They also never depend on each other in a circle"
     }
 
     func verdict(on observation: Observation) -> Verdict {

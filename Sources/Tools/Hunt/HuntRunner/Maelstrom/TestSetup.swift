@@ -20,7 +20,8 @@ struct TestSetup {
     private static let nodeCount = CommandOption(
         "node-count",
         value: "N",
-        "the number of nodes; their names begin at n0 (without this option, there are five nodes, n1 to n5)"
+        "the number of nodes. With `--node-count 3`, they are named n0, n1 and n2. "
+            + "Without this option, there are five nodes, and their names start at n1 instead"
     )
     private static let nodes = CommandOption("nodes", value: "NAMES", "the names of the nodes, such as n1,n2,n3")
     private static let testCount = CommandOption(
@@ -73,7 +74,7 @@ struct TestSetup {
     private static let availability = CommandOption(
         "availability",
         value: "SHARE",
-        "the share of requests that must succeed: a number from 0 to 1, or total"
+        "the share of requests that must succeed: a number from 0 to 1, or the word `total` if all must succeed"
     )
     private static let models = CommandOption(
         "consistency-models",

@@ -90,14 +90,19 @@ package struct FirstWrite: Sendable {
         for read in reads {
             guard let old = read.answer.values.first(where: isOld) else { continue }
             var advice = """
-                A hunt gives each node a new folder, but it also copies the rest of your project, with any old data there
-                Make the program store its data in the node's own folder, or move the old data out of your project
+                The hunt runs in a temporary copy of your project. The nodes' folders in that copy are new, but data \
+                files elsewhere in your project are copied too, and your program may be reading them
+                Make the program store its data in the node's own folder. If your project contains data from an \
+                earlier run, you can also move that data out of the project
                 Warning: if the program stores its data outside your project, the hunt has written test values there
                 """
             if traits.isAdjustable {
                 advice +=
-                    "\nIf \(old) is only other text in the answer, tell the hunt how to find the stored values. "
-                    + "In hunt.yaml, under `read`, add `each: PATTERN`"
+                    "\n"
+                    + "The hunt searches the whole answer for its test values. "
+                    + "If \(old) is not a stored value there, but something else such as an API version, tell the "
+                    + "hunt where the values are. In hunt.yaml, under `read`, add `each: PATTERN`, where PATTERN "
+                    + "is a regular expression that matches one stored value"
             }
             let problem: Sentence = "a new cluster already holds the value \(old), so it seems to start with old data"
             var flaw = Flaw(problem: problem, call: read, advice: advice)

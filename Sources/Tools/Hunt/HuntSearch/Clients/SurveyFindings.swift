@@ -27,7 +27,7 @@ package struct SurveyFindings: Sendable {
     package mutating func sawMissingKey(_ read: Call, besides successes: [Call] = []) throws(Flaw) {
         if traits.usesClientProgram {
             let advice = #"For a missing key, the client must answer {"outcome":"acknowledged","values":[]}"#
-            throw Flaw(problem: "reading a key that was never written fails", call: read, advice: advice)
+            throw Flaw(problem: "your client fails when it reads a key that does not exist", call: read, advice: advice)
         }
         profile.missingKeyAnswer = read.answer
         note(

@@ -106,9 +106,10 @@ extension PastFault {
         let files = losses.filter(\.isTornInsideSector).map(\.file)
         if files.isEmpty { return [] }
         return [
-            "note: the power cut ended the write to \(ReadableText.few(files)) in the middle of a sector. "
-                + "A real disk writes whole sectors, so this may not happen in practice. To check, "
-                + "change `torn \(active.amount)%` in the story to `torn \(active.amount)% at sectors`, and replay it"
+            "note: the simulated power cut stopped the write to \(ReadableText.few(files)) in the middle of a "
+                + "sector. Real disks write whole sectors, so this failure may be impossible on real hardware. "
+                + "To find out, change `torn \(active.amount)%` in the story to `torn \(active.amount)% at sectors`, "
+                + "and see whether the story still fails"
         ]
     }
 

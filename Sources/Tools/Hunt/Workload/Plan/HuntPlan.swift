@@ -80,10 +80,10 @@ package struct HuntPlan {
     /// Tells how the names and values of a story appear in messages; nil if they are the same there.
     package func legend(_ labels: NodeLabels) -> String? {
         let firstNode = labels.label(of: NodeName.name(of: 1))
-        let alias = nameInMessages.map { "\(firstNode) is called \($0) in the messages" }
+        let alias = nameInMessages.map { "\(firstNode) is called \($0) in the messages that the nodes exchange" }
         let parts = [alias, traits.legend].compactMap(\.self)
         guard !parts.isEmpty else { return nil }
-        return "this report and the nodes' messages use different names: " + parts.joined(separator: "; ")
+        return parts.joined(separator: "\n")
     }
 
     /// Returns a note on the usual faults that this plan skips, and on how to add them.

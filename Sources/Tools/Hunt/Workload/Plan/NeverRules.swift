@@ -23,8 +23,9 @@ package struct NeverRules {
             }
             guard entries.allSatisfy({ NearestName.find($0.key, in: ["crash", "crashes", "alike"]) != nil }) else {
                 file.problems.report(
-                    "this item of `never` is not valid. If it is a regular expression that contains a colon, "
-                        + "put it in single quotes. Otherwise, it has to be {crash: true} or {alike: …}",
+                    "this item of `never` is not valid. "
+                        + "An item has to be a regular expression, {crash: true} or {alike: …}. "
+                        + "If your regular expression contains a colon, put it in single quotes",
                     at: item.position
                 )
                 continue

@@ -151,7 +151,11 @@ package final class ClientPool {
 
     private func received(_ line: [UInt8], from member: Member) {
         guard let job = member.job.take() else {
-            return report("must be exactly one line, but the client printed this extra line", line, of: member)
+            return report(
+                "must be exactly one line, but the client printed an extra line. It is shown below as `received`",
+                line,
+                of: member
+            )
         }
         if let start = member.startedAt.take() {
             startAllowance = min(startAllowance, (MonotonicClock.now() - start) * Self.startAllowance.factor)

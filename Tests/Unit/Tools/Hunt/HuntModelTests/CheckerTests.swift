@@ -52,11 +52,11 @@ import Testing
         ),
         (
             "counter", ["2", "1"],
-            "node-2 reports a count of 1, although the acknowledged increments add up to 2. The sum includes what the hunt added before step 1 (v0)"
+            "node-2 reports a count of 1, although the acknowledged increments add up to 2. The sum includes 1 increment that the hunt sent before step 1"
         ),
         (
             "counter", ["3"],
-            "node-1 reports a count of 3, although the sum of all changes cannot be higher than 2. The sum includes what the hunt added before step 1 (v0)"
+            "node-1 reports a count of 3, although the sum of all changes cannot be higher than 2. The sum includes 1 increment that the hunt sent before step 1"
         ),
     ])
     func aBreachIsNamed(promise: String, holdings: [String], text: String) {

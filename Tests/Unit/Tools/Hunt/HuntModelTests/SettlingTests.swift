@@ -105,7 +105,7 @@ import Testing
         )
         #expect(
             settling.verdicts(on: seen).breach?.text.plain
-                == "the hunt runs the command that `keep` names in hunt.yaml, and the command fails: exit code 1"
+                == "the hunt runs your check command (`keep` in hunt.yaml), and the command fails: exit code 1"
         )
     }
 

@@ -60,11 +60,11 @@ struct HuntPlanTests {
     }
 
     @Test(arguments: [
-        (MaelstromPlan.Workload.broadcast, "; the test value v5 is sent as the number 5"), (.gCounter, ""),
+        (MaelstromPlan.Workload.broadcast, "\nthe test value v5 is sent as the number 5"), (.gCounter, ""),
         (.echo, ""), (.uniqueIDs, ""),
         (
             .transactions,
-            "; each write in this report stands for a whole transaction. For example, `write v5` is a transaction that writes numbers from 50 to 53"
+            "\neach write in this report stands for a whole transaction. For example, `write v5` is a transaction that writes numbers from 50 to 53"
         ),
     ])
     func legendFitsTheWorkload(workload: MaelstromPlan.Workload, ending: String) {
@@ -72,7 +72,7 @@ struct HuntPlanTests {
         cluster.maelstrom = MaelstromPlan(workload)
         #expect(
             HuntPlan.usual(for: cluster).legend(NodeLabels())
-                == "this report and the nodes' messages use different names: node-1 is called n0 in the messages"
+                == "node-1 is called n0 in the messages that the nodes exchange"
                 + ending
         )
     }
@@ -86,7 +86,7 @@ struct HuntPlanTests {
         #expect(plan.faults?.contains(.kill) == false && plan.fairFaults?.kinds == plan.faults)
         #expect(
             plan.legend(NodeLabels())
-                == "this report and the nodes' messages use different names: node-1 is called n0 in the messages"
+                == "node-1 is called n0 in the messages that the nodes exchange"
         )
     }
 

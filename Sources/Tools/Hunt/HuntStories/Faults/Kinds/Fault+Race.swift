@@ -15,6 +15,6 @@ extension Fault.Kind {
             "all \(active.fault.race?.type.map { "\($0) " } ?? "")messages are held"
                 + (active.nodes.isEmpty ? "" : ", and so is everything from \(active.who)")
         },
-        ending: { _ in "the remaining held messages are released" }
+        ending: { _ in "any messages that are still held are released" }
     )
 }

@@ -16,7 +16,8 @@ import Posix
 struct ChangeNotes {
     static let option = CommandOption(
         "update",
-        "update the nodes with the changes that you have made in cluster.yaml, the template or your program"
+        "apply your changes to the nodes: changes to cluster.yaml, to your program, or to the template (the "
+            + "files that are copied into each node's folder)"
     )
 
     private typealias Group = (nodes: [Comparison.Node], items: [String])

@@ -13,8 +13,9 @@ extension Verb {
         operandCount: 0...2,
         options: [Add.isPrivate],
         details: """
-            Adds COUNT nodes, or one node if you give no count. The new nodes get the lowest free numbers. Without ROLE,
-            they are added to the role that already has several nodes. If there is more than one such role, give ROLE.
+            Adds COUNT nodes, or one node if you give no count. The new nodes get the lowest free numbers. A role is a
+            kind of node in cluster.yaml, such as `db` or `web`. If you leave out ROLE, the new nodes get the role that
+            already has several nodes. If there is more than one such role, give ROLE.
 
             Returns when the new nodes have joined the mesh and fetched its transactions. If fetching takes more than a
             second, the command tells you so and returns, and the nodes go on fetching.

@@ -13,9 +13,9 @@ extension Verb {
             Stops all nodes and the daemon. Then it deletes the folders that the supervisor created, with everything in
             them. It does not delete a folder that you created, and tells you what it has left.
 
-            Nodes with `keep_data` in cluster.yaml keep their folders. A job is a command in cluster.yaml that runs and
-            then ends, such as a database migration. If cluster.yaml tells a job to run before or after such a node
-            starts, the job's folder is kept too. That way, the next `up` knows that the job has already run.
+            Nodes with `keep_data` in cluster.yaml keep their folders. Such a node may have a setup job, such as a
+            database migration, which runs before or after the node starts. The job has a folder of its own. That folder
+            is kept too, so the next `up` knows that the job has already run.
 
             The command also stops nodes that are still running after their daemon was killed.
             """,

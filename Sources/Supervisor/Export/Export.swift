@@ -28,8 +28,8 @@ extension Verb {
             translated, and anything that you have to add.
 
             If the built-in nodes use secrets, such as a token, these are left out of the output. Comments in the output
-            explain how to create them. The values in your own commands and variables are exported as they are, even if
-            they are secret.
+            explain how to create them. The commands and environment variables that you wrote in cluster.yaml are copied
+            into the output unchanged. If they contain a password, it appears in the output.
             """,
         examples: [
             ("export kubernetes | kubectl apply -f -", "run the cluster in the current Kubernetes namespace"),
@@ -58,9 +58,11 @@ enum Export {
     static let main = CommandOption(
         "main",
         value: "NODE",
-        "for Kubernetes. Nodes with different settings are exported as separate StatefulSets. "
-            + "With `--main node-3`, the set that contains node-3 gets the plain name \"node\". "
-            + "Use this to keep the pod names of an earlier export"
+        "for Kubernetes: choose which StatefulSet is named \"node\". "
+            + "Nodes with different settings go into separate StatefulSets. "
+            + "One is named \"node\", and the others get longer names. "
+            + "After you change the settings, a different set may get that name, which renames the pods. "
+            + "To prevent this, give a node that was in the set \"node\" before"
     )
     static let hosts = CommandOption(
         "hosts",

@@ -27,9 +27,9 @@ extension Verb {
             TCP sends a lost packet again, so with --packet-loss every message still arrives, but late. A lost UDP
             datagram is not sent again. Only UDP datagrams can be duplicated or reordered.
 
-            To use --packet-loss with built-in nodes, set `wire: all` in cluster.yaml. That setting also changes how
-            --delay works for built-in nodes. Without it, only their messages are delayed. With it, their TCP
-            connections also take longer to open and to reach full speed.
+            To use --packet-loss with built-in nodes, set `wire: all` in cluster.yaml. Normally, --delay delays only the
+            messages of built-in nodes. With `wire: all`, --delay also makes their TCP connections take longer to open
+            and to reach full speed.
 
             \(Link.networks) You can override a single value with another option, such as --delay.
             """,
@@ -62,7 +62,7 @@ enum Link {
     static let messageLoss = CommandOption(
         "message-loss",
         value: "SHARE",
-        "lose this share of the messages for good, such as 10%"
+        "lose this share of the messages, such as 10%. Unlike lost TCP packets, they are not sent again"
     )
     static let loss = CommandOption("loss", value: "SHARE", "now --message-loss")
     static let resend = CommandOption("resend", "with --loss: now --packet-loss")

@@ -18,10 +18,10 @@ extension Verb {
             COMMAND is not part of the node. Faults do not affect it, and `down` does not stop it. With
             `hosts: separate` in cluster.yaml, each node has its own localhost, and COMMAND uses the localhost of NODE.
 
-            To attach a debugger to a node, start the debugger with `exec`. The supervisor traces some programs in the
-            way that a debugger does, and Linux allows only one tracer for each process. If you start your debugger with
-            `exec`, the supervisor stops tracing and lets it take over. For such a program, `supervisor status NODE`
-            prints the command to type.
+            To attach a debugger to a node, start the debugger with `exec`. Linux allows only one debugger on a process,
+            and the supervisor itself attaches to some nodes as a debugger. If you start your debugger with `exec`, the
+            supervisor detaches so that yours can attach. If the supervisor is attached to a node, `supervisor status
+            NODE` shows the command that starts your debugger for that node.
             """,
         examples: [
             ("exec node-1 ls -l", "list the files of node-1"),

@@ -10,7 +10,8 @@ enum Kill {
     static let torn = CommandOption(
         "torn",
         value: "SHARE",
-        "with --power: keep this share of the data that was appended to a file since its last sync, such as 50%"
+        "with --power: simulate a partly finished write. With `--torn 50%`, a file keeps half of the data that "
+            + "was appended since its last sync, and loses the rest"
     )
     private static let maxDuration: Duration = .seconds(APICall.maxSeconds)
 

@@ -74,7 +74,8 @@ extension Verb {
             Makes the NAT forget its port mappings, as happens when a phone changes networks. The node's connections are
             reset, and its new connections come from other ports. The NAT's public address stays the same.
 
-            The node needs a `nat` in cluster.yaml. `all` selects all nodes that have one.
+            This works only for nodes that have the setting `nat` in cluster.yaml. `supervisor rebind all` selects all
+            those nodes.
             """,
         examples: [("rebind node-2", "see whether the others find node-2 again")]
     )

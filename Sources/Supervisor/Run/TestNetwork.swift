@@ -11,8 +11,8 @@ import WireCalls
 final class TestNetwork {
     static let direct = CommandOption(
         "direct",
-        "leave COMMAND's connections alone, so that they may reach your real cluster. "
-            + "By default, a connection to a node's usual port is sent to the temporary cluster"
+        "do not redirect COMMAND's connections. "
+            + "A connection to localhost:4001 then goes to your real node, if it is running"
     )
     static let clientFaults = CommandOption(
         "client-faults",

@@ -26,12 +26,14 @@ extension Verb {
             running daemon belongs to a different version of `supervisor`, for example after an upgrade, `up` replaces
             it. The nodes keep running meanwhile.
 
-            A role is a kind of node, such as `db` or `web`, that you define in cluster.yaml. If one role has several
-            nodes and the other roles do not, N sets the size of that larger role. For example, if cluster.yaml has one
-            `db` node and three `web` nodes, `up 5` gives you one `db` node and five `web` nodes.
+            A role is a kind of node, such as `db` or `web`, that you define in cluster.yaml. Suppose that one role has
+            several nodes, and every other role has just one. Then N is the number of nodes in that one role, not the
+            total. For example, if cluster.yaml has one `db` node and three `web` nodes, `up 5` gives you one `db` node
+            and five `web` nodes.
 
-            If the larger role is called `peer`, then N also includes the nodes of roles called `peer1`, `peer2` and so
-            on. For example, if `peer1` has one node, `up 5` starts that node and four nodes of `peer`.
+            Suppose that cluster.yaml has a role `peer` with several nodes, and a separate role `peer1` with one node.
+            Then `up 5` starts five nodes in total: one of `peer1` and four of `peer`. The two roles are counted
+            together, because their names differ only by a number at the end.
 
             --timeout limits how long the command waits for the nodes to start. Once they are ready, --timeout has no
             effect, even if the command keeps running because of --foreground.

@@ -33,14 +33,15 @@ package struct TemporaryMesh {
     package static let copy = CommandOption(
         "copy",
         value: "PATHS",
-        "the temporary cluster gets a copy of your project, except for large files and folders. "
-            + "List here the ones that it needs too, such as `data,target`"
+        "also copy these files or folders into the temporary cluster, such as `data,target`. "
+            + "By default, your project is copied without its large files and folders"
     )
 
     package static let freePorts = CommandOption(
         "free-ports",
-        "tell each temporary node to listen on a free port. By default, a node asks for its usual port and "
-            + "secretly gets a different one, which can confuse scripts that use `ss` or `lsof`"
+        "tell each temporary node its real port. "
+            + "By default, a node believes that it listens on its usual port, but the supervisor gives it another. "
+            + "Use this option if your scripts look for the port with `ss` or `lsof`"
     )
 
     package let layout: Layout

@@ -26,16 +26,17 @@ extension Verb {
         options: [Send.node, Send.trace],
         details: """
             Sends JSON to a node as a transaction, and prints the transaction's id once the node has stored it. If the
-            node runs your own program, the command sends it a message of the type TRANSACTION, and prints the id once
-            the program has received it. Without an argument, the command sends a sample. If a built-in node exits
-            before it answers, the command tries another node, or the same node after its restart.
+            node runs your own program, your JSON arrives in a message of the type TRANSACTION. The command then prints
+            the id as soon as the message has arrived, without waiting for the program to store it. Without an argument,
+            the command sends a sample. If a built-in node exits before it answers, the command tries another node, or
+            the same node after its restart.
 
             With `-` in place of JSON, it reads transactions from standard input: one per line, or an array as in
             transactions.json. It reports any that are refused, and sends the others.
 
-            --trace shows when each node received the transaction, and from which node. Times count from the first
-            message that carries the transaction. The command waits until every reachable node has it, or until
-            --timeout has passed (default: 30s).
+            --trace shows when each node received the transaction, and from which node. Each time is measured from the
+            moment when the transaction was first sent in a message. The command waits until every reachable node has
+            it, or until --timeout has passed (default: 30s).
 
             Maelstrom is a test tool for distributed systems. If your program is written for it, the command sends your
             argument as the body of a Maelstrom request, and prints the body of the reply.
@@ -46,9 +47,10 @@ extension Verb {
             such as v1234567. With --trace, the command repeats the `read` request on each node until that node returns
             the value.
 
-            A node accepts transactions if it speaks WebSocket and has a file transactions.json. If hunt.yaml also has a
-            `write` request for such a node, your argument decides what is sent. With a JSON object, `-` or no argument,
-            the command sends transactions. With anything else, such as `hello`, it sends the `write` request.
+            There is one exception. Your program may accept transactions as well as the `write` request, because it
+            speaks WebSocket and has a file transactions.json. In that case, the command looks at your argument to
+            choose between the two. It sends transactions if you give a JSON object, if you give `-` to read standard
+            input, or if you give no argument. If you give anything else, such as `hello`, it sends the `write` request.
             """,
         examples: [
             ("send", "send a sample transaction"),

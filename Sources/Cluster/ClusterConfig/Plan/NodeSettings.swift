@@ -299,8 +299,8 @@ extension ClusterPlan {
         if let leftover = [node, other].first(where: { !hasRole(of: $0) }), let role = leftover.role {
             return "the port \(node.port) is still taken by the node of the role `\(role.name)`. "
                 + "You have deleted that role from this file, but its node still exists. "
-                + "Choose another port, or remove the old node and keep its folder with: supervisor remove "
-                + "\(role.name) --keep"
+                + "Choose another port, or remove the old node and keep its folder with: "
+                + "supervisor remove \(role.name) --keep"
         }
         return "\(setting), but \(other.name) needs that port too; "
             + "choose another port, or add `hosts: separate` to give each node its own IP address"

@@ -6,9 +6,10 @@ struct BenchOptions {
     static let rate = CommandOption(
         "rate",
         value: "COUNT",
-        "how many values to write per second, or `max` for as many as possible. The default is 1000. "
-            + "It is 5 if cluster.yaml sets the key `network`. "
-            + "When the command polls the nodes, the default is always 1"
+        "how many values to write per second, or `max` for as many as possible. "
+            + "The default depends on the cluster. If the command polls the nodes, it is 1. "
+            + "Otherwise, it is 5 if cluster.yaml describes a simulated network (the key `network`), and 1000 if it "
+            + "does not"
     )
     static let seconds = CommandOption(
         "seconds",
@@ -18,7 +19,8 @@ struct BenchOptions {
     static let size = CommandOption(
         "size",
         value: "BYTES",
-        "the size of each value (default: 200, or 8 with hunt.yaml)"
+        "the size of each value (default: 200, or 8 if the command writes the values with the `write` request "
+            + "from hunt.yaml)"
     )
     static let from = CommandOption(
         "from",
@@ -29,9 +31,8 @@ struct BenchOptions {
     static let poll = CommandOption(
         "poll",
         value: "TIME",
-        "poll the nodes, even if the command could join the mesh. "
-            + "TIME is the shortest pause between two reads of a node. "
-            + "If the command has to poll anyway, the default pause is 10ms"
+        "check for the values by reading each node repeatedly, and wait at least TIME between reads. "
+            + "Without this option, the command polls only if it cannot join the mesh, and then waits 10ms"
     )
     static let churn = CommandOption(
         "churn",

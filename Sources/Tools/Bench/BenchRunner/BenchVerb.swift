@@ -31,9 +31,10 @@ extension Verb {
             bytes the nodes send in order to deliver one byte of a value to one node. A page with a chart is saved. The
             values stay in the nodes afterwards.
 
-            If the nodes accept transactions over WebSocket, the command joins the mesh as a peer to see them arrive. It
-            then also prints the throughput, the messages per transaction and the duplicates. For other programs, it
-            uses `write` and `read` from hunt.yaml, and polls each node until the value appears.
+            If the nodes accept transactions over WebSocket, each value is sent as a transaction. The command then joins
+            the mesh as a peer, to see when each value reaches each node. It then also prints the throughput, the
+            messages per transaction and the duplicates. For other programs, it uses `write` and `read` from hunt.yaml,
+            and polls each node until the value appears.
 
             With --churn, nodes are replaced during the measurement. This happens in a temporary copy of the cluster, so
             your own nodes keep their data and do not have to be running.

@@ -12,8 +12,8 @@ struct HistoryFiles {
     static let keep = CommandOption(
         "keep",
         value: "PROMISE",
-        "for `hunt judge`: the promise to check. The default is the promise that is named in the history file. "
-            + "If the file names none, the reads and writes are checked for linearizability (the promise `register`)"
+        "for `hunt judge`: the promise to check. The history file usually specifies a promise. "
+            + "If it does not, the default is `register`, which checks that the reads and writes are linearizable"
     )
     private static let defaultPromise = "register"
     private static let example =

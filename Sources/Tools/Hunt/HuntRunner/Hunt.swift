@@ -46,8 +46,8 @@ extension Verb {
             breaks the promise, the hunt reduces it to the few steps that matter. It saves these steps in the folder
             `hunt`, as a file called a story.
 
-            `hunt again` replays saved stories. `hunt judge` runs no nodes. It reads a log of reads and writes (a
-            history) from each FILE, and checks whether they break the promise.
+            `hunt again` replays saved stories. `hunt judge` runs no nodes. Each FILE contains a history, which is a log
+            of reads and writes. The command checks whether each history breaks the promise.
 
             `hunt`, `hunt again` and `hunt judge` all exit with code 1 if a promise is broken, and with code 7 if they
             cannot decide whether it is.

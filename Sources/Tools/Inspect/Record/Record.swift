@@ -24,8 +24,8 @@ extension Verb {
             Writes an HTML file that replays what has happened in the cluster: its nodes, links, messages, events and
             faults. You can open the file in a browser without a server, and choose the speed of the replay.
 
-            The file also contains the nodes' logs, and cluster.yaml without its `env` keys and comments. Check the
-            logs and the rest of cluster.yaml for passwords before you share the file.
+            The file also contains the nodes' logs and a copy of cluster.yaml. The comments and the `env` keys are
+            removed from that copy. Check the logs and the rest of cluster.yaml for passwords before you share the file.
 
             The file can be up to 20 MB. If the run is too long for that, the page has the newest part, and says what is
             missing.

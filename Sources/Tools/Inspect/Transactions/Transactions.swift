@@ -22,8 +22,8 @@ extension Verb {
             this output into `send -`. With --json, each line also has the transaction's id and its position, called
             `cursor`.
 
-            With an ID that `send` has printed, the command prints only that transaction. It fails if no ready node has
-            it.
+            To see just one transaction, give its ID. You get the ID from `supervisor send`. The command fails if no
+            ready node has that transaction.
 
             With -f, it keeps printing new transactions until the cluster is taken down or --timeout has passed. If the
             node stops or falls behind, the command continues with another node, and prints no transaction twice. If

@@ -27,9 +27,9 @@ extension Verb {
         operandCount: 1...Int.max,
         options: TestSetup.options + StoreServer.options,
         details: """
-            `maelstrom test` accepts Maelstrom's command line, and needs no cluster.yaml. It starts your program once
-            for each node, delivers the JSON messages between the nodes, and sends them client requests. Any arguments
-            other than the options below are passed to your program.
+            `maelstrom test` accepts Maelstrom's command line, and needs no cluster.yaml. It starts one copy of your
+            program for each node, and delivers the JSON messages between the nodes. It also acts as the clients, and
+            sends requests to the nodes. Any arguments other than the options below are passed to your program.
 
             The exit code is 0 if the nodes' replies are valid, 1 if they are not, and 7 if the test cannot tell. The
             logs, results.edn and a page that shows any failure are saved in store/latest. `maelstrom serve` shows the

@@ -59,7 +59,8 @@ struct TestSetup {
         "topology",
         value: "KIND",
         choices: MaelstromPlan.Topology.names,
-        "the neighbours suggested to the nodes: grid, line, tree2 to tree4, or total (default: grid)"
+        "the layout of the network. Each node is told its neighbours in this layout, but may ignore them. "
+            + "The layouts are grid (the default), line, tree2, tree3, tree4 and total"
     )
     private static let nemesis = CommandOption(
         "nemesis",

@@ -49,8 +49,8 @@ struct DescriptorNeed {
         let raise = isRoot ? "ulimit -n \(count)" : "sudo prlimit --pid $$ --nofile=\(count)"
         let advice =
             isInUse
-            ? "Raise the limit, and restart the cluster so that the new limit takes effect: supervisor down "
-                + "--keep && \(raise) && supervisor up \(nodes)"
+            ? "Raise the limit, and restart the cluster so that the new limit takes effect: "
+                + "supervisor down --keep && \(raise) && supervisor up \(nodes)"
             : "Use a shell with a higher limit, or raise the limit of this shell with: \(raise)"
         let alternative =
             isObserved

@@ -101,7 +101,7 @@ struct UnexplainedEdits {
         let choice =
             nodes.contains { $0.jobKind == .whenChanged }
             ? "\n"
-                + "By default, a job runs again when its files change. "
+                + "With `job: true`, a job runs again when its files change. "
                 + "To run it only once instead, set `job: once` in its role. "
                 + "To run it at every `up`, set `job: always`"
             : ""
@@ -110,7 +110,8 @@ struct UnexplainedEdits {
                 + "\(labels.text(of: nodes.map(\.name))) \(nodes.count == 1 ? "uses" : "use") \(them)\n"
                 + "If a node does use \(names.count == 1 ? "this file" : "these files"), edit \(comparison.file), and "
                 + "add \(them) to \(comparison.placeOfSources(for: nodes)). "
-                + "The supervisor then knows which nodes to restart after a change"
+                + "Also list all other files that the node depends on, because the supervisor then looks only at that "
+                + "list"
                 + advice.joined() + choice
         ]
     }

@@ -29,7 +29,8 @@ extension Verb {
 
             If the built-in nodes use secrets, such as a token, these are left out of the output. Comments in the output
             explain how to create them. The commands and environment variables that you wrote in cluster.yaml are copied
-            into the output unchanged. If they contain a password, it appears in the output.
+            into the output, with each ${NAME} replaced by its value. If they contain a password, it appears in the
+            output.
             """,
         examples: [
             ("export kubernetes | kubectl apply -f -", "run the cluster in the current Kubernetes namespace"),

@@ -27,9 +27,9 @@ extension Verb {
             TCP sends a lost packet again, so with --packet-loss every message still arrives, but late. A lost UDP
             datagram is not sent again. Only UDP datagrams can be duplicated or reordered.
 
-            To use --packet-loss with built-in nodes, set `wire: all` in cluster.yaml. Normally, --delay delays only the
-            messages of built-in nodes. With `wire: all`, --delay also makes their TCP connections take longer to open
-            and to reach full speed.
+            To use --packet-loss with built-in nodes, set `wire: all` in cluster.yaml. Between built-in nodes, --delay
+            normally delays only the messages. With `wire: all`, --delay also makes their TCP connections take longer to
+            open and to reach full speed.
 
             \(Link.networks) You can override a single value with another option, such as --delay.
             """,

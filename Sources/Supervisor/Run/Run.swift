@@ -44,10 +44,10 @@ extension Verb {
             Any `supervisor` command that COMMAND runs acts on the temporary cluster, unless it selects another folder
             with -C.
 
-            Each temporary node believes that it listens on its usual port, such as 4001, but it really has another one.
-            So when a node tells a client where to connect, for example in a redirect, it may say localhost:4001. When
-            COMMAND connects to that address, the supervisor sends the connection to the temporary node, and not to your
-            real one.
+            A temporary node may believe that it listens on its usual port, such as 4001, although it really has another
+            one. So when a node tells a client where to connect, for example in a redirect, it may say localhost:4001.
+            When COMMAND connects to that address, the supervisor sends the connection to the temporary node, and not to
+            your real one.
 
             With --client-faults, you can use the name `client` for COMMAND in `link`, `partition`, `heal` and
             `messages`, as in `link client 1 --delay 300ms`. A fault affects COMMAND only if you name `client` in it.

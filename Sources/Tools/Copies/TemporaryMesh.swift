@@ -39,8 +39,8 @@ package struct TemporaryMesh {
 
     package static let freePorts = CommandOption(
         "free-ports",
-        "tell each temporary node its real port. "
-            + "By default, a node believes that it listens on its usual port, but the supervisor gives it another. "
+        "tell each temporary node its real port. Otherwise, a node may believe that it listens on its usual "
+            + "port, although the supervisor has given it another. "
             + "Use this option if your scripts look for the port with `ss` or `lsof`"
     )
 

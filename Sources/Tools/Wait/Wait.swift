@@ -29,8 +29,8 @@ extension Verb {
             these. If such a node has more transactions than the others, the command tells you so, but still succeeds.
 
             For your own program, --converged compares the nodes' transactions.json files. If your program has no such
-            file, put a request that reads its data under the key `read` in hunt.yaml. The command sends this request to
-            all ready nodes, and waits until they return the same values. If you have written values with the benchmark
+            file, describe in hunt.yaml how to `write` and `read` its data. The command sends the `read` request to all
+            ready nodes, and waits until they return the same values. If you have written values with the benchmark
             `supervisor bench broadcast`, the command also waits until all nodes return those values.
             """,
         examples: [

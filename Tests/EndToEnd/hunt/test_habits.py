@@ -135,8 +135,8 @@ def test_a_failure_without_any_fault_is_named_with_request_answer_and_error(stor
     ("expression", "reason"),
     [
         (r"(v\d+?)", "+? is not supported"),
-        (r"v\d+(?= )", "Use only groups of the form (…) or (?:…)"),
-        (r"(?<!x)v\d+", "Use only groups of the form (…) or (?:…)"),
+        (r"v\d+(?= )", "it uses syntax that is not supported"),
+        (r"(?<!x)v\d+", "it uses syntax that is not supported"),
         (r"(v)\1", r"\1 is not supported"),
         (r"\p{L}\d+", r"\p is not supported"),
         (r"(v\d+", "Unmatched ("),

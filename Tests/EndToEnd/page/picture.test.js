@@ -341,6 +341,8 @@ test('a labelled sentence of the daemon is shown as it is, and only one without 
   const reasonParts = [{ node: 'node-2' }, { text: ' has no node-3' }];
   reports.message({ from: 'node-1', to: 'node-3', time, text: '', reason: 'node-2 has no node-3', reason_parts: reasonParts });
   assert.equal(mesh.textOf(mesh.log.at(-1)), 'missed a dial from gateway: seed has no node-3');
+  assert.equal(mesh.dropperOf({ reason: 'node-3 says', reasonParts }), 'node-2');
+  assert.equal(mesh.dropperOf({ reason: "the queue of node-1's uplink was full" }), 'node-1');
 
   const node = { name: 'node-1', role: 'gateway', state: 'failed', reason: 'gave up', last_exit: { summary: 'no node-2', labelled_summary: 'no node-2' } };
   reports.status({ nodes: [node, { name: 'node-2', role: 'seed', state: 'ready' }], mesh: { faults: { partition: [], down: [], links: [] } } }, 20);

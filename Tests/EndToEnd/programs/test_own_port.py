@@ -71,7 +71,7 @@ def test_a_deleted_role_that_still_has_the_port_is_named(new_cluster: MakeCluste
     cluster.do("up")
     file.write_text(start + f"  new: {{command: [sleep, '601'], port: {port}}}\n")
     said = cluster.run("up", "--update").stderr
-    assert "the node of the role `old` still has it" in said and "supervisor remove old --keep" in said
+    assert "still taken by the node of the role `old`" in said and "supervisor remove old --keep" in said
     cluster.do("remove", "old", "--keep")
     cluster.do("up", "--update")
     assert [(node["role"], node["port"]) for node in cluster.status()["nodes"]] == [("new", port)]

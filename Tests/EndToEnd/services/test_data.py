@@ -131,7 +131,7 @@ def test_a_role_is_renamed_once_it_keeps_its_host_name(project):
     project.configure(hosts="separate", worker={"hostname": "{{role}}-{{index}}"}, roles=roles)
     project.say("up")
     rename(project, "db", "store")
-    assert 'set `hostname: "db-{{index}}"` in that role' in project.say("up", "--update", code=1)
+    assert 'set `hostname: "db-{{index}}"` in the role `store`' in project.say("up", "--update", code=1)
     change(project, "store", hostname="db-{{index}}")
     said = project.say("up", "--update")
     assert "the role db was renamed to store" in said and "the roles above" not in said
@@ -188,7 +188,7 @@ def test_a_failed_job_on_request_neither_runs_nor_fails_up(filled):
 def test_a_renamed_role_with_another_command_does_not_start_empty(filled):
     rename(filled, "db", "store")
     change(filled, "store", command="sleep 800")
-    assert f"which is in {filled.path('node-1')};" in filled.say("up", "--update", code=1)
+    assert f"the old data in {filled.path('node-1')}," in filled.say("up", "--update", code=1)
     change(filled, "store", **SERVER)
     filled.say("up", "--update")
     assert (filled.cluster.do("exec", "store", "cat", "rows"), len(filled.cluster.pids())) == ("mine", 3)

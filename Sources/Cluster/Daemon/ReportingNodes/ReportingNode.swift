@@ -62,8 +62,7 @@ final class ReportingNode: NodeDriver {
     func attach(to process: LatestProcess) {
         if program != nil {
             complaint =
-                "it has not registered at SUPERVISOR_SOCKET. "
-                + "A node has to do that if cluster.yaml has `worker.reports: true`"
+                "it has not registered at SUPERVISOR_SOCKET, although cluster.yaml has `worker.reports: true`"
         }
     }
 

@@ -100,8 +100,8 @@ extension ComposeRole {
             mount.entry,
             "another volume is mounted inside this one, at \(inner[0]). "
                 + "To make that work, the supervisor gives each node a private copy of your folder. "
-                + "Whatever a node writes outside \(inner[0]) stays in that copy, and is deleted with the node. "
-                + "Check that the program writes its data only to \(inner[0])"
+                + "Files that a node writes into that copy are deleted with the node. "
+                + "Check that the program writes its data to a volume instead (\(ReadableText.few(inner)))"
         )
     }
 

@@ -31,8 +31,8 @@ struct BenchOptions {
     static let poll = CommandOption(
         "poll",
         value: "TIME",
-        "check for the values by reading each node repeatedly, and wait at least TIME between reads. "
-            + "Without this option, the command polls only if it cannot join the mesh, and then waits 10ms"
+        "always check for the values by polling each node, with at least TIME between reads. "
+            + "By default, the command polls only if it cannot join the mesh, with 10ms between reads"
     )
     static let churn = CommandOption(
         "churn",

@@ -316,9 +316,9 @@ class Graph {
 
   // The share of its way that a lost message covers. The network drops it at the wall of the node that the reason names,
   // and a fault loses it half way.
-  #reachOf({ from, reason, reasonParts }, way) {
-    const wall = reason ? Math.min(0.5, 1.75 * this.layout.size / distance(way.from, way.to)) : 0.5;
-    return reasonParts?.some(({ node }) => node === from) ? wall : 1 - wall;
+  #reachOf(message, way) {
+    const wall = message.reason ? Math.min(0.5, 1.75 * this.layout.size / distance(way.from, way.to)) : 0.5;
+    return this.mesh.dropperOf(message) === message.from ? wall : 1 - wall;
   }
 
   // Messages of waves, and those that a story follows, are comets. All others are dashes, painted in one go.

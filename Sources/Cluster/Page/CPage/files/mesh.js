@@ -131,6 +131,11 @@ class Mesh {
     return reasonParts?.map(({ node, text }) => (node ? this.labelOf(node, time) : text)).join('') ?? this.labelled(reason, time);
   }
 
+  // Returns the node at which the network has dropped a message. Only the reason of an older daemon has to be searched.
+  dropperOf({ reason, reasonParts }) {
+    return reasonParts ? reasonParts.find(({ node }) => node)?.node : reason?.match(/node-\d+/)?.[0];
+  }
+
   // Searches a sentence for the names of nodes, and replaces them with labels. Use this only if the daemon has sent no
   // labelled text and no parts. Older daemons and older saved runs have neither.
   // A sentence about a fault has bare numbers instead of names, as in "set: partitioned 2 | 1,3" or "healed: 1 – 2: down".

@@ -101,7 +101,8 @@ package struct NodeAnswer: Equatable, Sendable {
     /// Creates an answer in our own words, not in those of the program.
     package init(_ outcome: Outcome, sentence: Sentence) {
         self.init(outcome, sentence.plain)
-        ownWords = sentence.transformed { NodeAnswer(outcome, $0).text }
+        // A transformed sentence no longer has its nodes as single values, so transform it only if that changes it.
+        ownWords = text == sentence.plain ? sentence : sentence.transformed { NodeAnswer(outcome, $0).text }
     }
 
     /// The ``text`` for people. What the program has written stays as it is.

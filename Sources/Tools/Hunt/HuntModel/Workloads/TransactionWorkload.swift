@@ -140,8 +140,8 @@ struct IsolationChecker: Checker {
     var promise: String {
         isolation == .readUncommitted
             ? "transactions do not overwrite each other in a cycle"
-            : "transactions read only committed values, and never another transaction's intermediate values. "
-                + "They also never depend on each other in a circle"
+            : "transactions read only the final values of committed transactions, and never depend on each "
+                + "other in a circle"
     }
 
     func verdict(on observation: Observation) -> Verdict {

@@ -73,6 +73,8 @@ import Testing
         #expect(history.namingRoles(in: "\(web) crashes: no node-1") == "node-2 (web) crashes: no node-1")
         let message = Sentence.possessive(of: "node-1") + " PING"
         #expect(history.namingRoles(in: "\(message) reaches \(db)") == "node-1's PING reaches node-1 (db)")
+        let answer = NodeAnswer(.acknowledged, sentence: .list([db, web]))
+        #expect(history.namingRoles(in: "at \(answer.sentence)") == "at node-1 (db) and node-2 (web)")
         history.roles["node-1"] = "web"
         #expect(history.namingRoles(in: "\(db) is killed") == "node-1 is killed")
     }

@@ -100,8 +100,7 @@ struct UnexplainedEdits {
         let (have, them) = names.count == 1 ? ("has", "it") : ("have", "them")
         let choice =
             nodes.contains { $0.jobKind == .whenChanged }
-            ? "\n"
-                + "With `job: true`, a job runs again when its files change. "
+            ? "\nWith `job: true`, a job runs again when its files change. "
                 + "To run it only once instead, set `job: once` in its role. "
                 + "To run it at every `up`, set `job: always`"
             : ""

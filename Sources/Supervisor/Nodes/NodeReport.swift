@@ -88,7 +88,8 @@ struct NodeReport {
         guard let first = failures.first?.failure else { return }
         if done.isEmpty, failures.allSatisfy({ $0.failure == first }) { throw first }
         let lines = failures.map { node, failure -> Sentence in
-            // Most messages name their node already. Whole words are compared, because node-12 begins with node-1.
+            // Put the node's name before the message, unless the message already contains it. Compare whole words, so
+            // that a message about node-12 is not mistaken for one about node-1.
             let words = failure.message.plain.split { !$0.isLetter && !$0.isNumber && $0 != "-" }
             return words.contains(node[...]) ? failure.message : "\(node: node): \(failure.message)"
         }

@@ -11,8 +11,8 @@ import WireCalls
 final class TestNetwork {
     static let direct = CommandOption(
         "direct",
-        "do not redirect COMMAND's connections. "
-            + "A connection to localhost:4001 then goes to your real node, if it is running"
+        "do not redirect COMMAND's connections. If COMMAND connects to a node's usual address, such as "
+            + "localhost:4001, it then reaches your real cluster instead of the temporary one"
     )
     static let clientFaults = CommandOption(
         "client-faults",

@@ -34,7 +34,7 @@ package struct TemporaryMesh {
         "copy",
         value: "PATHS",
         "also copy these files or folders into the temporary cluster, such as `data,target`. "
-            + "By default, your project is copied without its large files and folders"
+            + "Without this option, the supervisor leaves out large files and folders when it copies your project"
     )
 
     package static let freePorts = CommandOption(

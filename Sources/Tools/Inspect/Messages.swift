@@ -17,9 +17,10 @@ extension Verb {
             Shows each message with its time, sender, receiver, type, size and data. A message that a fault has dropped
             or delayed is marked. With NODE, it shows only the messages that these nodes send or receive.
 
-            The supervisor collects messages only while you watch them, and for a minute afterwards. If you have not
-            watched them recently, there may be no earlier messages to show. Use -f to see new messages as they are
-            sent. The command then runs until the cluster is taken down or --timeout has passed.
+            Built-in nodes report their messages only while somebody is watching, with this command or with the web
+            page, and for a minute afterwards. If nobody has watched recently, there may be no earlier messages to show.
+            Use -f to see new messages as they are sent. The command then runs until the cluster is taken down or
+            --timeout has passed.
 
             With --json, it prints one message per line, with the complete text.
             """,

@@ -25,11 +25,14 @@ extension Verb {
         operandCount: 0...1,
         options: [Send.node, Send.trace],
         details: """
-            Sends JSON to a node as a transaction, and prints the transaction's id once the node has stored it. If the
-            node runs your own program, your JSON arrives in a message of the type TRANSACTION. The command then prints
-            the id as soon as the message has arrived, without waiting for the program to store it. Without an argument,
-            the command sends a sample. If a built-in node exits before it answers, the command tries another node, or
-            the same node after its restart.
+            Sends JSON to a node as a transaction, and prints the transaction's id once the node has stored it.
+
+            If the node runs your own program, the command sends the JSON in a message of the type TRANSACTION. It
+            prints the id as soon as your program has received that message, and does not wait until your program has
+            stored it.
+
+            Without an argument, the command sends a sample. If a built-in node exits before it answers, the command
+            tries another node, or the same node after its restart.
 
             With `-` in place of JSON, it reads transactions from standard input: one per line, or an array as in
             transactions.json. It reports any that are refused, and sends the others.

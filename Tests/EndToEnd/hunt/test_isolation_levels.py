@@ -50,7 +50,7 @@ def test_a_crash_that_takes_committed_transactions_is_found(lists):
 @pytest.mark.parametrize(("steps", "fails", "reason"), [
     (["random 7"], "len(set(kinds)) > 1", "both a read and an append. The first of them failed with the error `too long`"),
     (["random 7"], "kinds.count('r') > 1", "two reads. The first of them failed with the error `too long`"),
-    (["read k1 append k2", "append k1 read k2"], "kinds == ['append', 'r']", 'transactions of the form "append k1, read k2". The first of them failed with the error `too long`'),
+    (["read k1 append k2", "append k1 read k2"], "kinds == ['append', 'r']", 'did not acknowledge any of the transactions of the form "append k1, read k2". The first of them failed with the error `too long`'),
 ])
 def test_transactions_that_never_commit_leave_no_verdict(lists, steps, fails, reason):
     code = f"kinds = [step[0] for step in request['steps']]\nif {fails}: answer = dict(outcome='unknown', answer='too long')"

@@ -122,7 +122,8 @@ def test_a_role_without_any_file_is_renamed_too(project):
     assert "the role db was renamed to store" in project.say("up", "--update")
     rename(project, "store", "third")
     change(project, "third", command="sleep 600 -- 1")
-    assert "the role `store` is gone from cluster.yaml" in project.say("up", "--update", code=1)
+    said = project.say("up", "--update", code=1)
+    assert "the role `store` is gone from cluster.yaml" in said and "should get the old data" in said
     assert len(project.cluster.pids()) == 1
 
 

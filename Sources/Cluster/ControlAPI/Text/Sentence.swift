@@ -85,7 +85,8 @@ package struct Sentence: Sendable {
         return plain.isEmpty ? [] : [.part(.text(plain))]
     }
 
-    /// The sentence in a form that can be sent to another process; nil if it has more than text and single nodes.
+    /// The sentence as a list of texts and nodes, which can be sent to another process. Nil if the sentence contains a
+    /// phrase that cannot be split in that way, such as a range of nodes.
     package var parts: [SentencePart]? {
         var parts: [SentencePart] = []
         for piece in allPieces {
@@ -105,7 +106,8 @@ package struct Sentence: Sendable {
         return pieces.map { $0.text(with: labels) }.joined()
     }
 
-    /// Returns the sentence with other words in place of each single node, from the first node to the last.
+    /// Returns a copy in which each node is replaced by the result of `replacement`. The function is called for the
+    /// nodes in the order in which they appear. Nodes inside a phrase, such as a range of nodes, are not replaced.
     package func replacingNodes(with replacement: (_ node: String) -> Sentence) -> Sentence {
         guard namesNodes else { return self }
         let sentences = allPieces.map { piece in
@@ -164,7 +166,7 @@ extension Sentence: ExpressibleByStringInterpolation {
         Sentence(parts: [.node(name)])
     }
 
-    /// Names one node as the owner of something, as in `node-3's`.
+    /// Returns the possessive form of a node's name, such as `node-3's`.
     package static func possessive(of name: String) -> Sentence {
         Sentence { "\($0.label(of: name))'s" }
     }

@@ -2,9 +2,12 @@ import Basics
 
 /// Reads facts out of the sentences of older versions, which had no codes or values for them.
 ///
-/// Daemons before 0.27.0 send no codes, daemons before 0.28.0 send no labelled sentences, and built-in nodes before
-/// 0.29.0 send no parts of sentences. The events that these versions have stored lack them too. The wording in this
-/// file is that of the old versions, and must not follow later changes of the messages. No other file may search a
+/// Older versions leave out fields that the commands now rely on, both in their answers and in their stored events:
+/// - Before 0.27.0, errors and events have no codes that tell their cases apart.
+/// - Before 0.28.0, a sentence has no second text with the labels of its nodes.
+/// - Before 0.29.0, a node's refusal and the reason for a dropped message are not sent as a list of parts.
+///
+/// This file must keep the wording of those versions, even when the messages change. No other file may search a
 /// sentence for our own words.
 package enum TextFallback {}
 

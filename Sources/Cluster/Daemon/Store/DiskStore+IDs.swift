@@ -70,8 +70,8 @@ extension DiskStore: IDStore {
         if paths.isEmpty { return "" }
         return
             ". Perhaps the hook needs \(ReadableText.few(paths)), which the supervisor has not created yet. "
-            + "Such a file contains node ids, and the ids come from this hook, so the file is written only after "
-            + "the hook has ended. Move the settings that the hook needs into a separate file without ids"
+            + "The supervisor can write a file that contains node ids only after the hook has ended, because the "
+            + "hook provides those ids. Move the settings that the hook needs into a separate file without ids"
     }
 
     func complete(_ pending: [StoredNode], among known: [NodeSettings], isFirst: Bool) throws(APIError) -> [(

@@ -123,7 +123,8 @@ struct LinkHistory {
             + "\(cause.text(ends)), and \(dial)"
         guard isReverseOpen else { return story }
         return loss.wasMutual && !loss.hasSpoken
-            ? "\(story). The connection in the other direction, from \(node: ends.to) to \(node: ends.from), is open"
+            ? "\(story). "
+                + "But the connection in the other direction, from \(node: ends.to) to \(node: ends.from), is open"
             : nil
     }
 

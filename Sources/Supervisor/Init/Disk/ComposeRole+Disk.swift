@@ -153,8 +153,8 @@ extension ComposeRole {
         let danger =
             mount.volume.isReadOnly
             ? ""
-            : ". Otherwise, all nodes write to the same \(mount.target) on this machine, and may overwrite each "
-                + "other's files"
+            : ". If you change nothing and the program stores files in the volume, all nodes write to the same "
+                + "\(mount.target) on this machine, and may overwrite each other's files"
         addGap(
             mount.entry,
             "the supervisor does not mount volumes, so make the program \(Self.withPlaceholder(advice))\(danger)"

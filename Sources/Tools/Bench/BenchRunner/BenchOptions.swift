@@ -7,9 +7,8 @@ struct BenchOptions {
         "rate",
         value: "COUNT",
         "how many values to write per second, or `max` for as many as possible. "
-            + "The default depends on the cluster. If the command polls the nodes, it is 1. "
-            + "Otherwise, it is 5 if cluster.yaml describes a simulated network (the key `network`), and 1000 if it "
-            + "does not"
+            + "The default depends on the cluster. If the command polls the nodes, the default is 1. "
+            + "If the command joins the mesh, the default is 1000, or 5 if cluster.yaml sets the key `network`"
     )
     static let seconds = CommandOption(
         "seconds",

@@ -107,7 +107,8 @@ final class Hunt {
         value: "COMMAND",
         "test an upgrade. COMMAND starts an old version of your program. "
             + "The nodes begin with that version, and switch to the current one during the run. "
-            + "To upgrade only the nodes with a certain role, write 'ROLE: COMMAND'"
+            + "To upgrade only the nodes of one role, put the role's name before the command, as in --from 'web: "
+            + "./old-server'"
     )
     static let keepGoing = CommandOption("keep-going", "keep searching after the first bug, and group similar failures")
     static let times = CommandOption(

@@ -48,7 +48,8 @@ package struct Trial: Sendable {
             return
                 "the story was only partly replayed. "
                 + "Its `race` step has to deliver certain messages in a fixed order, and could not do so. "
-                + "Your program may no longer send some of the messages that the step lists"
+                + "Perhaps your program has changed, and no longer sends all the messages that are listed in that "
+                + "step"
         }
         return hadEffect ? nil : Coverage.noEffect
     }

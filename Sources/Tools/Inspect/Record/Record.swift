@@ -30,10 +30,9 @@ extension Verb {
             The file can be up to 20 MB. If the run is too long for that, the page has the newest part, and says what is
             missing.
 
-            The supervisor collects the messages between nodes only while you watch them, for example with `supervisor
-            messages -f`, and for a minute afterwards. Messages from other times are missing from the recording. To
-            record all messages from now on, use --follow. The file is then written when you press Ctrl-C, when the
-            cluster is taken down, or when --timeout has passed.
+            Built-in nodes report their messages only while somebody is watching, for example with `supervisor messages
+            -f`, and for a minute afterwards. To record the messages from now on, use --follow. The file is then written
+            when you press Ctrl-C, when the cluster is taken down, or when --timeout has passed.
             """,
         examples: [
             ("record run.html", "save everything that is still available"),

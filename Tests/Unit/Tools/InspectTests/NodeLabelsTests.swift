@@ -76,7 +76,10 @@ import Testing
         dropped.reason = DropReason.uplinkFull.sentence(from: "node-1", to: "node-2")
         var bytes: [UInt8] = []
         dropped.write(into: &bytes)
-        guard case .message(let read) = try MessageEvent(parsing: bytes) else { throw APIError(.internalError, "") }
+        guard case .message(let read) = try MessageEvent(parsing: bytes) else {
+            Issue.record("the event is not a message")
+            return
+        }
         #expect(read.reason?.parts == [.text("the queue of "), .node("node-1"), .text("'s uplink was full")])
         var lines = MessageLines(Style(hasColours: false))
         lines.labels = Self.labels("db", "web")

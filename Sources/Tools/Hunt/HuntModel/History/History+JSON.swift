@@ -12,7 +12,7 @@ extension History {
     /// - Parameters:
     ///   - keep: the name of the promise.
     ///   - breach: marks its witnesses.
-    ///   - ids: the names that replace `node-N` in the faults, such as `n0` in a test of Maelstrom.
+    ///   - ids: the names to use for the nodes in the faults. For example, `maelstrom test` calls node-1 `n0`.
     ///   - labels: only for a page, whose faults then have a `labelled_text`.
     package func json(
         keep: String,

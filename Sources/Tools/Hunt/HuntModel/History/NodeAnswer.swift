@@ -101,7 +101,7 @@ package struct NodeAnswer: Equatable, Sendable {
     /// Creates an answer in our own words, not in those of the program.
     package init(_ outcome: Outcome, sentence: Sentence) {
         self.init(outcome, sentence.plain)
-        // A transformed sentence no longer has its nodes as single values, so transform it only if that changes it.
+        // `transformed` hides the nodes from `History.namingRoles`, so call it only if the text had to be tidied.
         ownWords = text == sentence.plain ? sentence : sentence.transformed { NodeAnswer(outcome, $0).text }
     }
 

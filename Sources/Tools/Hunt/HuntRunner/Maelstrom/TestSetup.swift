@@ -59,7 +59,8 @@ struct TestSetup {
         "topology",
         value: "KIND",
         choices: MaelstromPlan.Topology.names,
-        "the layout of the network. Each node is told its neighbours in this layout, but may ignore them. "
+        "the layout of the network. "
+            + "Each node gets a list of its neighbours in this layout, but it is free to send messages to any node. "
             + "The layouts are grid (the default), line, tree2, tree3, tree4 and total"
     )
     private static let nemesis = CommandOption(

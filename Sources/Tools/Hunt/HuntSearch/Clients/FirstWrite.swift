@@ -98,8 +98,7 @@ package struct FirstWrite: Sendable {
                 """
             if traits.isAdjustable {
                 advice +=
-                    "\n"
-                    + "By default, the hunt searches the whole answer for its test values. "
+                    "\nBy default, the hunt searches the whole answer for its test values. "
                     + "If \(old) is not a stored value there, but something else such as an API version, tell the "
                     + "hunt where the values are. In hunt.yaml, under `read`, add `each: PATTERN`, where PATTERN "
                     + "is a regular expression that matches one stored value"

@@ -161,5 +161,5 @@ package func nodeName(_ node: Int) -> String { NodeName.name(of: node) }
 /// Names a node in a sentence.
 func mention(_ node: Int) -> Sentence { .node(nodeName(node)) }
 
-/// Names a node as the owner of something, as in `node-3's`.
+/// Returns the possessive form of a node's name, such as `node-3's`.
 func possessive(_ node: Int) -> Sentence { .possessive(of: nodeName(node)) }

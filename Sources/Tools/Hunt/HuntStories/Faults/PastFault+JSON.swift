@@ -4,7 +4,7 @@ import JSON
 
 extension PastFault {
     /// - Parameters:
-    ///   - ids: the names that replace `node-N`, such as `n0` in a test of Maelstrom.
+    ///   - ids: the names to use for the nodes. For example, `maelstrom test` calls node-1 `n0`.
     ///   - labels: if there are any, the document also has the text for people.
     package func json(ids: NodeLabels, labels: NodeLabels) -> JSONValue {
         var members: JSONObject = [

@@ -1,5 +1,6 @@
 import Glibc
 import Posix
+import TestSupport
 import Testing
 
 @testable import ClusterFiles
@@ -20,12 +21,8 @@ import Testing
 
     private func rotate(_ path: String, at size: Int64 = 64 << 10, keep: Int = 3) throws {
         try LogRotation(path: path, maxSizeBytes: size, keep: keep).perform()
-        // The lock outlives the rotation if another test has just forked, because the child holds a copy of the
-        // descriptor until its exec. The next rotation would then do nothing.
-        let file = try File.open(path, .reading)
-        let isFree = flock(file.rawValue, LOCK_EX) == 0 && flock(file.rawValue, LOCK_UN) == 0
-        _ = consume file
-        try #require(isFree)
+        // While the file is locked, the next rotation would do nothing.
+        try #require(try isEventuallyUnlocked(path))
     }
 
     /// Writes so many lines through one descriptor, as a program does, and rotates again and again meanwhile.

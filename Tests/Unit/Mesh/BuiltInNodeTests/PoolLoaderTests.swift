@@ -24,10 +24,15 @@ import Testing
     }
 
     private static func load(in folder: TemporaryFolder) throws -> (count: Int, repair: String?) {
+        let path = folder.path + "/transactions.json"
         var node = makeNode()
-        let loaded = try PoolLoader(path: folder.path + "/transactions.json").load(into: &node)
+        let loaded = try PoolLoader(path: path).load(into: &node)
         #expect(loaded.file.failure == nil)
-        return (node.pool.count, loaded.repair?.description)
+        let repair = loaded.repair?.description
+        // Close the file and wait for its lock to go, so that the test can load the pool again.
+        _ = consume loaded
+        try #require(try isEventuallyUnlocked(path))
+        return (node.pool.count, repair)
     }
 
     @Test func missingFileIsMade() throws {

@@ -180,6 +180,32 @@ test('a polled value is slowed down, and colours only the nodes at which it was 
   assert.ok(film.positionOf(1300) - film.positionOf(1000) > 1);
 });
 
+// Films transactions that each take 200 messages, and returns those that the page would list.
+function listedOf(count, { everyMs, lastingMs }) {
+  const film = new Film(), listed = new Set();
+  for (let number = 0; number < count; number++) {
+    const start = number * everyMs, transaction = `t${number}`;
+    for (let i = 0; i < 200; i++) {
+      film.add({ event: 'message', time: start + i * lastingMs / 200, kind: 'TRANSACTION', transaction, isFirst: true, latencyMs: 0.2 });
+    }
+    for (const cause of film.runTo(start + everyMs)) listed.add(cause);
+  }
+  return [...listed];
+}
+
+test('a large mesh lists a transaction while the one before it is still being shown', () => {
+  assert.deepEqual(listedOf(4, { everyMs: 500, lastingMs: 10 }), ['t0', 't1', 't2', 't3']);
+});
+
+test('a large mesh lists a transaction that spreads too slowly to be stretched', () => {
+  assert.deepEqual(listedOf(1, { everyMs: 1000, lastingMs: 2 * SHORT_MS }), ['t0']);
+});
+
+test('only a few transactions of a flood are listed', () => {
+  const listed = listedOf(500, { everyMs: 20, lastingMs: 10 });
+  assert.ok(listed.length > 0 && listed.length < 20, `${listed.length} are listed`);
+});
+
 function written(mesh, value, start, ...readers) {
   const seen = readers.map((node) => ({ node, after_seconds: 0.1 }));
   new Reports((event) => mesh.add(event)).event({ event: 'value', wave: { value, sent_ms: start, seen } });

@@ -12,6 +12,7 @@ const SHORT_MS = 60;              // what takes longer, a message or a burst, ca
 const SHORT_WAVE_MS = 800;        // the same with regions or polled values, whose waves take some tenths of a second
 const PATIENCE_SECONDS = 3;       // how far the film may be behind the mesh and still stretch a burst
 const BUSY = 100;                 // messages a second from which on it has to catch up first
+const FEW_TRANSACTIONS = 5;       // in a second; up to this number, each is shown, however many messages it takes
 const CATCH_UP_PACE = 0.3;        // seconds of film for a second of the mesh while it catches up
 const NEWS_AFTER_MS = 5_000;      // a type of message that comes more often is routine, and never stretched
 const RARE_WINDOW_MS = 10_000;
@@ -32,6 +33,7 @@ class Film {
     this.notable = [];            // { time, message, frequency } for the messages that deserve a label in the lanes
     this.traffic = 0;             // messages in about the last second
     this.lastMessage = -Infinity;
+    this.recent = new Map();      // transaction → the time of its first message, for those of the last second
     this.slowUntil = 0;           // when the last of the messages arrives that can be seen as they are
     this.steps = [];              // of a story, with the positions `from` and `to`
     this.followed = new Set();    // messages that a story slows down for
@@ -56,7 +58,12 @@ class Film {
     if (isNew && !isFirst) return;                // a duplicate, long after everybody has it
     const burst = this.#burst(isNew ? transaction : kind, time);
     if (isNew || !(time - this.heard.get(kind)?.time < NEWS_AFTER_MS || ROUTINE.includes(kind))) burst.isNews = true;
-    if (!isNew) this.#countKind(report);
+    if (isNew) {
+      this.#countTransaction(transaction, time);
+      if (this.recent.size <= FEW_TRANSACTIONS) burst.isOneOfFew = true;
+    } else {
+      this.#countKind(report);
+    }
     if (latencyMs > this.shortMs) {
       burst.visible = true;
       this.slowUntil = Math.max(this.slowUntil, time + latencyMs);
@@ -65,6 +72,14 @@ class Film {
     burst.end = Math.max(burst.end, time + latencyMs);
     burst.flights += 1;
     burst.flightMs += (latencyMs - burst.flightMs) / burst.flights;
+  }
+
+  #countTransaction(transaction, time) {
+    for (const [other, start] of this.recent) {
+      if (time - start < 1000) break;
+      this.recent.delete(other);
+    }
+    if (!this.recent.has(transaction)) this.recent.set(transaction, time);
   }
 
   #countKind(message) {
@@ -137,7 +152,7 @@ class Film {
       this.#append(burst.start);
       const isBusy = this.traffic > BUSY, mayStretch = this.lag <= (burst.isValue ? 2 * this.patience : isBusy ? 0 : this.patience);
       const isStretched = mayStretch && burst.isNews && this.#stretch(burst);
-      if (isStretched || burst.visible || !isBusy) seen.push(burst.cause);
+      if (isStretched || burst.visible || burst.isOneOfFew || !isBusy) seen.push(burst.cause);
     }
     this.#append(now - this.shortMs);
     return seen;
@@ -183,7 +198,7 @@ class Film {
   #burst(cause, time) {
     let burst = this.newest.get(cause);
     if (!(time - burst?.end < this.shortMs / 4)) {
-      burst = { cause, start: time, end: time, flights: 0, flightMs: 0, visible: false, isNews: false };
+      burst = { cause, start: time, end: time, flights: 0, flightMs: 0, visible: false, isNews: false, isOneOfFew: false };
       this.bursts.push(burst);
       this.newest.set(cause, burst);
     }

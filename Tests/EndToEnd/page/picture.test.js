@@ -180,7 +180,7 @@ test('a polled value is slowed down, and colours only the nodes at which it was 
   assert.ok(film.positionOf(1300) - film.positionOf(1000) > 1);
 });
 
-// Films transactions that each take 200 messages, and returns those that the page would list.
+// Simulates `count` transactions that cause 200 messages each, and returns the transactions that the page would list.
 function listedOf(count, { everyMs, lastingMs }) {
   const film = new Film(), listed = new Set();
   for (let number = 0; number < count; number++) {

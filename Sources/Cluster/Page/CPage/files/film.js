@@ -12,12 +12,15 @@ const SHORT_MS = 60;              // what takes longer, a message or a burst, ca
 const SHORT_WAVE_MS = 800;        // the same with regions or polled values, whose waves take some tenths of a second
 const PATIENCE_SECONDS = 3;       // how far the film may be behind the mesh and still stretch a burst
 const BUSY = 100;                 // messages a second from which on it has to catch up first
-const FEW_TRANSACTIONS = 5;       // in a second; up to this number, each is shown, however many messages it takes
 const CATCH_UP_PACE = 0.3;        // seconds of film for a second of the mesh while it catches up
 const NEWS_AFTER_MS = 5_000;      // a type of message that comes more often is routine, and never stretched
 const RARE_WINDOW_MS = 10_000;
 const MAX_RARE = 20;              // messages of one kind in about that window; enough for two elections among ten nodes
 const EXAMPLE_EVERY_MS = 3_000;   // how often the lanes label a message of a more frequent kind
+// While the mesh is busy, the page lists only a sample of the transactions. But in a large mesh, a single transaction
+// causes enough messages to make the mesh busy. So the page always lists a transaction if no more than this number of
+// transactions have begun in the last second.
+const FEW_TRANSACTIONS = 5;
 // What built-in nodes say to keep their mesh in order is never news, and neither is HTTP's usual answer.
 const ROUTINE = ['HANDSHAKE', 'DIGEST', 'SUMMARIES', 'IDS', 'WANT', 'HAVE', 'TUNNELS', 'GRAFT', 'PRUNE', 'WALK', 'SHUFFLE', '200'];
 
@@ -33,7 +36,7 @@ class Film {
     this.notable = [];            // { time, message, frequency } for the messages that deserve a label in the lanes
     this.traffic = 0;             // messages in about the last second
     this.lastMessage = -Infinity;
-    this.recent = new Map();      // transaction → the time of its first message, for those of the last second
+    this.latest = [];             // the latest transactions, oldest first, each with the time at which it began
     this.slowUntil = 0;           // when the last of the messages arrives that can be seen as they are
     this.steps = [];              // of a story, with the positions `from` and `to`
     this.followed = new Set();    // messages that a story slows down for
@@ -59,8 +62,9 @@ class Film {
     const burst = this.#burst(isNew ? transaction : kind, time);
     if (isNew || !(time - this.heard.get(kind)?.time < NEWS_AFTER_MS || ROUTINE.includes(kind))) burst.isNews = true;
     if (isNew) {
-      this.#countTransaction(transaction, time);
-      if (this.recent.size <= FEW_TRANSACTIONS) burst.isOneOfFew = true;
+      this.#rememberTransaction(transaction, time);
+      const lastSecond = this.latest.filter((other) => time - other.time < 1000);
+      if (lastSecond.length <= FEW_TRANSACTIONS) burst.isOneOfFew = true;
     } else {
       this.#countKind(report);
     }
@@ -74,12 +78,11 @@ class Film {
     burst.flightMs += (latencyMs - burst.flightMs) / burst.flights;
   }
 
-  #countTransaction(transaction, time) {
-    for (const [other, start] of this.recent) {
-      if (time - start < 1000) break;
-      this.recent.delete(other);
-    }
-    if (!this.recent.has(transaction)) this.recent.set(transaction, time);
+  // Keeps one transaction more than FEW_TRANSACTIONS, which is enough to tell whether that limit has been passed.
+  #rememberTransaction(id, time) {
+    if (this.latest.some((other) => other.id === id)) return;
+    this.latest.push({ id, time });
+    if (this.latest.length > FEW_TRANSACTIONS + 1) this.latest.shift();
   }
 
   #countKind(message) {

@@ -1,4 +1,4 @@
-"""Every recorded call gets the answer that its release gave."""
+"""Every call that the manual shows gets the recorded answer."""
 
 import os
 import re
@@ -13,18 +13,21 @@ from cluster import SUPERVISOR
 from data_checks import note_data_check
 
 HERE = Path(__file__).parent
+SECTIONS = [
+    pytest.param(path, calls, id=f"{path.stem}/{name}")
+    for path in sorted(HERE.glob("calls/*.txt"))
+    for name, calls in transcript.read(path.read_text()).items()
+]
 
 
-@pytest.mark.parametrize("path", sorted(HERE.glob("calls/*/*.txt")), ids=lambda path: f"{path.parent.name}/{path.stem}")
-def test_calls(cluster, path):
+@pytest.mark.parametrize(("path", "calls"), SECTIONS)
+def test_calls(cluster, path, calls):
     variables = {f"P{number}": str(cluster.port(number)) for number in range(10)} | {"PWD": str(cluster.directory)}
     environment = variables | {
         "PATH": f"{SUPERVISOR.parent}:{Path(sys.executable).parent}:{os.environ['PATH']}",
         "PROMISES": str(HERE),
     }
-    # A record never changes, so it names a program by the folder that the program had then.
-    text = path.read_text().replace("$PROMISES/../Interop/", "$PROMISES/../Support/programs/")
-    for call in transcript.read(text):
+    for call in calls:
         result = subprocess.run(
             ["bash", "-c", f'. "$PROMISES/prelude.sh"\n{call.command}'],
             cwd=cluster.directory, env=environment, input="", capture_output=True, text=True, check=False,

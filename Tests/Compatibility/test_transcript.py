@@ -26,6 +26,16 @@ import transcript
     ],
 )
 def test_answer(recorded, stdout, is_kept):
-    [call] = transcript.read(f"# a comment\n$ command\n{recorded}\n")
+    [call] = transcript.read(f"## name\n# a comment\n$ command\n{recorded}\n")["name"]
     missing = call.missing_from(CompletedProcess([], 0, stdout, ""), {"P1": "4001"})
     assert (not missing) == is_kept
+
+
+def test_each_section_has_its_own_calls():
+    sections = transcript.read("# a title\n\n## one\n$ a\n$ b\n\n## two\n$ c\n")
+    assert {name: [call.command for call in calls] for name, calls in sections.items()} == {"one": ["a", "b"], "two": ["c"]}
+
+
+def test_a_section_cannot_hide_another():
+    with pytest.raises(AssertionError, match="two sections"):
+        transcript.read("## one\n$ a\n## one\n$ b\n")

@@ -26,10 +26,14 @@ class Call:
         return missing
 
 
-def read(text: str) -> list[Call]:
-    calls: list[Call] = []
-    for entry in re.finditer(r"^[^#\n].*(\n .*)*", text, re.MULTILINE):
+def read(text: str) -> dict[str, list[Call]]:
+    """Returns the calls of each section, by the section's name."""
+    sections: dict[str, list[Call]] = {}
+    for entry in re.finditer(r"^(## |[^#\n]).*(\n .*)*", text, re.MULTILINE):
         match entry[0].partition(" "):
+            case "##", _, name:
+                assert name not in sections, f"two sections have the name {name}"
+                calls = sections[name] = []
             case "$", _, command:
                 calls.append(Call(text.count("\n", 0, entry.start()) + 1, command.replace("\n  ", "\n")))
             case "?", _, code:
@@ -38,7 +42,7 @@ def read(text: str) -> list[Call]:
                 calls[-1].stderr.append(pattern)
             case _:
                 calls[-1].stdout.append(entry[0])
-    return calls
+    return sections
 
 
 def matches(pattern: object, value: object) -> bool:

@@ -31,7 +31,8 @@ def summary(cluster: Cluster) -> dict:
 
 
 def keep(cluster: Cluster, folder: Path) -> None:
-    shutil.copytree(cluster.directory, folder, ignore=shutil.ignore_patterns("*.sock", "*.log", "*.times", ".gitignore"))
+    ignored = shutil.ignore_patterns("*.sock", "*.log", "*.times", ".gitignore")
+    shutil.copytree(cluster.directory, folder, symlinks=True, ignore=ignored)
     _rewrite(folder, lambda text: text.replace(str(cluster.directory), DIRECTORY).replace(THIS_BOOT, EARLIER_BOOT))
 
 
@@ -39,7 +40,7 @@ def unpack(folder: Path, cluster: Cluster) -> None:
     """Copies a kept folder into the cluster's directory, with the cluster's ports and the copy's inodes."""
     base_port = int(re.match(r"base_port: (\d+)", (folder / "cluster.yaml").read_text())[1])
     ports = {str(base_port + number): str(cluster.port(number)) for number in range(10)}
-    shutil.copytree(folder, cluster.directory, dirs_exist_ok=True)
+    shutil.copytree(folder, cluster.directory, symlinks=True, dirs_exist_ok=True)
     _rewrite(cluster.directory, lambda text: re.sub(r"\w+", lambda word: ports.get(word[0], word[0]), text))
     _rewrite(cluster.directory, lambda text: text.replace(DIRECTORY, str(cluster.directory)))
     # Git keeps neither modes nor sockets.

@@ -84,14 +84,29 @@ class TestAfterReboot:
 @each_of([folder for folder in FOLDERS if folder.name != "stopped"])
 class TestWhileNodesRun:
     def test_status_shows_them(self, cluster, survivors):
-        nodes = json.loads(cluster.run("status", "--json").stdout)["nodes"]
+        result = cluster.run("status", "--json")
+        assert result.returncode == NO_CLUSTER, result.stderr
+        nodes = json.loads(result.stdout)["nodes"]
         assert [node["pid"] for node in nodes if node["pid"]] == [process.pid for process in survivors.values()]
 
-    def test_up_adopts_them(self, recorded, cluster, survivors):
-        assert_up_finds(recorded, cluster)
-        assert [cluster.node(number)["pid"] for number in survivors] == [process.pid for process in survivors.values()]
-        assert_down_clears(cluster)
+    def test_up_refuses_until_they_are_stopped(self, recorded, cluster, survivors):
+        state = cluster.directory / ".supervisor/state.json"
+        before = state.read_text()
+        result = cluster.run("up")
+        assert result.returncode == 1, result.stderr
+        assert "supervisor down --keep && supervisor up" in result.stderr
+        assert state.read_text() == before
+        assert {process.poll() for process in survivors.values()} == {None}
+
+        cluster.do("down", "--keep")
         assert None not in [process.poll() for process in survivors.values()]
+        cluster.do("up")
+        assert [(node["name"], node["public"]) for node in cluster.status()["nodes"]] == [
+            (node["name"], node["public"]) for node in recorded["nodes"]
+        ]
+        # `down --keep` ends a partition, so the other nodes catch up with the largest pool.
+        cluster.eventually_all_store(max((node["pool"] for node in recorded["nodes"]), key=len))
+        assert_down_clears(cluster)
 
     def test_down_stops_them(self, cluster, survivors):
         assert_down_clears(cluster)

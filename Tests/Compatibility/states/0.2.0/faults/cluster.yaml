@@ -1,3 +1,0 @@
-base_port: 19000
-name: kept
-nodes: 2

@@ -1,0 +1,3 @@
+#!/bin/sh
+cat ./*.sql
+echo "$COLOUR" >> runs

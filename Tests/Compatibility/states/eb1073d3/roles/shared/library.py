@@ -1,0 +1,1 @@
+# the same file for all nodes

@@ -1,0 +1,3 @@
+base_port: 15000
+name: kept
+nodes: 2

@@ -1,5 +1,6 @@
 """`.ci/long` chooses the steps that a change concerns."""
 
+import re
 import shutil
 import subprocess
 from pathlib import Path
@@ -42,7 +43,7 @@ def repository(tmp_path):
 
 def test_each_step_guards_paths_that_exist():
     steps = listed(ROOT)
-    assert {"engines", "findings", "fuzz", "real-bugs"} <= set(steps) and all(steps.values())
+    assert {"engines", "findings", "fuzz", "real-bugs", "upgrade"} <= set(steps) and all(steps.values())
     assert [path for paths in steps.values() for path in paths if not (ROOT / path).exists()] == []
 
 
@@ -94,3 +95,23 @@ def test_each_finding_is_reproduced_even_after_one_has_failed(repository, monkey
     monkeypatch.setenv("PATH", str(repository / "bin"), prepend=":")
     assert subprocess.run([repository / ".ci/long", "findings"], check=False).returncode == code
     assert (repository / "reproduced").exists()
+
+
+def test_the_old_release_is_built_until_a_build_succeeds(repository, monkeypatch):
+    script = (repository / ".ci/long").read_text()
+    write(repository, ".ci/long", re.sub(r"old_release=\w+", "old_release=HEAD", script))
+    write(repository, EXPORT, "new")
+    write_script(repository, "Tests/Support/install", "true")
+    write_script(repository, "Tests/Compatibility/upgrade", 'cat "$1/supervisor" "$1/node-worker" >upgraded')
+    monkeypatch.setenv("PATH", str(repository / "bin"), prepend=":")
+
+    def run_with_build(commands):
+        write_script(repository, "bin/swift", f'[ "$4" = --package-path ] || exit 0\ncd "$5" && {commands}')
+        return subprocess.run([repository / ".ci/long", "upgrade"], check=False).returncode
+
+    build = f"mkdir -p .build/release && tee .build/release/supervisor <{EXPORT} >.build/release/node-worker"
+    assert run_with_build(f"{build} && false") == 1
+    assert not (repository / "upgraded").exists()
+    assert run_with_build(build) == 0
+    assert (repository / "upgraded").read_text() == "oldold"
+    assert run_with_build("false") == 0

@@ -2,11 +2,22 @@
 
 from __future__ import annotations
 
+import os
+import re
 import shutil
+import subprocess
 from pathlib import Path
 
 from cluster import Cluster
 from processes import kill_and_wait
+
+
+def upgrade_step(stderr: str) -> str:
+    """Returns the two commands, joined by `&&`, that a refusal tells the user to type."""
+    command = r"supervisor(?: (?!supervisor)[\w-]+)+"
+    step = re.search(f"{command} && {command}", stderr)
+    assert step, f"the message has no upgrade step: {stderr}"
+    return step[0]
 
 
 class Installation(Cluster):
@@ -23,6 +34,13 @@ class Installation(Cluster):
 
     def command(self, *arguments: object) -> list[str]:
         return [str(self._root / "supervisor"), *super().command(*arguments)[1:]]
+
+    def shell(self, line: str) -> subprocess.CompletedProcess[str]:
+        """Runs a line as a user types it in the cluster's directory."""
+        environment = os.environ | {"PATH": f"{self._root}:{os.environ['PATH']}"}
+        return subprocess.run(
+            ["sh", "-c", line], cwd=self.directory, env=environment, input="", capture_output=True, text=True, timeout=60, check=False
+        )
 
     def daemon(self) -> int:
         return self.status()["supervisor"]["pid"]

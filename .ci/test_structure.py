@@ -132,13 +132,13 @@ def test_advice_that_may_run_a_job_or_delete_data_is_a_value():
     assert {file.name for file in files_with(rf"^(?!\s*//).*{command}")} == {"AddRemove.swift", "PolledBench.swift", "TakeBack.swift"}
 
 
-def test_only_the_fallback_searches_our_messages():
-    """Any release may reword a message, so other code decides by a code or a value."""
+def test_nothing_searches_our_messages():
+    """Any release may reword a message, so code decides by a code or a value."""
     search = r"\.(?:message|reason|advice|crash)\??(?:\.plain)?(?:\[\.\.\.\])?\.(?:contains|has|hasPrefix|hasSuffix|behind|cut)\("
-    assert {file.name for file in files_with(search)} == {"TextFallback.swift"}
+    assert {file.name for file in files_with(search)} == set()
 
 
-def test_only_the_fallback_searches_for_words_that_we_write():
+def test_nothing_searches_for_words_that_we_write():
     """Finds phrases that one place searches for and another one writes."""
     read_other_programs = {"CrashReason.swift", "CrashReason+Advice.swift", "Explanation+Wording.swift", "NodeStart.swift", "SanitizerReport.swift"}
     search = re.compile(r'\.(?:contains|has|hasPrefix|hasSuffix|behind|cut)\((?:at: )?"((?:[^"\\]|\\.)*)"')
@@ -149,7 +149,7 @@ def test_only_the_fallback_searches_for_words_that_we_write():
         for file, text in code.items()
         for literal in search.findall(text)
         for phrase in re.findall(r"[a-z]+(?: [a-z]+)+", literal)
-        if phrase in written and file.name not in read_other_programs | {"TextFallback.swift"}
+        if phrase in written and file.name not in read_other_programs
     }
     assert found == set()
 

@@ -101,7 +101,7 @@ private func checkSecret(_ response: HTTPResponseHead) {
     var generator = SeededGenerator(seed: 2)
     let secret = MeshSecret(Array(repeating: 7, count: 32), nodeName: "node-1")
     for text in response.fields.map(\.value) {
-        require(secret.member(authorization: text, host: "localhost:4001", nonce: "1") == nil, "\(text) is a proof")
+        require(secret.member(authorization: text, nonce: "1") == nil, "\(text) is a proof")
         var handshake = ClientHandshake(host: "localhost:4001", path: "/", secret: secret, using: &generator)
         let challenge = HTTPResponseHead(status: 401, fields: HTTPFields([("WWW-Authenticate", text)]))
         guard handshake.answer(challenge, using: &generator) else { continue }

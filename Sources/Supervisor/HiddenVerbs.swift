@@ -71,8 +71,6 @@ extension Verb {
     /// What ``NodeOutput`` runs for a user's program; it outlives the daemon.
     static let copyOutput = Verb(
         name: NodeOutput.verb,
-        // A daemon of an earlier release runs this executable once it has replaced its own.
-        aliases: ["copy-terminal"],
         summary: "append the output of a program to its log",
         details: "The daemon runs this; you need not do so yourself.",
         examples: [("copy-output", "with a pipe or a terminal as descriptor 3, and the log as standard output")],

@@ -46,7 +46,7 @@ package struct APIError: Error, Equatable, Sendable, CustomStringConvertible {
     }
 
     package var code: Code
-    /// Nil if the code says enough, and in the errors of a daemon before 0.27.0.
+    /// Nil if the code says enough.
     package var reason: Reason?
     /// For users: what went wrong, where, and what to do.
     package var message: Sentence
@@ -64,6 +64,14 @@ package struct APIError: Error, Equatable, Sendable, CustomStringConvertible {
     package static func noNode(_ name: String) -> APIError {
         APIError(.nodeNotFound, "there is no \(Int(name) == nil ? "" : "node-")\(name) in this cluster")
     }
+
+    /// The error for a cluster whose daemon or nodes have another ``Version/compatibility``.
+    package static let incompatibleCluster = APIError(
+        .unavailable,
+        "another version of the supervisor has started this cluster, and version \(Version.current) cannot work with it; "
+            + "nothing was changed\n"
+            + "Restart the cluster with this version, which keeps the nodes' folders: \(Version.upgradeStep)"
+    )
 
     package static let noClient: Sentence =
         "this cluster has no client; give it one with: supervisor run --client-faults -- COMMAND\n"

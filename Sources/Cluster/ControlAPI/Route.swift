@@ -129,9 +129,9 @@ package struct Route: Equatable, Sendable {
         case unknown
     }
 
-    /// Returns the operation for a method and a path without query.
+    /// Returns the operation for a method and a path without query. The path may begin with ``Version/pathPrefix``.
     package static func match(method: String, path: String) -> Match {
-        let segments = segments(of: path)
+        let segments = segments(of: String(path.trimmingPrefix(Version.pathPrefix)))
         var candidates = table.compactMap { route, own in Self.name(in: segments, matching: own).map { (route, $0) } }
         // A fixed path wins over a placeholder: `/v1/transactions/batch` does not name a transaction.
         if candidates.contains(where: \.1.isEmpty) { candidates.removeAll { !$0.1.isEmpty } }

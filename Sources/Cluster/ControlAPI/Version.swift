@@ -1,8 +1,19 @@
-/// The version of the executables. `up` replaces a daemon that has another one.
+/// Identifies this build.
 package enum Version {
-    package static let current = "0.29.0"
+    /// The version that users see. `up` replaces a daemon that has another one, and takes over its nodes.
+    package static let current = "0.30.0"
 
-    /// The version of *the first release*, as comments call commit b6388ec. The second release, a45050f, has the same
-    /// version, so the version alone does not tell the two apart.
-    package static let first = "0.1.0"
+    /// Two builds can work together in one cluster only if they have the same number.
+    ///
+    /// Raise it when commands, the daemon, the wire process or built-in nodes change what they say to each other, or
+    /// when the filter for a node's system calls changes. "One version at run time" in docs/internals/architecture.md
+    /// lists where the number is checked.
+    package static let compatibility = 1
+
+    /// Commands put this before the path of each request. A daemon with another number does not know such a path, so it
+    /// refuses the request before it changes anything, and the check costs no round trip.
+    package static let pathPrefix = "/compatibility-\(compatibility)"
+
+    /// The command that replaces all processes of a cluster, and keeps its data.
+    package static let upgradeStep = "supervisor down --keep && supervisor up"
 }

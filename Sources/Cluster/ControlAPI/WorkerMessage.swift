@@ -20,8 +20,6 @@ package enum WorkerMessage: Equatable, Sendable {
     case synced(request: Int)
     /// The answer to ``SupervisorMessage/reportTraffic``. A peer that has not told its name appears by its address.
     case traffic(PeerTraffic)
-    /// The answer to faults that have a ``WorkerFaults/revision``. The first release sends it in place of `synced`.
-    case faultsApplied(revision: Int)
     /// The answer to ``SupervisorMessage/submit(request:message:)``.
     case submitted(request: Int, SubmissionResult)
     /// The answer to ``MeshOrder/takeOver(path:)``. Without a failure, every transaction of the file is on the worker's disk.
@@ -47,13 +45,12 @@ package enum WorkerMessage: Equatable, Sendable {
         case "traffic": self = .traffic(try PeerTraffic(in: fields))
         case "heartbeat": self = .heartbeat
         case "synced": self = .synced(request: try fields.integer("request"))
-        case "faults_applied": self = .faultsApplied(revision: try fields.integer("revision", in: 0...Int.max))
         case "submitted": self = .submitted(request: try fields.integer("request"), try SubmissionResult(fields))
         case "took_over":
             self = .tookOver(path: try fields.string("path"), failure: try fields.optional("failure", fields.string))
         case "answered":
             self = .answered(request: try fields.integer("request", in: 0...Int.max), try PoolAnswer(fields))
-        default: throw fields.bad("type", "register, peers, pool, sent, heartbeat, synced, faults_applied or submitted")
+        default: throw fields.bad("type", "register, peers, pool, sent, heartbeat, synced or submitted")
         }
     }
 
@@ -80,8 +77,6 @@ package enum WorkerMessage: Equatable, Sendable {
             ["type": "heartbeat"]
         case .synced(let request):
             ["type": "synced", "request": .integer(request)]
-        case .faultsApplied(let revision):
-            ["type": "faults_applied", "revision": .integer(revision)]
         case .submitted(let request, .stored(let id, isDuplicate: true)):
             ["type": "submitted", "request": .integer(request), "id": .string(id), "duplicate": true]
         case .submitted(let request, .stored(let id, isDuplicate: false)):
@@ -132,10 +127,11 @@ package struct WorkerRegistration: Equatable, Sendable {
     package var pool: PoolReport
     /// Whether the worker answers ``SupervisorMessage/reportTraffic``.
     package var countsBytes: Bool
-    /// Whether the worker understands a ``MeshOrder``.
-    package var takesMeshOrders: Bool
-    /// Whether the worker answers a ``PoolQuestion``.
-    package var answersQuestions: Bool
+    /// The ``Version/compatibility`` of the built-in node; nil for a program of the user's own.
+    package var compatibility: Int?
+
+    /// Whether the worker is a built-in node that understands this build's ``MeshOrder`` and ``PoolQuestion``.
+    package var isCompatible: Bool { compatibility == Version.compatibility }
 
     package init(
         node: String,
@@ -144,8 +140,7 @@ package struct WorkerRegistration: Equatable, Sendable {
         peers: [String],
         pool: PoolReport,
         countsBytes: Bool = false,
-        takesMeshOrders: Bool = false,
-        answersQuestions: Bool = false
+        compatibility: Int? = nil
     ) {
         self.node = node
         self.pid = pid
@@ -153,8 +148,7 @@ package struct WorkerRegistration: Equatable, Sendable {
         self.peers = peers
         self.pool = pool
         self.countsBytes = countsBytes
-        self.takesMeshOrders = takesMeshOrders
-        self.answersQuestions = answersQuestions
+        self.compatibility = compatibility
     }
 
     init(_ fields: FieldReader) throws(DocumentError) {
@@ -164,8 +158,7 @@ package struct WorkerRegistration: Equatable, Sendable {
         peers = try fields.strings("peers")
         pool = try PoolReport(fields)
         countsBytes = try fields.optional("counts_bytes", fields.bool) ?? false
-        takesMeshOrders = try fields.optional("mesh_orders", fields.bool) ?? false
-        answersQuestions = try fields.optional("pool_questions", fields.bool) ?? false
+        compatibility = try fields.optionalInteger("compatibility")
     }
 
     var json: JSONValue {
@@ -173,7 +166,7 @@ package struct WorkerRegistration: Equatable, Sendable {
             "type": "register", "node": .string(node), "pid": .integer(pid), "version": .string(version),
             "peers": .array(peers.map(JSONValue.string)), "transactions": .integer(pool.transactions),
             "fingerprint": .string(pool.fingerprint), "counts_bytes": .bool(countsBytes),
-            "mesh_orders": .bool(takesMeshOrders), "pool_questions": .bool(answersQuestions),
+            "compatibility": .optional(compatibility, JSONValue.integer),
         ]
     }
 }
@@ -197,9 +190,9 @@ package enum SupervisorMessage: Equatable, Sendable {
     /// Store and forward the transaction in this TRANSACTION message. Answered by
     /// ``WorkerMessage/submitted(request:_:)``.
     case submit(request: Int, message: String)
-    /// Only a worker that takes such orders gets one.
+    /// Only the built-in node gets an order.
     case mesh(MeshOrder)
-    /// Only a worker that answers questions gets one.
+    /// Only the built-in node gets a question.
     case ask(request: Int, PoolQuestion)
     /// Close all links and exit.
     case shutdown

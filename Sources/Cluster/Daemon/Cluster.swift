@@ -24,6 +24,8 @@ final class Cluster {
     let store: any NodeStore & IDStore
     /// The address of the page, for the next daemon.
     var page: PageRecord? { didSet { saver.changed() } }
+    /// The ``ClusterRecord/compatibility`` to record. A daemon that starts no processes keeps the earlier number.
+    var compatibility = Version.compatibility
     /// Called when cluster.yaml gives the page another address.
     var pageChanged: () -> Void = {}
     /// Called when the cluster is down, with whether its state is kept.
@@ -165,6 +167,7 @@ final class Cluster {
             page: page,
             hosts: parts.plan.separateHosts
         )
+        record.compatibility = compatibility
         record.isSetUp = nodes.isSetUp
         if nodes.all.first?.role != nil { record.readyHooks = nodes.readyHooks.commands }
         return record
@@ -323,7 +326,7 @@ final class Cluster {
     private func handle(_ event: Shutdown.Event) {
         switch event {
         case .began:
-            parts.events.record(.supervisor, code: .goingDown, message: ClusterEvent.shutdownMessage)
+            parts.events.record(.supervisor, code: .goingDown, message: "the cluster is going down")
             parts.activity.current = .goingDown
             gate.isOpen = false
             parts.network.willStop()

@@ -33,7 +33,9 @@ package enum DaemonProcess {
         let report = StartReport(options.readiness)
         do throws(APIError) {
             try enter(options.directory)
-            if let predecessor = options.predecessor { try Takeover(layout: layout).end(predecessor) }
+            if let predecessor = options.predecessor {
+                try Takeover(layout: layout).end(predecessor, isForStopping: options.isForStopping)
+            }
             let lock = try DaemonLock.acquire(layout)
             let handover = RootHandover(layout)
             defer { DaemonLog.noting { try handover?.perform { DaemonLog.write("\($0)") } } }

@@ -24,6 +24,7 @@ struct RunningDaemon {
     /// - Parameter isForStopping: whether the daemon only stops the nodes of an earlier one.
     init(_ layout: Layout, isForStopping: Bool) throws(APIError) {
         var record = try StateMigration(layout: layout).load()
+        if !isForStopping, record?.hasIncompatibleNodes(in: layout) == true { throw .incompatibleCluster }
         var setup = isForStopping ? ClusterSetup.forStopping(layout) : try ClusterSetup.load(layout)
         // The copy of `hunt` or `check` has a loopback of its own, so its addresses are in nobody's way.
         let needsHosts =
@@ -70,6 +71,7 @@ struct RunningDaemon {
                 server.goDown(keepingData: true) { _ in }
             }
             if setup.canStart { server.page.open(plan, last: record?.page, on: transport) }
+            if let record, !setup.canStart { cluster.compatibility = record.compatibility }
             cluster.page = server.page.address ?? record?.page
             parts.network.start(after: record, mayStartWire: setup.canStart)
             if let record { try cluster.restore(record) }

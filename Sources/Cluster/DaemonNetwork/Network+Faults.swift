@@ -35,7 +35,7 @@ extension Network {
 
     /// Throws if the wire is needed for these faults, and cannot apply them.
     package func requireApplicable(_ faults: Faults) throws(APIError) {
-        if faults.impaired.contains(where: \.impairment.retransmits) { try require(.traps, for: "retransmissions") }
+        if faults.impaired.contains(where: \.impairment.retransmits) { try requireWire(for: "retransmissions") }
         if faults.impaired.contains(where: \.impairment.needsDatagrams) {
             guard needsWire else {
                 throw APIError(
@@ -43,7 +43,7 @@ extension Network {
                     "only datagrams can be duplicated or reordered, and built-in nodes send none"
                 )
             }
-            try require(.datagrams, for: "faults of datagrams")
+            try requireWire(for: "faults of datagrams")
         }
         for (from, to, impairment) in faults.impaired where !impairment.drops.isEmpty {
             try requireTypes(between: from, to)
@@ -54,7 +54,7 @@ extension Network {
     private func requireTypes(between one: String, _ other: String) throws(APIError) {
         let (form, datagrams) = (links.streamProtocol(between: one, other), links.haveTypedDatagrams(one, other))
         if datagrams == true || form == .webSocket || form == nil && datagrams == nil { return }
-        if form?.canDropByType == true { return try require(.traps, for: "dropped lines") }
+        if form?.canDropByType == true { return try requireWire(for: "dropped lines") }
         throw APIError(
             .badRequest,
             "\(one) and \(other) speak \(form?.name ?? "in datagrams without a type"), but only WebSocket messages "

@@ -20,7 +20,7 @@ extension Network {
     /// Fills in the wire, the nodes' sockets, and what faults do not reach.
     package func describe(in status: inout ClusterStatus) {
         let remarks = book.remarks
-        status.unreached = intercepted.notes + notesOnOldWire + remarks.filter(\.limitsFaults).map(\.sentence)
+        status.unreached = intercepted.notes + remarks.filter(\.limitsFaults).map(\.sentence)
         if let noteOnOutsideServers { status.unreached.append(noteOnOutsideServers) }
         status.hasClient = hasClient
         status.hasSharedSocket = book.hasSharedSocket
@@ -76,37 +76,16 @@ extension Network {
             + "that traffic. To make them apply, run the program at the other end as a node of this cluster"
     }
 
-    private var notesOnOldWire: [Sentence] {
-        if hasWire, wire.process.revision < .congestionWindows,
-            book.places.values.contains(where: { $0.downlinkBytesPerSecond != nil })
-        {
-            return [
-                "the cluster's traffic is still relayed by an older version of the supervisor, "
-                    + "which does not support downlinks; \(WireSupervisor.renewal)"
-            ]
-        }
-        guard hasWire, wire.process.revision < .datagrams else { return [] }
-        return [
-            "the cluster's traffic is still relayed by an older version of the supervisor, "
-                + "which does not support datagrams; \(WireSupervisor.renewal)"
-        ]
-    }
-
     /// Names the programs that are called private, and that other nodes can reach.
     private var notesOnUnguarded: [Sentence] {
-        if hasWire, wire.process.revision >= .places { return [] }
+        if hasWire { return [] }
         let names = endpoints.all.filter { !$0.settings.place.canBeDialled && $0.settings.driver == .observed }.map(
             \.name
         )
         if names.isEmpty { return [] }
-        let reason =
-            hasWire
-            ? "has no effect for datagrams, because an older version of the supervisor still relays the "
-                + "traffic; \(WireSupervisor.renewal)"
-            : "works only while the supervisor intercepts the nodes' connections (see the setting `wire`)"
         return [
             "other nodes can still reach \(Sentence.few(names.map(Sentence.node))) despite `public: false`. "
-                + "That setting \(reason)"
+                + "That setting works only while the supervisor intercepts the nodes' connections (see the setting `wire`)"
         ]
     }
 }

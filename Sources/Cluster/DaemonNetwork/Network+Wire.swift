@@ -28,16 +28,28 @@ extension Network {
 
     // MARK: Requests
 
-    /// - Parameters:
-    ///   - revision: what the wire process has to know; nil if nodes that apply faults themselves will do too.
-    ///   - purpose: what the client wants, such as `faults`.
-    package func require(_ revision: WireRevision? = nil, for purpose: String) throws(APIError) {
-        try wire.require(revision, for: purpose)
+    /// Throws if the nodes need a wire process, and none runs.
+    ///
+    /// - Parameter purpose: what the client wants, such as `faults`.
+    package func require(for purpose: String) throws(APIError) {
+        guard wire.isNeeded, !hasWire else { return }
+        let why = wire.obstacle ?? "the wire process has not started"
+        throw APIError(.conflict, "\(purpose) are not available, because \(why)")
+    }
+
+    /// Throws unless a wire process runs, even if the nodes could do without one.
+    package func requireWire(for purpose: String) throws(APIError) {
+        try require(for: purpose)
+        if hasWire { return }
+        throw APIError(
+            .conflict,
+            "\(purpose) need `wire: all` in cluster.yaml; start again with: supervisor down --keep && supervisor up"
+        )
     }
 
     /// - Throws: if a wire is missing that carries the nodes' messages, or that gives them separate hosts.
     package func requireForNodes() throws(APIError) {
-        if let only = plan.carrier.onlyProtocol { try require(.pipes, for: "nodes that speak \(only.name)") }
+        if let only = plan.carrier.onlyProtocol { try requireWire(for: "nodes that speak \(only.name)") }
         guard plan.hosts == .separate,
             let reason = hasWire ? Loopback.obstacle : wire.obstacle ?? "its process has not started"
         else { return }
@@ -53,7 +65,7 @@ extension Network {
 
     /// - Throws: if no wire process can forward the ports of `publish`.
     package func requireForPublishing() throws(APIError) {
-        if opensPublishedPorts { try require(.aliases, for: "the ports of `publish`") }
+        if opensPublishedPorts { try requireWire(for: "the ports of `publish`") }
     }
 
     package func sync(request: Int) {
@@ -65,7 +77,7 @@ extension Network {
     package func hasSynced(_ request: Int) -> Bool { !hasWire || syncs.answered >= request }
 
     package func requestTraffic() {
-        if wire.process.revision >= .byteCounts { traffic.request(now: loop.now) { wire.process.send(.reportTraffic) } }
+        traffic.request(now: loop.now) { wire.process.send(.reportTraffic) }
     }
 
     /// Tells the wire process whether a client reads the messages.
@@ -112,8 +124,7 @@ extension Network {
         switch news {
         case .hello: isInHandover = true
         case .complete: completeHandover()
-        case .calls(let node, let pid, let isComplete):
-            intercepted.takeBack(&descriptors, of: node, pid: pid, isComplete: isComplete)
+        case .calls(let node, let pid): intercepted.takeBack(&descriptors, of: node, pid: pid)
         case .call(let pid, let bytes):
             if let call = InterceptedCall(bytes: bytes) { intercepted[pid: pid]?.answer(call) }
         case .answering(let pid, let call): intercepted[pid: pid]?.latest = call
@@ -159,7 +170,7 @@ extension Network {
     /// Finishes a start or a takeover, once the wire process has returned everything that it kept.
     private func completeHandover() {
         isInHandover = false
-        wire.replaceIfUnfit()
+        wire.replaceIfIncompatible()
         wire.process.send(.faults(faults))
         setHasReaders(hasReaders)
         recovery.reportUnanswered()

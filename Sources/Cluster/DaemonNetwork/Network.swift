@@ -187,7 +187,7 @@ package final class Network {
 
     /// Whether descendants of an exited process may be left. Only the filter, which they inherit, can rule that out.
     package func mayHaveProcesses(under pid: Int32) -> Bool {
-        !intercepts || intercepted[pid: Int(pid)]?.hasProcesses == true
+        !intercepts || wire.isLeftAlone || intercepted[pid: Int(pid)]?.hasProcesses == true
     }
 
     /// Guards the nodes against all signals, because a hunt or a test is going to judge them.

@@ -263,8 +263,7 @@ extension HandshakeResponseError: CustomStringConvertible {
             "answered 401 without a node's challenge; a proxy has to forward Authorization and WWW-Authenticate, "
                 + "and must not ask for a password"
         case .otherChallenger:
-            "the proof did not reach the sender of the challenge; a proxy has to lead to a single node, "
-                + "of a release after 0.21.0"
+            "the proof did not reach the sender of the challenge; a proxy has to lead to a single node"
         case .ownAddress: "the address leads to this node itself"
         }
     }

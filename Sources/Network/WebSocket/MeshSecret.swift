@@ -80,17 +80,15 @@ extension MeshSecret {
     }
 
     /// Returns the peer that has sent this `Authorization`; nil if the proof is missing or wrong.
-    ///
-    /// - Parameter host: the Host field, for peers of earlier releases, which do not repeat it.
-    func member(authorization: String, host: String, nonce: String) -> Member? {
+    func member(authorization: String, nonce: String) -> Member? {
         guard let values = AuthenticationValues(authorization, scheme: "Mesh"), let node = values["node"],
             let theirs = values["nonce"], let proof = values["proof"].flatMap(Digest256.init(hexadecimal:)),
-            let name = Base64.decode(node)
+            let host = values["host"], let name = Base64.decode(node)
         else { return nil }
         let opening = Opening(
             dialler: node,
             accepter: self.name,
-            host: values["host"] ?? host,
+            host: host,
             diallerNonce: theirs,
             accepterNonce: nonce
         )
@@ -119,8 +117,7 @@ extension MeshSecret {
             self.nonce = nonce
         }
 
-        /// Identifies the process that can check the answer. Nonces of earlier releases have no mark, and identify a
-        /// connection.
+        /// Identifies the process that can check the answer.
         var issuer: Substring { nonce.prefix { $0 != "-" } }
     }
 

@@ -41,10 +41,10 @@ package struct ProofVerifier: Sendable {
     }
 
     /// Returns the peer that has sent this `Authorization`; nil if its proof is missing, wrong, expired or replayed.
-    package mutating func accept(_ authorization: String, host: String, now: Instant) -> MeshSecret.Member? {
+    package mutating func accept(_ authorization: String, now: Instant) -> MeshSecret.Member? {
         for index in nonces.indices where now - nonces[index].createdAt < Self.lifetime {
             guard nonces[index].answers.count < Self.maxProofs,
-                let member = secret.member(authorization: authorization, host: host, nonce: nonces[index].text)
+                let member = secret.member(authorization: authorization, nonce: nonces[index].text)
             else { continue }
             let isNew = nonces[index].answers.insert(member.answer).inserted
             return isNew ? member : nil

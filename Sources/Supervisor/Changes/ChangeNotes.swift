@@ -164,8 +164,7 @@ struct ChangeNotes {
     static func reportOldLists(_ client: ControlClient, _ console: Console) {
         guard (try? client.layout.loadPlan())?.lists.isEmpty != true else { return }
         do {
-            guard let comparison = try client.compare(.nodesAndPeerLists) else { return }
-            ChangeNotes(comparison, console).oldLists.forEach(console.note)
+            ChangeNotes(try client.compare(.nodesAndPeerLists), console).oldLists.forEach(console.note)
         } catch {
             // The nodes have been added or removed, so a daemon that no longer answers must not fail the command.
             console.note(

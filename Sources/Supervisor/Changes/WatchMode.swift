@@ -96,7 +96,8 @@ final class WatchMode {
         let isDue = MonotonicClock.now() >= sources.nextLook
         let changes = try sources.changes()
         let start = MonotonicClock.now()
-        guard !changes.isEmpty || hasMissedSaves || isDue, var before = try compare(client) else { return false }
+        guard !changes.isEmpty || hasMissedSaves || isDue else { return false }
+        var before = try compare(client)
         if !hasMissedSaves, changes[layout.path(of: before.file)] == nil { try yieldToOtherShell(&before, client) }
         let gone = before.paths.filter { (try? FileInfo(at: $0)) == nil }
         let step = state.looked(at: changes, before, gone: gone, hasMissedSaves: hasMissedSaves)
@@ -109,14 +110,17 @@ final class WatchMode {
         return !started.isEmpty
     }
 
-    private func compare(_ client: ControlClient) throws(Failure) -> Comparison? {
+    private func compare(_ client: ControlClient) throws(Failure) -> Comparison {
         try client.compare(.nodes, for: .update, in: shell)
     }
 
     /// Gives up this shell's variables if nodes have become out of date by them alone, although cluster.yaml is the same.
     private func yieldToOtherShell(_ comparison: inout Comparison, _ client: ControlClient) throws(Failure) {
-        guard usesOwnShell, !comparison.outOfDate.isEmpty, comparison.outOfDate != state.comparison?.outOfDate,
-            let other = try client.compare(.nodes, for: .update, in: nil), other.problem == nil,
+        guard usesOwnShell, !comparison.outOfDate.isEmpty, comparison.outOfDate != state.comparison?.outOfDate else {
+            return
+        }
+        let other = try client.compare(.nodes, for: .update, in: nil)
+        guard other.problem == nil,
             zip(comparison.nodes, other.nodes).contains(where: { !$0.outOfDate.allSatisfy($1.outOfDate.contains) })
         else { return }
         usesOwnShell = false
@@ -141,7 +145,7 @@ final class WatchMode {
             try tell(error)
             return nil
         }
-        guard let after = try compare(client) else { return added.names }
+        let after = try compare(client)
         try follow(after)
         let news = ChangeNotes(after, console)
         let new = added.names.filter { name in before.problem == nil && !before.nodes.contains { $0.name == name } }

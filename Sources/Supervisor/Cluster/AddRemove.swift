@@ -78,8 +78,8 @@ enum Add {
             invocation.console.note("skipped \(path): \(FolderOrigin(of: path).text)")
         }
         // The daemon has time for the comparison while the new nodes start.
-        let news = try client.compare(.nodes).map { ChangeNotes($0, invocation.console) }
-        for note in news?.unapplied(paused: before.pausedNodes) ?? [] { invocation.console.note(note) }
+        let news = ChangeNotes(try client.compare(.nodes), invocation.console)
+        news.unapplied(paused: before.pausedNodes).forEach(invocation.console.note)
         defer { ChangeNotes.reportOldLists(client, invocation.console) }
         let progress = FormationProgress(wanted: wanted, before: before)
         let deadline = invocation.deadlineForNodes()
@@ -140,10 +140,6 @@ enum Remove {
         var report = NodeReport([], "removed")
         var names = try selection.names(in: client)
         let (keeps, isForced) = (invocation.arguments.has(keep), invocation.arguments.has(force))
-        if !keeps, !isForced, client.layout.mentionsKeptData, try client.status().supervisor?.version != Version.current
-        {
-            throw .oldDaemon
-        }
         if names.count > 1, let ordered = try client.status().nodesNeedingOrder(among: names) {
             try report.note(ordered, client) { APICall(.removeNode, on: $0, ["keep": keeps, "force": isForced]) }
             names.removeAll(where: ordered.contains)

@@ -49,7 +49,7 @@ struct CrashNotes {
         let message = event.message.text(with: labels)
         if event.kind == .hookFailed { return ReadableText.harmless(message) }
         guard event.kind == .nodeState, let node = event.node else { return nil }
-        switch event.code ?? TextFallback.code(of: event) {
+        switch event.code {
         case .gaveUp:
             guard let status = nodes.first(where: { $0.name == node }) else { return message }
             return message + Advice.start([status]).instruction("\nStart it again").text(with: labels)
@@ -57,7 +57,7 @@ struct CrashNotes {
         case .goingDown, nil: break
         }
         guard !explained.contains(node), let reason = event.crash else { return nil }
-        let exit = event.exit ?? TextFallback.exit(in: event)
+        let exit = event.exit
         let verb = exit?.code == 0 ? "exited" : "crashed"
         // The message begins with the node's label at the time of the crash, which need not be the present one.
         let beginsWithNode = event.messageAfterNode != nil

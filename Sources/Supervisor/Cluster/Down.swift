@@ -17,7 +17,7 @@ extension Verb {
             database migration, which runs before or after the node starts. The job has a folder of its own. That folder
             is kept too, so the next `up` knows that the job has already run.
 
-            The command also stops nodes that are still running after their daemon was killed.
+            The command also stops nodes whose daemon was killed, and nodes that another version has started.
             """,
         examples: [
             ("down", "stop everything and clean up"),
@@ -37,7 +37,7 @@ enum Down {
         let keeps = invocation.arguments.has(keep)
         let withVolumes = invocation.arguments.has(volumes)
         if keeps, withVolumes { throw .usage("--keep contradicts --volumes; nothing was changed", of: invocation.verb) }
-        let client = try connect(layout, invocation, needsMarks: withVolumes || !keeps && layout.mentionsKeptData)
+        let client = try connect(layout, invocation)
         let nodeCount = invocation.console.recordedLabels?.nodeCount
         let result = try client.shutDown(keep: keeps, withVolumes: withVolumes)
         try report(result, keep: keeps, nodeCount: nodeCount, invocation)
@@ -95,17 +95,14 @@ enum Down {
             ? "deleted the nodes' folders" : "deleted the nodes' folders, except those named above"
     }
 
-    /// Connects to the daemon. If it was killed, starts a new one that takes its nodes over only to stop them.
-    ///
-    /// - Parameter needsMarks: true if the request depends on `keep_data`. A running daemon of another version is then
-    ///   an error, because it may ignore that key and delete the protected folders.
-    private static func connect(_ layout: Layout, _ invocation: Invocation, needsMarks: Bool) throws(Failure)
-        -> ControlClient
-    {
+    /// Connects to the daemon. If that was killed, or cannot work with this command, starts a new daemon that takes the
+    /// nodes over only to stop them.
+    private static func connect(_ layout: Layout, _ invocation: Invocation) throws(Failure) -> ControlClient {
         let daemon = DaemonStart(layout, invocation.console, DaemonWaiter(invocation, layout))
-        if let running = try daemon.answeringDaemon() {
-            if needsMarks, running.found?.supervisor?.version != Version.current { throw .oldDaemon }
-            return running.client
+        do {
+            if let running = try daemon.answeringDaemon() { return running.client }
+        } catch let error where error == .incompatibleCluster {
+            return try daemon.start(isForStopping: true, replacing: try daemon.incompatibleDaemon())
         }
         guard layout.hasState else { throw .noCluster(in: layout.directory) }
         return try daemon.start(isForStopping: true)

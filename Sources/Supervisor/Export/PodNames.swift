@@ -58,7 +58,7 @@ struct PodNames {
         if renamed.isEmpty { return nil }
         let advice =
             main.map { "keep the volumes by adding --main \(NodeName.name(of: $0)) to this and every later export" }
-            ?? "these pods start with empty volumes; see \"Upgrading an export\" in docs/reference/upgrading.md"
+            ?? "these pods start with empty volumes; see \"Kubernetes\" in CHANGELOG.md"
         return "if you have applied an export of version 0.3.1 or older (\(ReadableText.few(renamed))), \(advice)"
     }
 }

@@ -14,13 +14,6 @@ struct FaultChange {
         client = try ControlClient(invocation)
     }
 
-    /// Throws if the daemon is older than this version.
-    func requireDaemon(since version: String) throws(Failure) {
-        let numbers = { (version: String) in version.split(separator: ".").compactMap { Int($0) } }
-        let running = try client.status().supervisor?.version ?? Version.first
-        if numbers(running).lexicographicallyPrecedes(numbers(version)) { throw .oldDaemon }
-    }
-
     /// Reads the faults, changes them, and returns when the new ones apply on all links.
     ///
     /// - Parameters:

@@ -99,10 +99,7 @@ enum Link {
         let order = try LinkOrder(invocation.arguments, of: invocation.verb)
         if order == .show { return try show(ends, invocation) }
         let change = try FaultChange(invocation)
-        // An earlier daemon would ignore the option, and lose the messages.
-        if invocation.arguments.losesPackets { try change.requireDaemon(since: "0.3.1") }
         let needsDatagrams = [duplicate, reorder].contains(where: invocation.arguments.has)
-        if needsDatagrams { try change.requireDaemon(since: "0.5.0") }
         func carryOut(_ order: LinkOrder) throws(Failure) -> (before: ClusterStatus, faults: Faults) {
             try change.make(between: ends) { faults, status throws(FaultError) in
                 for (one, other) in ends.pairs(in: status) { try order.apply(to: &faults, one, other) }

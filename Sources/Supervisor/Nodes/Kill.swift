@@ -26,7 +26,6 @@ enum Kill {
             }
             .run(invocation)
         }
-        try ControlClient(invocation).requireLaterRelease()
         // A node that had no process has none now either.
         try NodeAction(operation: .kill, parameters: ["for": time.seconds], participle: "killed") { before, now in
             .when(now.pid == nil || now.pid != before?.pid)

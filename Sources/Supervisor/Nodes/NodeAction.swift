@@ -93,12 +93,10 @@ struct NodeAction: Sendable {
         let updates = startsNodes && invocation.arguments.has(ChangeNotes.option)
         guard updates || operation == .restart else { return self }
         let comparison = try client.compare(.settings, for: updates ? .update : .plain)
-        if updates, comparison == nil { try client.requireLaterRelease() }
-        let build = comparison.map(Build.init) ?? (try? client.layout.loadPlan()).flatMap(Build.init)
-        try build?.run(in: client.layout, invocation.console, until: invocation.deadline)
+        try Build(comparison)?.run(in: client.layout, invocation.console, until: invocation.deadline)
         var action = self
         action.parameters = ["update": updates]
-        if updates, comparison != nil {
+        if updates {
             action.body = ShellVariables(environment: CurrentProcess.environment()).json.bytes()
             if let plan = try? client.layout.loadPlan() {
                 WithheldVariables.notes(for: plan, in: client.layout).forEach(invocation.console.note)
@@ -235,10 +233,10 @@ extension NodeAction.Outcome {
 
 extension ClusterStatus {
     /// Returns those of these nodes that exist, if they have several roles. They belong into one request, so that the daemon
-    /// can follow `after`. Returns nil otherwise, and for the daemon of another release, which may take no such request.
+    /// can follow `after`. Returns nil otherwise.
     func nodesNeedingOrder(among names: [String]) -> [String]? {
         let roles = Dictionary(uniqueKeysWithValues: nodes.compactMap { node in node.role.map { (node.name, $0) } })
-        guard Set(names.compactMap { roles[$0] }).count > 1, supervisor?.version == Version.current else { return nil }
+        guard Set(names.compactMap { roles[$0] }).count > 1 else { return nil }
         return names.filter { roles[$0] != nil }.distinct
     }
 }

@@ -72,7 +72,7 @@ struct NodeReport {
 
     /// Finds out what the started nodes have got, and what is out of date.
     mutating func compare(_ client: ControlClient, _ console: Console) throws(Failure) {
-        news = try client.compare(.nodes).map { ChangeNotes($0, console) }
+        news = ChangeNotes(try client.compare(.nodes), console)
     }
 
     /// Prints the successes, and throws the failures as one.

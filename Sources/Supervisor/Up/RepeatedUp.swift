@@ -23,22 +23,18 @@ struct RepeatedUp {
 
     /// Checks that a running cluster can follow the command, and runs the hook `build`.
     ///
-    /// - Returns: how the cluster's settings differ from cluster.yaml; nil if the daemon is too old to tell.
+    /// - Returns: how the cluster's settings differ from cluster.yaml.
     func compareSettingsThenRunBuild(_ running: ClusterStatus, _ plan: ClusterPlan?) throws(Failure) -> Comparison? {
         if let count = up.count { try refuseToShrink(running.nodes, to: count, plan) }
         var comparison: Comparison?
         // The daemon's answer has the hook, because only the daemon may have the variables that cluster.yaml needs. Under
         // --watch, it is asked again before each attempt to build.
         try up.build { () throws(Failure) in
-            comparison = try compareSettings()
-            return comparison.flatMap(Build.init)
+            let latest = try client.compare(.settings, for: .update)
+            try checkFileOption(against: latest.file)
+            comparison = latest
+            return Build(latest)
         }
-        return comparison
-    }
-
-    private func compareSettings() throws(Failure) -> Comparison? {
-        guard let comparison = try client.compare(.settings, for: .update) else { return nil }
-        try checkFileOption(against: comparison.file)
         return comparison
     }
 
@@ -84,7 +80,7 @@ struct RepeatedUp {
         let report = try reportChanges(of: starting)
         defer {
             // Warn of nodes whose lists of peers are out of date. An update has done that in `reportChanges`.
-            if daemon.canApplyChanges, !isUpdateWithoutWatch, report.hasStartedNodes {
+            if !daemon.isNew, !isUpdateWithoutWatch, report.hasStartedNodes {
                 ChangeNotes.reportOldLists(client, console)
             }
         }
@@ -112,7 +108,8 @@ struct RepeatedUp {
     private func reportChanges(of starting: Up.StartingNodes) throws(Failure) -> UpChangeReport {
         var report = UpChangeReport(hasStartedNodes: !starting.answer.names.isEmpty)
         let scope: ComparisonScope = isUpdateWithoutWatch ? .nodesAndPeerLists : .nodes
-        if up.mayHaveChanges(starting, daemon), let after = try client.compare(scope, for: .update) {
+        if up.mayHaveChanges(starting, daemon) {
+            let after = try client.compare(scope, for: .update)
             report = try UpChangeReport(of: starting.answer, after, up, daemon)
             (report.notes + report.standingNotes).forEach(console.note)
             try up.watchMode?.follow(after)
@@ -132,7 +129,8 @@ struct RepeatedUp {
         throws(Failure) -> Comparison?
     {
         let hasRunJobs = cluster.status.nodes.contains { $0.isJob && starting.answer.names.contains($0.name) }
-        guard daemon.hadNodes, hasRunJobs, let latest = try client.compare(.nodes, for: .update) else { return nil }
+        guard daemon.hadNodes, hasRunJobs else { return nil }
+        let latest = try client.compare(.nodes, for: .update)
         return latest.outOfDate.isSubset(of: report.outOfDate) ? nil : latest
     }
 

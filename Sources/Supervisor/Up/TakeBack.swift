@@ -46,6 +46,7 @@ struct TakeBack {
     private func extendRecord() throws(Failure) {
         let bootID = try reporting(ProcessIdentity.currentBootID())
         let earlier = try converting(StateFile.load(layout, ignoringDamage: true))
+        if earlier?.hasIncompatibleNodes(in: layout) == true { throw .incompatibleCluster }
         var record = earlier ?? ClusterRecord(directory: layout.directory, bootID: bootID, name: plan.name, nodes: [])
         let numbers = try reporting(Directory.list(layout.directory)).compactMap(NodeName.number(ofName:)).sorted()
         var found: [(node: NodeRecord, twin: NodeRecord?)] = []

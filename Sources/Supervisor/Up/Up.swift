@@ -22,9 +22,7 @@ extension Verb {
             Creates a folder for each node, starts the nodes, and returns when they are ready and connected to each
             other. Without N, it starts as many nodes as cluster.yaml asks for. `up` never removes a node.
 
-            A background process, the daemon, keeps the nodes running. `up` starts the daemon if necessary. If the
-            running daemon belongs to a different version of `supervisor`, for example after an upgrade, `up` replaces
-            it. The nodes keep running meanwhile.
+            A background process, the daemon, keeps the nodes running. `up` starts the daemon if necessary.
 
             A role is a kind of node, such as `db` or `web`, that you define in cluster.yaml. Suppose that one role has
             several nodes, and every other role has just one. Then N is the number of nodes in that one role, not the
@@ -74,13 +72,10 @@ struct Up {
         let isNew: Bool
         /// Whether the cluster had nodes before this command, running or not.
         let hadNodes: Bool
-        /// How a running cluster differed from its files; nil if the daemon is new, or too old to tell.
+        /// How a running cluster differed from its files; nil if the daemon is new.
         var comparison: Comparison?
         /// A time just before the hook `build` ran. Files that are newer may be its output.
         let timeBeforeBuild: Timestamp
-
-        /// Whether the daemon was running before this command, and is new enough to apply changes.
-        var canApplyChanges: Bool { comparison != nil }
     }
 
     /// The nodes that the daemon has begun to start.
@@ -218,8 +213,8 @@ struct Up {
     /// Asks the daemon for nodes. It answers as soon as their folders exist.
     func requestNodes(_ amount: AddNodes.Amount, from daemon: Daemon) throws(Failure) -> StartingNodes {
         let formation = try Formation(daemon.client, console)
-        // A new daemon has inherited this command's variables already, and a very old one cannot take any.
-        let shell = daemon.canApplyChanges ? CurrentProcess.environment() : nil
+        // A new daemon has inherited this command's variables already.
+        let shell = daemon.isNew ? nil : CurrentProcess.environment()
         let answer = try daemon.client.addNodes(AddNodes(amount, environment: shell), mode)
         for name in answer.takenBack {
             let label = console.labels.label(of: name)

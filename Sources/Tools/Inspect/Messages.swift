@@ -203,7 +203,7 @@ struct MessageFilter {
 
     private func passes(_ message: NodeMessage) -> Bool {
         if let ends, !ends.contains(message.from), !ends.contains(message.to) { return false }
-        if let type, !message.isSelected(byType: type) { return false }
+        if let type, (message.type ?? message.kind).lowercased() != type { return false }
         if let link, NodePair(message.from, message.to) != link { return false }
         if let expression, !expression.matchesTextOrLine(message.text ?? message.readable ?? "") { return false }
         return true
@@ -256,14 +256,5 @@ struct MessageOutput {
             for line in lines.text(of: messages, width: console.width) { output += (line + "\n").utf8 }
         }
         try console.write(output)
-    }
-}
-
-extension NodeMessage {
-    /// JSON without a member `type` is also selected as `text` or `datagram`, which scripts for earlier releases rely on.
-    fileprivate func isSelected(byType wanted: String) -> Bool {
-        if (type ?? kind).lowercased() == wanted { return true }
-        guard kind == wanted, let text, text.hasPrefix("{") else { return false }
-        return Array(text.utf8).withUnsafeBytes { JSONPeek.string("type", in: $0) == nil }
     }
 }

@@ -123,7 +123,7 @@ enum Status {
         if let version = status.supervisor?.version, version != Version.current {
             console.note(
                 sentence: "the running daemon is version \(version), but this command is version \(Version.current)\n"
-                    + Failure.replaceDaemon
+                    + "To replace the daemon without stopping the nodes, type: supervisor up"
             )
         }
     }

@@ -56,7 +56,7 @@ package enum UI {
     /// Ends the output of `up` with the address, if only the user sees it: a key does not belong into a log.
     package static func mention(_ client: ControlClient, _ invocation: Invocation) {
         let console = invocation.console
-        // Ignore errors, because a daemon of an older version may have no page.
+        // The nodes have started, so a daemon that no longer answers must not fail the command.
         guard console.isPrivate, !console.isQuiet, !invocation.wantsJSON, let address = try? client.pageAddress() else {
             return
         }

@@ -119,13 +119,8 @@ struct SendValue {
 
     /// Returns whether a page or a recording waits for more.
     private func report(_ wave: Wave) throws(Failure) -> Bool {
-        do {
-            let answer = try cluster.control.request(APICall(.reportWave, body: wave.json.bytes()))
-            return try ControlClient.read(FieldReader(parsing: answer).bool("watched"))
-        } catch let error where error == .oldDaemon {
-            // The page of such a daemon could not draw the wave.
-            return false
-        }
+        let answer = try cluster.control.request(APICall(.reportWave, body: wave.json.bytes()))
+        return try ControlClient.read(FieldReader(parsing: answer).bool("watched"))
     }
 
     private func follow(_ value: ValueLedger.Value, _ wave: Wave, until end: Instant, onlyWhileWatched: Bool)

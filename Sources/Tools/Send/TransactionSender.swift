@@ -19,8 +19,6 @@ struct TransactionSender {
     private var unit = "line"
     private var batchBytes = 0
     private var batchLines = 1
-    /// False once the daemon has turned out to be too old for batches.
-    private var usesBatches = true
     /// Kept only for `--json`.
     private var ids: [String] = []
     private var replies: [JSONValue] = []
@@ -103,12 +101,7 @@ struct TransactionSender {
     private mutating func sendBatch() throws(Failure) {
         if batch.isEmpty { return }
         let start = MonotonicClock.now()
-        do throws(Failure) {
-            if usesBatches { try sendTogether() }
-        } catch let error where error == .oldDaemon {
-            usesBatches = false
-        }
-        if !usesBatches { try sendSingly() }
+        try sendTogether()
         let isQuick = MonotonicClock.now() - start < Self.batchTime
         batchLines = isQuick ? min(max(batchLines, batch.count * 2), BatchReceipt.maxLines) : max(1, batch.count / 2)
         (batch, batchBytes) = ([], 0)
@@ -125,21 +118,6 @@ struct TransactionSender {
             }
         }
         try stored(receipts)
-    }
-
-    private mutating func sendSingly() throws(Failure) {
-        for line in batch {
-            let receipt: Receipt
-            do {
-                receipt = try client.submit(line.text, to: node)
-            } catch {
-                let isRefusal = [.failed, .usage].contains(error.exitCode) && error != .disconnected(client.layout)
-                guard isRefusal else { throw error }
-                refused(line.number, error.message)
-                continue
-            }
-            try stored([receipt])
-        }
     }
 
     private mutating func refused(_ number: Int, _ reason: Sentence) {

@@ -1,4 +1,4 @@
-"""What a newer program does with an older daemon, and with what users of earlier releases rely on."""
+"""What a command does with a compatible daemon of another version, and what has to survive a restart."""
 
 from __future__ import annotations
 
@@ -50,16 +50,6 @@ def test_the_old_daemon_stays_if_the_new_one_could_not_start(mesh, old_daemon):
     configure(mesh, "nodes: many")
     assert mesh.run("up").returncode == 4
     assert mesh.status()["supervisor"]["pid"] == old_daemon.pid
-
-
-def test_an_old_daemon_gets_lines_one_by_one(mesh, old_daemon):
-    assert mesh.do("send", "-", stdin='{"a":1}\n{"a":2}\n{"a":3}\n').split() == ['{"a":1}', '{"a":2}', '{"a":3}']
-
-
-def test_options_that_an_old_daemon_would_ignore_are_refused(mesh, old_daemon):
-    for words in ["link 1 2 --drop TRANSACTION", "kill 1 --for 1s", "restart 1 --update", "ui"]:
-        result = mesh.run(*words.split())
-        assert result.returncode == 1 and "an older version" in result.stderr and "supervisor up" in result.stderr
 
 
 def test_programs_that_were_started_unobserved_say_so_instead_of_ignoring_faults(new_cluster):

@@ -323,10 +323,10 @@ test('a role that does not fit into its nodes stands beside them', () => {
   assert.deepEqual(arrangeRoles(roleGroups('tracker:1:0 peer:40:1'), [], 1075, 535).headings.map(({ text }) => text), ['tracker', 'peer']);
 });
 
-// A gateway that comes after a role with one node and a role with two. Only the last node has a label from the daemon.
+// A gateway that comes after a role with one node and a role with two.
 function replicas(verdict = {}) {
   const mesh = new Mesh(), film = new Film(), reports = new Reports((event) => { mesh.add(event); film.add(event); });
-  const sites = [{ role: 'gateway', index: 1 }, { role: 'seed', index: 1 }, { role: 'peer', index: 1 }, { role: 'peer', index: 2, label: 'oslo' }];
+  const sites = [['gateway', 'gateway'], ['seed', 'seed'], ['peer', 'peer-1'], ['peer', 'oslo']].map(([role, label]) => ({ role, label }));
   reports.status({
     roles: [{ name: 'gateway', after: ['seed', 'peer'] }], has_pools: false,
     nodes: nodes(4).map((name, i) => ({ name, state: 'ready', ...sites[i] })),
@@ -345,30 +345,17 @@ test('peers of different roles do not stand in a column', () => {
   assert.ok(columns() > 2);
 });
 
-test('sentences of the daemon get labels, but paths and amounts stay', () => {
-  const { mesh } = replicas();
-  for (const [text, shown] of [
-    ['set: silently partitioned 2 | client,1,3', 'set: silently partitioned seed | client, gateway, peer-1'],
-    ['healed: 1 → 4: delayed by 2 ms', 'healed: gateway → oslo: delayed by 2 ms'],
-    ['see nodes/node-2 and node-2.log, or restart node-2.', 'see nodes/node-2 and node-2.log, or restart seed.'],
-  ]) assert.equal(mesh.labelled(text), shown);
-  assert.equal(chain().labelled('set: partitioned 2 | 1,3'), 'set: partitioned 2 | 1,3');
-});
-
-test('a labelled sentence of the daemon is shown as it is, and only one without labels is searched', () => {
+test('a sentence of the daemon is shown as it is', () => {
   const { mesh, reports } = replicas(), time = new Date(10).toISOString();
   const event = { event: 'warning', time, node: 'node-1', message: 'node-1: waits for node-2, which says "node-3"' };
   reports.event({ ...event, labelled_message: 'gateway: waits for seed, which says "node-3"' });
-  reports.event(event);
-  reports.message({ from: 'node-1', to: 'node-2', time, datagram: true, text: '', reason: 'node-2 is private' });
-  assert.deepEqual(mesh.log.map((line) => mesh.textOf(line)),
-    ['waits for seed, which says "node-3"', 'waits for seed, which says "peer-1"', 'missed a datagram from gateway: seed is private']);
+  reports.event({ ...event, message: 'cannot read node-3' });
+  assert.deepEqual(mesh.log.map((line) => mesh.textOf(line)), ['waits for seed, which says "node-3"', 'cannot read node-3']);
 
   const reasonParts = [{ node: 'node-2' }, { text: ' has no node-3' }];
   reports.message({ from: 'node-1', to: 'node-3', time, text: '', reason: 'node-2 has no node-3', reason_parts: reasonParts });
   assert.equal(mesh.textOf(mesh.log.at(-1)), 'missed a dial from gateway: seed has no node-3');
   assert.equal(mesh.dropperOf({ reason: 'node-3 says', reasonParts }), 'node-2');
-  assert.equal(mesh.dropperOf({ reason: "the queue of node-1's uplink was full" }), 'node-1');
 
   const node = { name: 'node-1', role: 'gateway', state: 'failed', reason: 'gave up', last_exit: { summary: 'no node-2', labelled_summary: 'no node-2' } };
   reports.status({ nodes: [node, { name: 'node-2', role: 'seed', state: 'ready' }], mesh: { faults: { partition: [], down: [], links: [] } } }, 20);

@@ -160,21 +160,6 @@ def test_addresses_stay_after_down_keep_and_in_a_moved_directory(separate, tmp_p
         successor.close()
 
 
-def test_an_upgrade_that_replaces_the_wire_process_keeps_nodes_and_addresses(hosts):
-    pids = hosts.cluster.pids()
-    hosts.kill_daemon()
-    command = [sys.executable, SUPPORT / "programs/old_wire.py", hosts.cluster.directory]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as old:
-        try:
-            assert old.stdout.readline() == "ready\n"
-            hosts.up()
-            assert old.wait(timeout=20) == 0
-        finally:
-            old.kill()
-    assert hosts.cluster.pids() == pids
-    assert_cut_and_addresses_hold(hosts, undeclared=False)
-
-
 def test_an_upgrade_of_the_daemon_keeps_nodes_ports_and_faults(separate):
     cluster, status = separate.cluster, separate.cluster.status()
     separate.kill_daemon()
@@ -184,8 +169,6 @@ def test_an_upgrade_of_the_daemon_keeps_nodes_ports_and_faults(separate):
             json.dump(status, old.stdin)
             old.stdin.close()
             assert old.stdout.readline() == "ready\n"
-            refused = cluster.run("link", 1, 2, "--duplicate", "10%")
-            assert refused.returncode == 1 and "an older version" in refused.stderr, refused.stderr
             separate.up()
         finally:
             old.kill()

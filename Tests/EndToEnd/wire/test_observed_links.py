@@ -334,17 +334,18 @@ def old_wire(cluster: Cluster, *arguments: str) -> Iterator[subprocess.Popen[str
             process.kill()
 
 
-def test_an_upgrade_replaces_the_wire_process_and_no_node(tmp_path: Path, built: Path) -> None:
+def test_an_incompatible_wire_process_is_replaced(tmp_path: Path, built: Path) -> None:
     with observed("c", Cluster(tmp_path / "mesh"), built) as mesh:
-        cluster, pids, marks = mesh.cluster, mesh.cluster.pids(), mesh.marks()
+        cluster = mesh.cluster
         with old_wire(cluster) as old:
             cluster.do("up")
             assert old.wait(timeout=20) == 0
+        cluster.do("wait", "--formed", "--timeout", "20s")
+        marks = mesh.marks()
         cluster.do("partition", "1,2", "3")
         mesh.wait_for(1, f"failed {cluster.port(3)} ECONNREFUSED", marks[1])
         cluster.do("heal")
         cluster.do("wait", "--formed", "--timeout", "20s")
-        assert cluster.pids() == pids
 
 
 def test_a_wire_process_that_dies_while_it_is_taken_over_is_replaced(tmp_path: Path, built: Path) -> None:

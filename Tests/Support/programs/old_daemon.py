@@ -1,6 +1,7 @@
 """Stands in for the daemon of another version, in the current directory: holds the lock and answers at the socket.
 
-It gives the status that it reads from standard input, takes single transactions, and knows no other route.
+It gives the status that it reads from standard input, and knows no other route. With the argument `incompatible` it
+refuses the path prefix of commands, as a daemon with another compatibility number does.
 """
 
 import fcntl
@@ -18,15 +19,15 @@ class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
 
     def answer(self) -> None:
-        body = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
-        known = {"/v1/status": status, "/v1/transactions": {"id": body, "node": "node-1"}}
-        document = json.dumps(known.get(self.path, {"error": {"code": "not_found", "message": "unknown path"}}))
-        self.send_response_only(200 if self.path in known else 404)
+        self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        is_known = self.path == "/v1/status" if "incompatible" in sys.argv else self.path.endswith("/v1/status")
+        document = json.dumps(status if is_known else {"error": {"code": "not_found", "message": "unknown path"}})
+        self.send_response_only(200 if is_known else 404)
         self.send_header("Content-Length", str(len(document)))
         self.end_headers()
         self.wfile.write(document.encode())
 
-    do_GET = do_POST = do_PUT = answer
+    do_GET = do_POST = do_PUT = do_DELETE = answer
 
 
 with open(".supervisor/lock", "w") as lock:

@@ -52,6 +52,13 @@ package enum CurrentProcess {
         return path.hasSuffix(mark) ? String(path.dropLast(mark.count)) : path
     }
 
+    /// Returns a path that executes the running program, even after an upgrade has replaced its file. It is the usual
+    /// path if possible, because `ps` shows it.
+    package static func pathOfThisBuild() throws(SystemCallError) -> String {
+        let path = try executablePath()
+        return try Directory.linkTarget("/proc/self/exe") == path ? path : "/proc/self/exe"
+    }
+
     /// Returns the absolute path of the working directory.
     ///
     /// - Throws: ENOENT if it has been deleted.

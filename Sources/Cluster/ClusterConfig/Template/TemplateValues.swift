@@ -85,7 +85,7 @@ package struct TemplateValues: Equatable, Sendable {
         if node.role != nil, Progression("{{\(inside)}}") != nil { return false }
         let word = Self.trimmed(inside.prefix { $0 != "+" && $0 != "-" })
         if word == "host" { return false }
-        // Earlier releases have passed words like `hosts` on, so they are no mistyped `host`.
+        // Templates of other tools often have words like `hosts`, so do not take them for a mistyped `host`.
         let known = at(place == .cluster ? .anywhere : place).names.filter { $0 != "host" }
         return !EnvironmentName.isValid(word) || NearestName.find(word, in: known) == nil
     }

@@ -27,7 +27,6 @@ package struct SocketPlace {
     package func controlPath(from folder: String) -> String? {
         guard let outside = noted ?? linkTarget else { return "\(folder)/\(Layout.socketName)" }
         if (try? FileInfo(at: directPath)) != nil { return "\(folder)/\(Self.directName)" }
-        // A daemon of the first release also listens only at the far end of the link.
         return isOwn(outside) || hasMovedHere ? outside : nil
     }
 

@@ -17,7 +17,8 @@ extension ClusterRecord {
         var inputs: [RecordedInputs] = []
         for case let shared? in nodes.lazy.map(\.sharedInputs) where !inputs.contains(shared) { inputs.append(shared) }
         var members: JSONObject = [
-            "schema": .integer(Self.schema), "version": .string(version), "directory": .string(directory),
+            "schema": .integer(Self.schema), "version": .string(version), "compatibility": .integer(compatibility),
+            "directory": .string(directory),
             "boot_id": .string(bootID), "name": .string(name),
             "nodes": .array(nodes.map { $0.json(among: configurations, inputs) }), "faults": faults.json,
             "page": page?.json ?? .null,
@@ -126,7 +127,8 @@ extension ClusterRecord {
     package init(parsing bytes: [UInt8]) throws(DocumentError) {
         let reader = try FieldReader(parsing: bytes)
         let schema = try reader.integer("schema", in: 1...Self.schema)
-        version = try reader.optional("version", reader.string) ?? Version.first
+        version = try reader.optional("version", reader.string) ?? "0.1.0"
+        compatibility = try reader.optionalInteger("compatibility") ?? 0
         directory = schema == 1 ? "" : try reader.string("directory")
         bootID = try reader.string("boot_id")
         name = try reader.string("name")

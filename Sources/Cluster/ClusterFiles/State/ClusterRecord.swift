@@ -11,6 +11,8 @@ package struct ClusterRecord: Equatable, Sendable {
 
     /// The version that has written the record.
     package var version = Version.current
+    /// The ``Version/compatibility`` of the build that has started the processes; 0 before 0.30.0.
+    package var compatibility = Version.compatibility
     /// The cluster's directory when the record was written; empty if that is unknown.
     package var directory: String
     /// Identifies the boot in which the processes were started.
@@ -67,6 +69,18 @@ package struct ClusterRecord: Equatable, Sendable {
     /// Whether the node's recorded process still runs.
     package func isAlive(_ node: NodeRecord, in layout: Layout) -> Bool {
         (try? identity(of: node, in: layout)?.isAlive()) == true
+    }
+
+    /// Whether this build can work with the processes that the recorded daemon has started.
+    package var isCompatible: Bool { compatibility == Version.compatibility }
+
+    /// Whether nodes still run that this build cannot work with.
+    package func hasIncompatibleNodes(in layout: Layout) -> Bool {
+        if isCompatible { return false }
+        if nodes.contains(where: { isAlive($0, in: layout) }) { return true }
+        // A daemon may be killed before it has recorded a new process. If /proc cannot be read, assume that it was.
+        let marked = try? ProcessMarker.processes(of: layout)
+        return nodes.contains { marked == nil || marked?[layout.marker(of: $0.name)] != nil }
     }
 
     /// Whether the directory is a copy of the recorded one, or has been moved, and none of the nodes runs here.

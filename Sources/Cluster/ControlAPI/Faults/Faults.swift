@@ -264,11 +264,3 @@ package enum FaultError: Error, Equatable, Sendable, CustomStringConvertible {
         }
     }
 }
-
-extension Faults {
-    /// Whether there are only refused links, delay and loss, which every release knows.
-    package var areBasic: Bool {
-        !isPartitionSilent && silentlyDown.isEmpty
-            && impaired.allSatisfy { _, _, impairment in impairment.drops.isEmpty && impairment.bytesPerSecond == nil }
-    }
-}

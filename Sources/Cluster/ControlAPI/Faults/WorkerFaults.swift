@@ -28,9 +28,6 @@ package struct WorkerFaults: Equatable, Sendable {
     package var seed: UInt64
     /// Ordered by node; peers without faults are omitted.
     package var peers: [Peer]
-    /// Asks for ``WorkerMessage/faultsApplied(revision:)``. Daemons of the first release send it, and its workers
-    /// require it.
-    package var revision: Int?
 
     package init(seed: UInt64 = 0, peers: [Peer] = []) {
         self.seed = seed
@@ -39,16 +36,11 @@ package struct WorkerFaults: Equatable, Sendable {
 
     init(_ fields: FieldReader) throws(DocumentError) {
         seed = UInt64(try fields.integer("seed", in: 0...Int.max))
-        revision = try fields.optionalInteger("revision", in: 0...Int.max)
         peers = []
         for peer in try fields.objects("peers") { peers.append(try Peer(peer)) }
     }
 
-    var json: JSONValue {
-        var members: JSONObject = ["seed": .integer(seed), "peers": .array(peers.map(\.json))]
-        members["revision"] = revision.map(JSONValue.integer)
-        return .object(members)
-    }
+    var json: JSONValue { ["seed": .integer(seed), "peers": .array(peers.map(\.json))] }
 }
 
 extension WorkerFaults.Peer {

@@ -34,7 +34,7 @@ package protocol APIDocument: Sendable {
 
 /// What the reader of a document does with a field that the document does not declare.
 package enum UnknownFields: Sendable {
-    /// For responses, so that an older command understands a newer daemon.
+    /// For responses, so that a new field does not require another ``Version/compatibility``.
     case ignored
     /// For requests. The ``FieldReader`` refuses the field if it is strict, and otherwise notes the field's name.
     case checked

@@ -2,14 +2,13 @@ import JSON
 
 /// Reads, writes or describes the fields that an ``APIDocument`` declares.
 ///
-/// | declaration           | is written               | if it is missing or null | the schema requires it |
-/// |-----------------------|--------------------------|--------------------------|------------------------|
-/// | `required`            | always                   | an error                 | yes                    |
-/// | `required(fallback:)` | always                   | the fallback             | yes                    |
-/// | `nullable`            | always, nil as null      | nil                      | yes                    |
-/// | `optional`            | unless it is nil         | nil                      | no                     |
-/// | `optional(default:)`  | unless it is the default | the default              | no                     |
-/// | `defaulted`           | always                   | the default              | no                     |
+/// | declaration          | is written               | if it is missing or null | the schema requires it |
+/// |----------------------|--------------------------|--------------------------|------------------------|
+/// | `required`           | always                   | an error                 | yes                    |
+/// | `nullable`           | always, nil as null      | nil                      | yes                    |
+/// | `optional`           | unless it is nil         | nil                      | no                     |
+/// | `optional(default:)` | unless it is the default | the default              | no                     |
+/// | `defaulted`          | always                   | the default              | no                     |
 ///
 /// The coder keeps the first error instead of throwing it, so that a declaration needs no `try`.
 package struct FieldCoder {
@@ -32,23 +31,11 @@ package struct FieldCoder {
 
     // MARK: Declarations
 
-    /// Declares a field that every release has written.
+    /// Declares a field that is always present.
     mutating func required<Value>(_ name: String, _ value: inout Value, _ format: FieldFormat<Value>) {
         switch job {
         case .read(let reader):
             value = read(name, format, from: reader) ?? value
-        case .write:
-            write(name, format.write(value))
-        case .describe:
-            describe(name, isRequired: true, format.schema)
-        }
-    }
-
-    /// Declares a field that this release always writes, but an older daemon does not.
-    mutating func required<Value>(_ name: String, _ value: inout Value, _ format: FieldFormat<Value>, fallback: Value) {
-        switch job {
-        case .read(let reader):
-            value = readIfPresent(name, format, from: reader) ?? fallback
         case .write:
             write(name, format.write(value))
         case .describe:

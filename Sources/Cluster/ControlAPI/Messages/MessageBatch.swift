@@ -11,7 +11,7 @@ package struct MessageBatch: Sendable {
     /// The reported prefix of a binary message. It is long enough to include text that follows a few ids.
     package static let maxBinaryBytes = 192
 
-    /// Set in the length of the text if four bytes of latency follow the header. Earlier releases never set it.
+    /// Set in the length of the text if four bytes of latency follow the header.
     fileprivate static let latencyFlag: UInt16 = 1 << 15
     /// The marks need nine bits, so the text's length field stores the ninth.
     fileprivate static let ninthMarkFlag: UInt16 = 1 << 14

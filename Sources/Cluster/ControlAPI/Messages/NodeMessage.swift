@@ -78,7 +78,7 @@ package struct NodeMessage: Equatable, Sendable {
         if let parts = try fields.optional("reason_parts", fields.objects) {
             reason = Sentence(parts: try parts.map(SentencePart.init))
         } else {
-            reason = try fields.optional("reason", fields.string).map(TextFallback.sentence)
+            reason = try fields.optional("reason", fields.string).map { Sentence($0) }
         }
         delaySeconds = try fields.optional("delay_seconds", fields.double) ?? 0
         latencySeconds = try fields.optional("latency_seconds", fields.double)

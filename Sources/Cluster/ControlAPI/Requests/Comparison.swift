@@ -7,7 +7,7 @@ package struct Comparison: Equatable, Sendable {
         package var name: String
         package var role: String?
         package var isJob = false
-        /// Nil for a server, and in the response of a daemon before 0.26.0.
+        /// Nil for a server.
         package var jobKind: JobKind?
         /// Whether the node runs the built-in program, which keeps all its data on the disk.
         package var comesWithSupervisor = false
@@ -103,10 +103,10 @@ extension Comparison: APIDocument {
         fields.required("paths", &paths, .texts)
         fields.defaulted("outputs", &outputs, .texts, default: [])
         fields.defaulted("unresolved", &unresolved, .texts, default: [])
-        fields.required("written", &written, .texts, fallback: [])
+        fields.required("written", &written, .texts)
         fields.defaulted("linked", &linked, .texts, default: [])
-        fields.required("guesses_sources", &guessesSources, .flag, fallback: build != nil)
-        fields.required("sources", &sources, .sourcePatterns, fallback: [])
+        fields.required("guesses_sources", &guessesSources, .flag)
+        fields.required("sources", &sources, .sourcePatterns)
         fields.optional("roles", &roles, .objects(), default: [])
     }
 }

@@ -3,7 +3,7 @@ package struct ResetResult: Equatable, Sendable {
     package var isFormed: Bool
     /// The cursor of the last message before the new processes.
     package var messageCursor: Int
-    /// The cursor of the last event before the new processes; 0 from a daemon of an earlier release.
+    /// The cursor of the last event before the new processes.
     package private(set) var eventCursor: Int
 
     package init(isFormed: Bool, messageCursor: Int, eventCursor: Int) {
@@ -19,6 +19,6 @@ extension ResetResult: APIDocument {
     package mutating func declareFields(_ fields: inout FieldCoder) {
         fields.required("formed", &isFormed, .flag)
         fields.required("message_cursor", &messageCursor, .count)
-        fields.required("event_cursor", &eventCursor, .largeCount, fallback: 0)
+        fields.required("event_cursor", &eventCursor, .largeCount)
     }
 }

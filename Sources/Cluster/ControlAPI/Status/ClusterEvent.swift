@@ -33,15 +33,12 @@ package struct ClusterEvent: Equatable, Sendable {
         case folderDeleted = "folder_deleted"
     }
 
-    /// The message of the event that begins a shutdown. Commands before 0.27.0 recognise the event by these words.
-    package static let shutdownMessage: Sentence = "the cluster is going down"
-
     /// The number of the event, for `Last-Event-ID` and `--since`.
     package var cursor: Int
     /// RFC 3339.
     package var time: String
     package var kind: Kind
-    /// Nil for most events, and for all events of a daemon before 0.27.0.
+    /// Nil for most events.
     package var code: Code?
     /// The node concerned.
     package var node: String?
@@ -56,7 +53,7 @@ package struct ClusterEvent: Equatable, Sendable {
     /// Why the node's process has exited although nobody asked it to: the program's own reason, or else its exit status.
     /// Exactly one event has it for each such exit.
     package var crash: Sentence?
-    /// How the node's process has exited, if nobody had asked it to stop. Nil in the events of a daemon before 0.27.0.
+    /// How the node's process has exited, if nobody had asked it to stop.
     package var exit: Exit?
     /// How the node has broken the protocol that cluster.yaml names, and what to do. Only with ``Kind/warning``.
     package var mistake: Mistake?
@@ -150,7 +147,6 @@ extension ClusterEvent: APIDocument {
         fields.optional("exit", &exit, .object())
         fields.optional("wave", &wave, .object(named: "Wave"))
         fields.optional("mistake", &mistake, .object())
-        if fields.isReading, message.labelledText == nil { message = TextFallback.message(of: self) }
     }
 }
 

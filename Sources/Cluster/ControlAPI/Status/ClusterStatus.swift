@@ -92,18 +92,17 @@ extension ClusterStatus: APIDocument {
         fields.nullable("supervisor", &supervisor, .object(named: "Supervisor"))
         fields.required("mesh", &mesh, .object(named: "Mesh"))
         fields.required("nodes", &nodes, .objects(named: "Node"))
-        fields.required("notes", &notes, .sentences, fallback: [])
+        fields.required("notes", &notes, .sentences)
         fields.optional("labelled_notes", &notes.labelledTexts, .texts)
-        fields.required("unreached", &unreached, .sentences, fallback: [])
+        fields.required("unreached", &unreached, .sentences)
         fields.optional("labelled_unreached", &unreached.labelledTexts, .texts)
-        fields.required("caveats", &caveats, .sentences, fallback: [])
+        fields.required("caveats", &caveats, .sentences)
         fields.optional("labelled_caveats", &caveats.labelledTexts, .texts)
-        fields.required("interruptions", &interruptions, .sentences, fallback: [])
+        fields.required("interruptions", &interruptions, .sentences)
         fields.optional("labelled_interruptions", &interruptions.labelledTexts, .texts)
-        fields.required("unapplied_configuration", &unappliedConfiguration, .fileNameOrNull, fallback: nil)
-        // For an older daemon, assume that the nodes have pools unless they need a sample request.
-        fields.required("has_pools", &hasPools, .flag, fallback: fields.reader?.json("sample") == nil)
-        fields.required("takes_submissions", &takesSubmissions, .flag, fallback: true)
+        fields.nullable("unapplied_configuration", &unappliedConfiguration, .text)
+        fields.required("has_pools", &hasPools, .flag)
+        fields.required("takes_submissions", &takesSubmissions, .flag)
         fields.verbatim("sample", &sample)
         fields.optional("maelstrom", &pipeTraffic, .object())
         fields.optional("lateness", &lateness, .object())
@@ -117,11 +116,6 @@ extension ClusterStatus: APIDocument {
     private func declareSchemaVersion(_ fields: inout FieldCoder) {
         var version = Self.schemaVersion
         fields.required("schema", &version, .count.described(as: ["const": .integer(Self.schemaVersion)]))
-        fields.check(
-            version == Self.schemaVersion,
-            "schema",
-            expected: "\(Self.schemaVersion); the daemon is of another version than this program"
-        )
     }
 }
 
@@ -143,9 +137,4 @@ extension ClusterStatus.Role: APIDocument {
         fields.required("after", &after, .texts)
         fields.required("job", &isJob, .flag)
     }
-}
-
-extension FieldFormat<String?> {
-    fileprivate static let fileNameOrNull = FieldFormat<String>.text.orNull
-        .described(as: JSONSchema.anyOfOrNull(JSONSchema.text))
 }

@@ -61,7 +61,7 @@ extension MeshStatus: APIDocument {
     package mutating func declareFields(_ fields: inout FieldCoder) {
         declareState(&fields)
         declareLinks(&fields)
-        fields.required("faults", &faults, .faults, fallback: Faults())
+        fields.required("faults", &faults, .faults)
         declareDetails(&fields)
     }
 
@@ -75,7 +75,7 @@ extension MeshStatus: APIDocument {
     mutating func declareLinks(_ fields: inout FieldCoder) {
         fields.required("links", &links, .count)
         fields.required("links_expected", &linksExpected, .count)
-        fields.required("links_cut", &linksCut, .count, fallback: 0)
+        fields.required("links_cut", &linksCut, .count)
     }
 
     mutating func declareDetails(_ fields: inout FieldCoder) {

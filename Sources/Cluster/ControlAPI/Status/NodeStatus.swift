@@ -13,7 +13,7 @@ package struct NodeStatus: Equatable, Sendable {
     package var label: String?
     /// Whether the node runs to its end. A job is `starting` while it runs, and `stopped` when it is done.
     package var isJob = false
-    /// When the job runs; nil for a server, and in the status of a daemon before 0.26.0.
+    /// When the job runs; nil for a server.
     package var jobKind: JobKind?
     /// Whether the latest run of a job has succeeded, or the job was skipped because its store is not new.
     package var isDone = false
@@ -117,23 +117,23 @@ extension NodeStatus: APIDocument {
         fields.required("number", &number, .count)
         fields.required("state", &state, .nodeState)
         fields.nullable("pid", &pid, .count)
-        fields.required("host", &host, .text, fallback: "localhost")
+        fields.required("host", &host, .text)
         fields.required("port", &port, .nodePort)
         fields.nullable("listens", &listens, .objects())
-        fields.required("ports", &ports, .namedPorts, fallback: [:])
+        fields.required("ports", &ports, .namedPorts)
         fields.nullable("address", &address, .text)
         fields.required("public", &isPublic, .flag)
         fields.nullable("peers", &peers, .texts)
         fields.nullable("transactions", &transactions, .count)
         fields.required("restarts", &restarts, .count)
-        fields.required("stored_nothing", &hasStoredNothing, .flag, fallback: false)
+        fields.required("stored_nothing", &hasStoredNothing, .flag)
         fields.nullable("guarded_pid", &guardedPID, .count)
         fields.nullable("last_exit", &lastExit, .object(named: "LastExit"))
         fields.nullable("reason", &reason, .sentence)
         fields.optional("labelled_reason", &reason.labelledText, .text)
-        fields.required("updated", &updated, .texts, fallback: [])
-        fields.required("outdated", &outdated, .texts, fallback: [])
-        fields.required("out_of_date", &outOfDate, .texts, fallback: [])
+        fields.required("updated", &updated, .texts)
+        fields.required("outdated", &outdated, .texts)
+        fields.required("out_of_date", &outOfDate, .texts)
         fields.nullable("next_restart_seconds", &nextRestartSeconds, .seconds)
         fields.nullable("uptime_seconds", &uptimeSeconds, .seconds)
         fields.nullable("cpu_seconds", &cpuSeconds, .seconds)

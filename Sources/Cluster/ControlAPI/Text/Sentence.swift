@@ -222,8 +222,7 @@ extension Sentence {
     package func labelled(with labels: NodeLabels) -> Sentence {
         guard !labels.isEmpty else { return self }
         let text = text(with: labels)
-        // A reader takes a sentence without a labelled text for that of an older daemon, and searches it for names.
-        guard text != plain || TextFallback.mayNameNodes(plain) else { return self }
+        guard text != plain else { return self }
         var result = self
         result.labelledText = text
         return result
@@ -251,12 +250,12 @@ extension [Sentence] {
 
 extension FieldFormat<Sentence> {
     /// The plain text of a sentence. Declare its ``Sentence/labelledText`` in a later line.
-    static let sentence = FieldFormat<String>.text.converted(read: TextFallback.sentence, write: { $0.plain })
+    static let sentence = FieldFormat<String>.text.converted(read: { Sentence($0) }, write: { $0.plain })
 }
 
 extension FieldFormat<[Sentence]> {
     static let sentences = FieldFormat<[String]>.texts.converted(
-        read: { $0.map(TextFallback.sentence) },
+        read: { $0.map { Sentence($0) } },
         write: { $0.map(\.plain) }
     )
 }

@@ -26,7 +26,6 @@ extension ControlServer {
             )
         }
         if !wanted.isEmpty { try network.require(for: "faults") }
-        if !wanted.areBasic, let note = status.noteOnOldWorkers { throw APIError(.conflict, note) }
         try network.requireApplicable(wanted)
         try replaceFaults(with: wanted, replyingWhenApplied: reply)
     }
@@ -80,8 +79,7 @@ extension ControlServer {
             holdsAll: try request.flag("all")
         )
         if let from = trap.from, from == trap.to { throw APIError(.badRequest, "\(FaultError.linkToItself(from))") }
-        try network.require(.traps, for: "traps")
-        if trap.holdsAll { try network.require(.trapsForAllMessages, for: "traps for all messages") }
+        try network.requireWire(for: "traps")
         try network.traps.set(trap, named: name, for: connection.id) { reply($0) }
     }
 

@@ -91,13 +91,6 @@ extension ControlServer {
                 "only the built-in node can be asked for transactions, and \(subject) another program"
             )
         }
-        if let old = builtIn.first(where: { $0.state == .ready && $0.driver.intake == .stores }) {
-            throw APIError(
-                .conflict,
-                "\(node: old.name) runs an earlier release, which cannot be asked for transactions\n"
-                    + Advice.restart([old]).instruction("Replace it")
-            )
-        }
         if name != nil, let node = builtIn.first { throw node.notReady }
         throw APIError.noReadyNode
     }

@@ -56,29 +56,6 @@ final class StatusReport {
         }
     }
 
-    /// Names what the built-in nodes of the first release cannot do; nil if none of them runs.
-    var noteOnOldWorkers: Sentence? {
-        let names = nodes.filter(\.driver.isOutdated).map(\.name)
-        if names.isEmpty { return nil }
-        return
-            "the program of \(Sentence.few(names.map(Sentence.node))) is too old for `messages`, "
-            + "--rate, --drop and --silent; "
-            + Advice.restartServers(among: nodes).instruction("update it")
-    }
-
-    /// Names the built-in nodes that have outlived an upgrade from 0.21.0 or earlier; nil if there are none.
-    private var noteOnUnguardedWorkers: Sentence? {
-        let old = nodes.filter {
-            $0.state == .ready && $0.settings.traits.comesWithSupervisor
-                && $0.driver.member?.isLinkedWithoutOrders == true
-        }
-        if old.isEmpty { return nil }
-        return
-            "the program of \(Sentence.few(old.map { .node($0.name) })) is an older version, "
-            + "which does not protect its transactions against edits of the file or against other clusters\n"
-            + Advice.restartServers(among: nodes).instruction("Replace it")
-    }
-
     /// Names the nodes of one role that have separate hosts, and yet the same host name; nil if there are none.
     private var noteOnHostNames: Sentence? {
         guard parts.plan.hosts == .separate else { return nil }
@@ -148,7 +125,7 @@ final class StatusReport {
         let formation = parts.mesh.current.formation
         if !formation.isPartial || !formation.isFormed { status.notes += network.notesOnLostLinks }
         status.notes += hooks.notes + parts.mesh.current.notesOnCrashes
-        status.notes += [noteOnOldWorkers ?? noteOnUnguardedWorkers, noteOnHostNames].compactMap(\.self)
+        if let noteOnHostNames { status.notes.append(noteOnHostNames) }
         if parts.plan.hooks.build != nil, let failure = BuildResult.failure(in: parts.layout) {
             status.notes.append(
                 "the latest build has failed (\(failure)), so the nodes may run older code. "

@@ -36,7 +36,7 @@ final class ClusterFaults {
         let before = exchange(&current, with: new)
         current.revision = (before.revision ?? 0) + 1
         do {
-            if saver.canApplyChanges { try saver.saveNow() }
+            if saver.followsChanges { try saver.saveNow() }
         } catch {
             current = before
             throw error

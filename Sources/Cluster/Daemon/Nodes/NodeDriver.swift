@@ -60,8 +60,6 @@ protocol NodeDriver: AnyObject {
     var intake: Intake { get }
     /// Passes on what a client has submitted, and answers with its identity.
     func submit(_ submission: Submission, answer: @escaping Answer) throws(APIError)
-    /// Whether the process reports no messages and knows only cuts, delay and loss, as in the first release.
-    var isOutdated: Bool { get }
     /// Sends the network's faults to a program that applies them itself.
     func applyFaults()
     /// ``MessageLog/rateOfEachNode`` has changed.
@@ -78,7 +76,6 @@ extension NodeDriver {
     var member: MeshMember? { nil }
 
     // Unless a program reports itself, the wire applies the faults and reports the messages, for all nodes at once.
-    var isOutdated: Bool { false }
     func applyFaults() {}
     func reportRateChanged() {}
 }

@@ -57,7 +57,7 @@ struct Reset: Operation {
         try store.reloadTemplates(of: plan, for: parts.copy == nil ? nil : .edits)
         parts.activity.current = .resetting
         if parts.isHuntCopy { parts.nodes.options = .hunt }
-        saver.canApplyChanges = parts.nodes.options.savesEachChange
+        saver.followsChanges = parts.nodes.options.savesEachChange
         parts.network.allowsSlowDisks = request.allowsSlowDisks
         run(from: isInitialising ? .initialising : stop(), parts.waiters)
     }

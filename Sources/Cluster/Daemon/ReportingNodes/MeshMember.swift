@@ -12,7 +12,6 @@ final class MeshMember {
     private var answers: [String: (_ failure: String?) -> Void] = [:]
 
     var takesOrders: Bool { link?.takesMeshOrders == true }
-    var isLinkedWithoutOrders: Bool { link?.takesMeshOrders == false }
     var isUpToDateAndWell: Bool { catchingUpTo == nil && problems.isEmpty }
     /// Nil unless the node has a link, and its program answers questions about its pool.
     var questions: PoolQuestions? { link?.questions }

@@ -12,8 +12,6 @@ final class NodeLink: ConnectionOwner {
     private static let registrationTimeout: Duration = .seconds(5)
     /// The built-in node closes its link after a larger message, and the transactions behind that one would be lost.
     private static let maxOrderBytes = 1 << 20
-    /// A little longer than a node of the first release holds back the report of its pool.
-    private static let poolReportDelay: Duration = .milliseconds(25)
     /// How long a ready program may take to answer its first `sync`, for which commands wait.
     private static let syncTimeout: Duration = .seconds(5)
 
@@ -34,9 +32,6 @@ final class NodeLink: ConnectionOwner {
     private lazy var syncTimer = DeadlineTimer(loop) { [unowned self] in
         if lastSynced == 0, driver?.mayIgnoreSync == true { refuse("sync was not answered with synced") }
     }
-    /// Whether the node is of the first release, and has outlived an upgrade. Such a node does not answer `sync`, and
-    /// only such a node confirms the faults of its welcome.
-    private(set) var isOfFirstRelease = false
 
     /// - Parameter pid: the process at the other end, according to the kernel.
     init(_ connection: Connection, from pid: Int32, _ drivers: Drivers) {
@@ -74,8 +69,11 @@ final class NodeLink: ConnectionOwner {
         guard let driver = drivers.reporting[found.node], driver.owns(pid) else {
             return refuse("process \(pid) tried to register under a node name that is not its own")
         }
-        (self.driver, registration) = (driver, found)
-        if found.answersQuestions { questions = PoolQuestions(to: found.node) { [weak self] in self?.send($0) } }
+        registration = found
+        // The link stays open without a driver, because the node would only connect again.
+        if driver.isBuiltIn, !found.isCompatible { return driver.refuseIncompatibleProgram(version: found.version) }
+        self.driver = driver
+        if found.isCompatible { questions = PoolQuestions(to: found.node) { [weak self] in self?.send($0) } }
         driver.registered(found, on: self)
     }
 
@@ -90,11 +88,6 @@ final class NodeLink: ConnectionOwner {
         case .heartbeat: driver?.heartbeat()
         case .traffic(let counts): reported(counts)
         case .synced(let request): lastSynced = request
-        case .faultsApplied(let revision):
-            lastSynced = max(lastSynced, revision)
-            guard !isOfFirstRelease else { return }
-            isOfFirstRelease = true
-            sync(request: driver?.lastSync ?? 0)
         case .submitted(let request, .stored(let id, let isDuplicate)):
             submissions.removeValue(forKey: request)?(.success(Receipt(id: id, node: name, isDuplicate: isDuplicate)))
         case .submitted(let request, .failed(let code, let message)):
@@ -148,7 +141,7 @@ final class NodeLink: ConnectionOwner {
     // MARK: To the program
 
     func welcome(_ faults: WorkerFaults, heartbeats interval: Duration?, reportRate: Int?) {
-        send(.welcome(heartbeatSeconds: interval?.seconds, faults: numbered(faults, 0), messagesPerSecond: reportRate))
+        send(.welcome(heartbeatSeconds: interval?.seconds, faults: faults, messagesPerSecond: reportRate))
     }
 
     func submit(_ message: String, answer: @escaping NodeDriver.Answer) throws(APIError) {
@@ -164,26 +157,14 @@ final class NodeLink: ConnectionOwner {
     /// The link keeps the order of messages, so the answer arrives after the reports of all that happened before.
     func sync(request: Int) {
         if lastSynced == 0, !syncTimer.isSet { syncTimer.set(after: Self.syncTimeout) }
-        guard isOfFirstRelease else { return send(.sync(request: request)) }
-        // The node confirms unchanged faults, too, so their revision can carry the number of the request.
-        loop.schedule(after: Self.poolReportDelay) { [weak self] in
-            if let self, let driver { send(driver.faults, revision: request) }
-        }
+        send(.sync(request: request))
     }
 
-    var takesMeshOrders: Bool { registration?.takesMeshOrders == true }
+    var takesMeshOrders: Bool { registration?.isCompatible == true }
 
     func requestTraffic() {
         if registration?.countsBytes == true { traffic.request(now: loop.now) { send(.reportTraffic) } }
     }
 
-    func send(_ faults: WorkerFaults, revision: Int = 0) { send(.faults(numbered(faults, revision))) }
-
     func send(_ message: SupervisorMessage) { connection.send(text: message.json.bytes()) }
-
-    private func numbered(_ faults: WorkerFaults, _ revision: Int) -> WorkerFaults {
-        var faults = faults
-        if registration?.version == Version.first { faults.revision = revision }
-        return faults
-    }
 }

@@ -23,7 +23,7 @@ final class ReportingNode: NodeDriver {
     private var peers = SortedSet<PeerName>()
     private let own = MeshMember()
     private(set) var complaint: String?
-    private(set) var lastSync = 0
+    private var lastSync = 0
 
     init(_ node: Node, _ drivers: Drivers) {
         self.node = node
@@ -122,16 +122,11 @@ final class ReportingNode: NodeDriver {
         try link.submit(submission.transactionMessage, answer: answer)
     }
 
-    var isOutdated: Bool { link?.isOfFirstRelease == true }
-
-    func applyFaults() { link?.send(faults) }
-
-    func reportRateChanged() {
-        if !isOutdated { link?.send(.reportMessages(perSecond: reportRate)) }
-    }
+    func applyFaults() { link?.send(.faults(faults)) }
+    func reportRateChanged() { link?.send(.reportMessages(perSecond: reportRate)) }
 
     /// The faults that the program has to apply. The wire applies them to all links, also between built-in nodes.
-    var faults: WorkerFaults {
+    private var faults: WorkerFaults {
         guard !drivers.network.faults.isEmpty, !drivers.network.needsWire else { return WorkerFaults() }
         let addresses = drivers.nodes.all.map {
             (name: $0.name, address: $0.settings.isPublic ? $0.settings.address : nil)
@@ -159,6 +154,20 @@ final class ReportingNode: NodeDriver {
         reported(registration.pool, problems: [], catchingUpTo: nil)
         reported(joined: registration.peers, left: peers.elements.map(\.text))
         node.readinessChanged(true)
+    }
+
+    var isBuiltIn: Bool { program == nil }
+
+    /// Reports that the node will not become ready, because the `node-worker` on the disk is of an incompatible version.
+    func refuseIncompatibleProgram(version: String) {
+        let problem =
+            "node-worker has version \(ReadableText.harmless(version)), "
+            + "which cannot work with the daemon of version \(Version.current)"
+        complaint = problem
+        node.warn(
+            Sentence(problem),
+            advice: "Install supervisor and node-worker of the same version, then type: \(Version.upgradeStep)"
+        )
     }
 
     func heartbeat() { node.heartbeat() }

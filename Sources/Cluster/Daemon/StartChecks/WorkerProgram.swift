@@ -13,8 +13,8 @@ struct WorkerProgram: Equatable, Sendable {
 
     /// Checks that the programs of nodes exist.
     ///
-    /// The built-in worker is searched beside the supervisor, then in the PATH; otherwise the supervisor runs the one
-    /// that it contains, which takes a little more memory. Another program is given by an absolute path, by a path in
+    /// The built-in worker is searched only beside the supervisor, where it has the same version. Otherwise the supervisor
+    /// runs the worker that it contains, which takes a little more memory. Another program is given by an absolute path, by a path in
     /// the node's folder, which must come from the template, or by a name in the PATH.
     /// - Throws: if a program does not exist or is not executable. The error names its key in cluster.yaml.
     static func require(_ nodes: [NodeSettings], in templates: Templates, environment: [String: String])
@@ -65,8 +65,7 @@ private struct ProgramSearch: Hashable {
 
     func find(in templates: Templates) throws(APIError) -> WorkerProgram {
         if configured.traits.comesWithSupervisor, let own = try? CurrentProcess.executablePath() {
-            return (beside(own) ?? inSearchPath).map { WorkerProgram(command: $0) }
-                ?? WorkerProgram(command: own, arguments: [name])
+            return beside(own).map { WorkerProgram(command: $0) } ?? WorkerProgram(command: own, arguments: [name])
         }
         if name.hasPrefix("/") {
             guard Self.isExecutable(name) else { throw missing("no such executable file") }

@@ -23,7 +23,7 @@ final class StateSaver {
     /// Whether the last write failed; a series of failures is reported only once.
     private var hasFailed = false
     /// Whether ``changed()`` has any effect.
-    var canApplyChanges = true
+    var followsChanges = true
 
     /// - Parameters:
     ///   - record: returns the current state.
@@ -52,7 +52,7 @@ final class StateSaver {
     }
 
     func changed() {
-        if canApplyChanges { scheduleSave() }
+        if followsChanges { scheduleSave() }
     }
 
     private func scheduleSave() {

@@ -15,14 +15,17 @@ struct Takeover {
 
     let layout: Layout
 
-    /// - Throws: if this daemon could not run the cluster. The old one then goes on.
-    func end(_ pid: Int32) throws(APIError) {
+    /// - Parameter isForStopping: whether this daemon only stops the nodes, which needs no valid configuration.
+    /// - Throws: if this daemon could not do its work. The old one then goes on.
+    func end(_ pid: Int32, isForStopping: Bool) throws(APIError) {
         var record = try StateFile.load(layout)
-        let plan = try ClusterSetup.load(layout).plan
-        record?.holdBackNodes(movedBy: plan, in: layout)
-        try Preflight(plan: plan, layout: layout).checkRestart(of: record)
+        if !isForStopping {
+            let plan = try ClusterSetup.load(layout).plan
+            record?.holdBackNodes(movedBy: plan, in: layout)
+            try Preflight(plan: plan, layout: layout).checkRestart(of: record)
+        }
         do throws(SystemCallError) {
-            try checkRoom(forNodes: record?.nodes.count ?? 0)
+            if !isForStopping { try checkRoom(forNodes: record?.nodes.count ?? 0) }
             guard let identity = try ProcessIdentity.of(pid: pid), layout.lockHolder == pid,
                 let process = try ProcessHandle.adopt(identity)
             else { return }

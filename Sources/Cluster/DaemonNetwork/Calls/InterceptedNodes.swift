@@ -51,16 +51,11 @@ final class InterceptedNodes {
 
     subscript(pid pid: Int) -> NodeCalls? { Int32(exactly: pid).flatMap { calls[$0] } }
 
-    /// What `status` says about single nodes that are not observed, or only in part.
+    /// What `status` says about single nodes that are not observed.
     var notes: [Sentence] {
-        let old = calls.values.filter { !$0.isComplete }.map(\.node).sorted(by: NodePair.isBefore)
-        let ofOld: Sentence =
-            "the datagrams of \(Sentence.few(old.map(Sentence.node))) are not observed, "
-            + "because an older version of the supervisor started these nodes; "
-            + Advice.restartAll().offered("to start them again")
-        return unobserved.sorted(on: \.key, by: NodePair.isBefore).map { node, reason -> Sentence in
+        unobserved.sorted(on: \.key, by: NodePair.isBefore).map { node, reason -> Sentence in
             "the connections of \(node: node) are not observed until it is restarted: \(reason)"
-        } + (old.isEmpty ? [] : [ofOld])
+        }
     }
 
     /// Spawns a node's process with the filter on its system calls.
@@ -70,7 +65,7 @@ final class InterceptedNodes {
         // In a copy, an interruption matters until the test or the life has ended.
         if !isInCopy { interrupted.forget(node) }
         return try request.spawn(intercepting: signalGuard.kinds) { pid, intercepted in
-            add(intercepted, signalGuard, of: node, pid: pid, isComplete: true)
+            add(intercepted, signalGuard, of: node, pid: pid)
             calls[pid]?.shareWithWire()
         }
     }
@@ -83,32 +78,20 @@ final class InterceptedNodes {
     }
 
     /// Takes the calls of a process that the wire process has kept from an earlier daemon.
-    func takeBack(_ descriptors: inout ReceivedDescriptors, of node: String, pid: Int, isComplete: Bool) {
+    func takeBack(_ descriptors: inout ReceivedDescriptors, of node: String, pid: Int) {
         guard let pid = Int32(exactly: pid) else { return }
         guard let descriptor = descriptors.take() else {
             return DaemonLog.write("cannot observe the connections of \(node): too many open files; raise `ulimit -n`")
         }
         pageCache?.loseTrack(of: node, because: "an earlier daemon has started its process")
-        add(InterceptedCalls(descriptor), newGuard(interceptingSyncs: true), of: node, pid: pid, isComplete: isComplete)
+        add(InterceptedCalls(descriptor), newGuard(interceptingSyncs: true), of: node, pid: pid)
         calls[pid]?.signalGuard.adopt(processesUnder: pid)
     }
 
-    private func add(
-        _ intercepted: consuming InterceptedCalls,
-        _ signalGuard: SignalGuard,
-        of node: String,
-        pid: Int32,
-        isComplete: Bool
-    ) {
+    private func add(_ intercepted: consuming InterceptedCalls, _ signalGuard: SignalGuard, of node: String, pid: Int32)
+    {
         do throws(SystemCallError) {
-            calls[pid] = try NodeCalls(
-                of: node,
-                pid: pid,
-                isComplete: isComplete,
-                intercepted,
-                signalGuard,
-                among: self
-            )
+            calls[pid] = try NodeCalls(of: node, pid: pid, intercepted, signalGuard, among: self)
             connector.rules.processStarted(of: node)
             unobserved[node] = nil
         } catch {

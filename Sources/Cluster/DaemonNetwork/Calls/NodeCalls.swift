@@ -16,8 +16,6 @@ final class NodeCalls: EventSource {
 
     let node: String
     let pid: Int32
-    /// Whether the process has the filter of this release, and not that of one which knew only TCP.
-    let isComplete: Bool
     let signalGuard: SignalGuard
     private let sockets: SocketCalls
     private unowned let all: InterceptedNodes
@@ -33,14 +31,12 @@ final class NodeCalls: EventSource {
     init(
         of node: String,
         pid: Int32,
-        isComplete: Bool,
         _ calls: consuming InterceptedCalls,
         _ signalGuard: SignalGuard,
         among all: InterceptedNodes
     ) throws(SystemCallError) {
         self.node = node
         self.pid = pid
-        self.isComplete = isComplete
         sockets = SocketCalls(calls, on: NodeName.number(ofName: node), all.book)
         self.signalGuard = signalGuard
         self.all = all
@@ -173,21 +169,13 @@ final class NodeCalls: EventSource {
         wire.send(.holding(pid: Int(pid), call: id))
     }
 
-    /// An older wire process answers no call before the last announced one, so a sync that still waited would hang for
-    /// ever if the daemon were killed.
-    private func releaseSyncsUnknownToWire() {
-        if wire.revision < .heldSyncs { endpoint?.disk.releaseAll() }
-    }
-
     // MARK: Sharing the calls with the wire process
 
     /// Gives the wire process a duplicate of the descriptor, so that it can answer the calls while no daemon runs.
     func shareWithWire() {
         DaemonLog.noting {
             let copy = try sockets.calls.descriptor.duplicate()
-            let ports = endpoint?.settings.listeningPorts ?? []
-            let order = WireOrder.keepCalls(node: node, pid: Int(pid), ports: ports, isComplete: isComplete)
-            wire.send(order, owning: [copy.take()])
+            wire.send(.keepCalls(node: node, pid: Int(pid)), owning: [copy.take()])
             for id in heldSyncs { announce(heldSync: id) }
             announceLatest()
         }
@@ -196,10 +184,8 @@ final class NodeCalls: EventSource {
     private func leaveToWire() {
         // The wire process would pass every write on to the daemon, but miss those to files with a watched descriptor.
         if all.addedCalls.contains(.write) { return }
-        // An older wire process would not know the names of roles.
-        guard !isWithWire, wire.revision >= .aliases || all.book.aliases.byNode.isEmpty else { return }
+        if isWithWire { return }
         isWithWire = true
-        releaseSyncsUnknownToWire()
         // Even without an interest, epoll reports the exit of the last process. This cannot fail for a registered one.
         try? all.loop.modify(self, interest: [])
         wire.send(.receiveCalls(pid: Int(pid)))
@@ -226,7 +212,6 @@ final class NodeCalls: EventSource {
 
     private func announceLatest() {
         guard let latest else { return }
-        releaseSyncsUnknownToWire()
         announced = latest
         wire.send(.answering(pid: Int(pid), call: latest))
     }
@@ -248,7 +233,7 @@ extension NodeCalls: NodeTraffic {
 
     /// The daemon must not overtake datagrams that the wire process delays. It delays none without faults, traps or a network.
     func isClear(_ route: DatagramRoute) -> Bool {
-        all.endpoints.faults.isEmpty && all.traps.isEmpty && wire.revision >= .byteCounts
+        all.endpoints.faults.isEmpty && all.traps.isEmpty
             && all.book.places[route.from]?.delaysMessages != true && all.book.places[route.to]?.delaysMessages != true
     }
 

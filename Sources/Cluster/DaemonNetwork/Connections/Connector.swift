@@ -139,10 +139,9 @@ final class Connector {
 
     // MARK: The handshake
 
-    /// An older wire process delays the first bytes instead.
     private func takesTime(_ dial: Dial) -> Bool {
         if endpoints.faults.isEmpty, book.places.isEmpty { return false }
-        return endpoints.roundTrip(of: dial) != .zero && handshakes.hasRoom && wire.revision >= .congestionWindows
+        return endpoints.roundTrip(of: dial) != .zero && handshakes.hasRoom
     }
 
     /// Connects a program's socket to this process, after the link's round trip.

@@ -59,10 +59,6 @@ package final class NodeDisk {
         }
     }
 
-    func releaseAll() {
-        while !waiting.isEmpty { waiting.removeFirst().proceed() }
-    }
-
     private func releaseDue() {
         while let first = waiting.first {
             guard first.since + delay <= loop.now else { return timer.set(to: first.since + delay) }

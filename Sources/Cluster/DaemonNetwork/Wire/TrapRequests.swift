@@ -67,7 +67,7 @@ package final class TrapRequests {
         request.waiting?.reply(.success(.object(held)))
     }
 
-    /// Returns what to call a message in a sentence. An older wire process sends no summary.
+    /// Returns what to call a message in a sentence.
     static func name(ofType type: String, summary: String) -> String {
         ReadableText.onOneLine([type, summary].first { !$0.allSatisfy(\.isWhitespace) } ?? "message")
     }

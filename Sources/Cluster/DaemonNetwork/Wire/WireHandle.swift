@@ -17,11 +17,8 @@ final class WireHandle {
     private let exited: () -> Void
     private var channel: PacketChannel?
     private var exit: ChildExitSource?
-    /// Whether the process speaks another ``WireReport/version``. Only the reports that return the nodes' calls
-    /// have to keep their form across versions. The daemon restarts nodes whose calls do not arrive.
-    private(set) var isOfOtherVersion = false
-    /// Older than the current one if an upgrade has kept the process.
-    private(set) var revision = WireRevision.current
+    /// Whether the process has the ``Version/compatibility`` of this build.
+    private(set) var isCompatible = true
     /// Nil without a process, and until that of an earlier daemon has reported.
     var pid: Int32? { exit?.process.pid }
 
@@ -40,9 +37,9 @@ final class WireHandle {
 
     private lazy var socketPath = SocketPlace(layout).wirePath
 
-    /// Sends an order, unless there is no process or it is too old to understand it.
+    /// Sends an order, unless there is no process.
     func send(_ order: WireOrder, owning descriptors: [Int32] = []) {
-        if let channel, order.revision <= revision { return channel.send(order.bytes, owning: descriptors) }
+        if let channel { return channel.send(order.bytes, owning: descriptors) }
         for descriptor in descriptors { _ = FileDescriptor(owning: descriptor) }
     }
 
@@ -66,12 +63,11 @@ final class WireHandle {
     private func received(_ message: [UInt8], _ descriptors: inout ReceivedDescriptors) {
         do {
             let report = try WireReport(parsing: message)
-            if case .hello(let version, let pid, let revision) = report {
-                self.revision = revision
-                isOfOtherVersion = version != WireReport.version
+            if case .hello(let compatibility, let pid) = report {
+                isCompatible = compatibility == Version.compatibility
                 watchAdopted(Int32(pid))
             }
-            deliver(report, &descriptors)
+            if isCompatible || report == .complete { deliver(report, &descriptors) }
         } catch {
             DaemonLog.write("cannot understand the wire process: \(error)")
         }
@@ -100,7 +96,6 @@ final class WireHandle {
             try test?.finish()
             try started.get()
             try connect()
-            revision = .current
         } catch {
             end()
             throw error as? WireObstacle ?? WireObstacle(error)
@@ -111,7 +106,7 @@ final class WireHandle {
         try File.remove(socketPath)
         let listener = try StreamSocket.listenPrivately(at: socketPath, forPackets: true)
         let request = SpawnRequest(
-            command: try CurrentProcess.executablePath(),
+            command: try CurrentProcess.pathOfThisBuild(),
             arguments: [Layout.wireVerb],
             output: .append(toFile: layout.daemonLogPath),
             standing: .sessionLeader,

@@ -11,8 +11,8 @@ struct WireRecovery {
     let book: SocketBook
     let report: (NetworkEvent) -> Void
 
-    /// Whether nodes run without the filter, which only a new process can get: the first release has started them, or
-    /// a daemon with `wire: off`. The kernel's table shows their links, and the wire would not.
+    /// Whether nodes run without the filter, which only a new process can get, because a daemon with `wire: off` has
+    /// started them. The kernel's table shows their links, and the wire would not.
     static func hasUnfilteredNodes(in record: ClusterRecord, _ layout: Layout) -> Bool {
         guard let own = SystemCallFilters.count(of: CurrentProcess.pid) else { return false }
         return record.nodes.contains { node in
@@ -34,8 +34,7 @@ struct WireRecovery {
         if !lost.isEmpty { report(.lostCalls(nodes: lost.map(\.name))) }
     }
 
-    /// Enters the listeners that the address book lacks, because an earlier release has started their node, or because
-    /// the wire process was not allowed to inspect it.
+    /// Enters the listeners that the address book lacks, because the wire process was not allowed to inspect their node.
     func enterUnknownListeners() {
         guard book.loopback.isPlain, !intercepted.isEmpty else { return }
         DaemonLog.noting {

@@ -18,7 +18,6 @@ final class WireSupervisor {
     /// How often the wire process may exit within ``exitWindow``. After that it is not restarted.
     private static let maxExits = 20
     private static let exitWindow: Duration = .seconds(1)
-    static let renewal = "start again with: supervisor down --keep && supervisor up"
 
     private let plan: ClusterPlan
     private let layout: Layout
@@ -34,6 +33,9 @@ final class WireSupervisor {
     )
     /// Whether the process of an earlier daemon has yet to return everything that it has kept.
     var isTakingOver = false
+    /// Whether this daemon only stops the nodes of an incompatible build. Their own wire process goes on answering
+    /// their calls until they have exited.
+    private(set) var isLeftAlone = false
     /// Whether a process that exits is replaced.
     var restarts = true
     private var recentExits: [Instant] = []
@@ -54,29 +56,13 @@ final class WireSupervisor {
     /// Whether faults depend on the wire. Otherwise the nodes apply them.
     var isNeeded: Bool { plan.observesLinks || plan.observesConnections }
 
-    /// - Parameters:
-    ///   - revision: what the process has to know; nil if nodes that apply faults themselves will do too.
-    ///   - purpose: what the client wants, such as `faults`.
-    func require(_ revision: WireRevision? = nil, for purpose: String) throws(APIError) {
-        if isNeeded, !isActive {
-            let why = obstacle ?? "the wire process has not started"
-            throw APIError(
-                .conflict,
-                "\(purpose) are not available, because \(why)"
-            )
-        }
-        guard let revision, !isActive || process.revision < revision else { return }
-        let need = isActive ? "a newer wire process than the upgrade has kept" : "`wire: all` in cluster.yaml"
-        throw APIError(.conflict, "\(purpose) need \(need); \(Self.renewal)")
-    }
-
     /// Keeps the address book of the wire process equal to the daemon's.
     func share(_ change: BookChange) {
-        if sharesBook, change.revision <= process.revision { process.send(.book(change.json)) }
+        if sharesBook { process.send(.book(change.json)) }
     }
 
     func shareBook() {
-        guard !sharesBook, process.revision >= .datagrams else { return }
+        if sharesBook { return }
         sharesBook = true
         for change in book.contents { share(change) }
     }
@@ -86,7 +72,9 @@ final class WireSupervisor {
     /// Connects to the wire process that an earlier daemon has left. If there is none, starts one if the nodes need it.
     func takeOverOrStart(after record: ClusterRecord?, mayStart: Bool) {
         let isWanted = plan.needsWireProcess
-        if process.takeOver() {
+        if !mayStart, record?.isCompatible == false {
+            isLeftAlone = true
+        } else if process.takeOver() {
             isActive = isWanted
             isTakingOver = true
         } else if plan.observesConnections, let record, WireRecovery.hasUnfilteredNodes(in: record, layout) {
@@ -99,9 +87,9 @@ final class WireSupervisor {
         if isNeeded, !isWanted, plan.wire == .off { obstacle = "cluster.yaml has `wire: off`" }
     }
 
-    /// Replaces an earlier daemon's process if it cannot serve this cluster. It must have returned the nodes' calls.
-    func replaceIfUnfit() {
-        guard process.isOfOtherVersion || plan.hasNetwork && process.revision < .places else { return }
+    /// Replaces a process that has outlived the nodes of an incompatible build.
+    func replaceIfIncompatible() {
+        if process.isCompatible { return }
         process.end()
         processExited()
     }
@@ -141,6 +129,11 @@ final class WireSupervisor {
     func stop() {
         isActive = false
         sharesBook = false
+        if isLeftAlone {
+            // Only the process itself can tell its id.
+            isTakingOver = process.takeOver()
+            process.readReports { !isTakingOver }
+        }
         process.end()
     }
 }

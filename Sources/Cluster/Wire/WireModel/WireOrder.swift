@@ -4,9 +4,8 @@ import JSON
 /// What the daemon tells the wire process. Descriptors travel with the message.
 package enum WireOrder: Equatable, Sendable {
     /// Keep this duplicate of the descriptor at which calls of a node's processes arrive (`pid` is the first of them),
-    /// and answer them while no daemon runs. `isComplete` is false for a process that an earlier release has started.
-    /// Only the wire process of such a release reads `ports`, on which the node listens.
-    case keepCalls(node: String, pid: Int, ports: [Int], isComplete: Bool = true)
+    /// and answer them while no daemon runs.
+    case keepCalls(node: String, pid: Int)
     /// Receive these calls from now on, and pass on as ``WireReport/call(pid:_:)`` what only the daemon can answer.
     case receiveCalls(pid: Int)
     /// Make this change in the address book.
@@ -68,13 +67,7 @@ package enum WireOrder: Equatable, Sendable {
         case "receive-calls": self = .receiveCalls(pid: try fields.integer("pid"))
         case "holding": self = .holding(pid: try fields.integer("pid"), call: try fields.unsigned("call"))
         case "book": self = .book(fields.json("change") ?? .null)
-        case "keep-calls":
-            self = .keepCalls(
-                node: try fields.string("node"),
-                pid: try fields.integer("pid"),
-                ports: try fields.integers("ports"),
-                isComplete: try fields.isComplete()
-            )
+        case "keep-calls": self = .keepCalls(node: try fields.string("node"), pid: try fields.integer("pid"))
         case "relay":
             self = .relay(id: try fields.id(), from: try fields.string("from"), to: try fields.string("to"))
         case "pipes": self = .pipes(try PipeOrder(fields))
@@ -100,11 +93,8 @@ package enum WireOrder: Equatable, Sendable {
                 + (0..<8).map { UInt8(truncatingIfNeeded: call >> ($0 * 8)) }
         case .datagram(let route, let payload):
             return [Self.datagramMark] + (["route": route] as JSONValue).bytes(.compact) + [0] + payload
-        case .keepCalls(let node, let pid, let ports, let isComplete):
-            document = [
-                "type": "keep-calls", "node": .string(node), "pid": .integer(pid),
-                "ports": .array(ports.map(JSONValue.integer)), "complete": .bool(isComplete),
-            ]
+        case .keepCalls(let node, let pid):
+            document = ["type": "keep-calls", "node": .string(node), "pid": .integer(pid)]
         case .receiveCalls(let pid): document = ["type": "receive-calls", "pid": .integer(pid)]
         case .holding(let pid, let call): document = ["type": "holding", "pid": .integer(pid), "call": .integer(call)]
         case .book(let change): document = ["type": "book", "change": change]
@@ -128,7 +118,4 @@ package enum WireOrder: Equatable, Sendable {
 
 extension FieldReader {
     func id() throws(DocumentError) -> Int { try integer("id", in: 0...Int.max) }
-
-    /// Earlier releases do not write this member.
-    func isComplete() throws(DocumentError) -> Bool { try optional("complete", bool) ?? false }
 }

@@ -4,9 +4,12 @@ import JSON
 /// What the wire process tells the daemon.
 package enum WireReport: Equatable, Sendable {
     /// The first message to every daemon. What the wire process has kept from an earlier one follows.
-    case hello(version: String, pid: Int, revision: WireRevision = .current)
-    /// Returned to a later daemon: the descriptor of ``WireOrder/keepCalls(node:pid:ports:isComplete:)``.
-    case calls(node: String, pid: Int, isComplete: Bool = true)
+    ///
+    /// A daemon has to end a wire process with another ``Version/compatibility``. So this report, ``complete`` and
+    /// ``WireOrder/end`` keep their form in all versions.
+    case hello(compatibility: Int, pid: Int)
+    /// Returned to a later daemon: the descriptor of ``WireOrder/keepCalls(node:pid:)``.
+    case calls(node: String, pid: Int)
     /// A call that the daemon is to answer, as the bytes of an `InterceptedCall`.
     case call(pid: Int, [UInt8])
     /// The counterpart of ``WireOrder/answering(pid:call:)``, for the calls that the wire process receives.
@@ -33,7 +36,7 @@ package enum WireReport: Equatable, Sendable {
     case closed(id: Int)
     /// The wire process has recognised the protocol of a connection.
     case speaks(id: Int, StreamProtocol)
-    /// A trap holds a message. Before ``WireRevision/heldSyncs``, its ``TrappedMessage/summary`` is empty.
+    /// A trap holds a message.
     case sprung(trap: Int, from: String, to: String, type: String, summary: String)
     /// What the faults had affected when those with this revision replaced them.
     case met(revision: Int, [FaultContact])
@@ -42,11 +45,6 @@ package enum WireReport: Equatable, Sendable {
     case pipes(PipeReport)
     /// Messages between nodes: the bytes of a ``ControlAPI/MessageBatch``.
     case messages([UInt8])
-
-    /// The version in `hello`: the release that has last changed these messages. A daemon replaces a wire process whose
-    /// version differs from its own. A further kind of report needs only a ``WireRevision``, because a daemon
-    /// skips those that it does not know.
-    package static let version = Version.first
 
     /// The first byte of a batch, which is binary. No JSON text begins with it.
     private static let messagesMark: UInt8 = 1
@@ -65,11 +63,9 @@ package enum WireReport: Equatable, Sendable {
         let fields = try FieldReader(parsing: bytes)
         switch try fields.string("type") {
         case "hello":
-            let revision = WireRevision(rawValue: try fields.optionalInteger("revision") ?? 0) ?? .current
-            self = .hello(version: try fields.string("version"), pid: try fields.integer("pid"), revision: revision)
-        case "calls":
-            let (node, pid) = (try fields.string("node"), try fields.integer("pid"))
-            self = .calls(node: node, pid: pid, isComplete: try fields.isComplete())
+            let compatibility = try fields.optionalInteger("compatibility") ?? 0
+            self = .hello(compatibility: compatibility, pid: try fields.integer("pid"))
+        case "calls": self = .calls(node: try fields.string("node"), pid: try fields.integer("pid"))
         case "answering": self = .answering(pid: try fields.integer("pid"), call: try fields.unsigned("call"))
         case "cannot-receive": self = .cannotReceive(pid: try fields.integer("pid"))
         case "book": self = .book(fields.json("change") ?? .null)
@@ -78,8 +74,8 @@ package enum WireReport: Equatable, Sendable {
             self = .sendsDatagrams(from: from, to: to, areTyped: try fields.bool("typed"))
         case "overflowed":
             let (from, to) = (try fields.string("from"), try fields.string("to"))
-            let atUplink = try fields.optional("uplink", fields.bool) ?? false
-            let atDownlink = try fields.optional("downlink", fields.bool) ?? false
+            let atUplink = try fields.bool("uplink")
+            let atDownlink = try fields.bool("downlink")
             let reason: DropReason? = atUplink ? .uplinkFull : atDownlink ? .downlinkFull : nil
             self = .overflowed(from: from, to: to, count: try fields.integer("count"), reason: reason)
         case "lateness": self = .lateness(try Lateness(try fields.object("lateness")))
@@ -94,8 +90,8 @@ package enum WireReport: Equatable, Sendable {
         case "closed": self = .closed(id: try fields.id())
         case "sprung":
             let (from, to) = (try fields.string("from"), try fields.string("to"))
-            let (type, summary) = (try fields.string("message"), try fields.optional("summary", fields.string))
-            self = .sprung(trap: try fields.id(), from: from, to: to, type: type, summary: summary ?? "")
+            let (type, summary) = (try fields.string("message"), try fields.string("summary"))
+            self = .sprung(trap: try fields.id(), from: from, to: to, type: type, summary: summary)
         case "met":
             self = .met(revision: try fields.integer("revision", in: 0...Int.max), try FaultContact.list(in: fields))
         case "piped", "mistake", "carried": self = .pipes(try PipeReport(fields))
@@ -113,13 +109,9 @@ package enum WireReport: Equatable, Sendable {
         let document: JSONValue
         switch self {
         case .messages(let batch): return [Self.messagesMark] + batch
-        case .hello(let version, let pid, let revision):
-            document = [
-                "type": "hello", "version": .string(version), "pid": .integer(pid),
-                "revision": .integer(revision.rawValue),
-            ]
-        case .calls(let node, let pid, let isComplete):
-            document = ["type": "calls", "node": .string(node), "pid": .integer(pid), "complete": .bool(isComplete)]
+        case .hello(let compatibility, let pid):
+            document = ["type": "hello", "compatibility": .integer(compatibility), "pid": .integer(pid)]
+        case .calls(let node, let pid): document = ["type": "calls", "node": .string(node), "pid": .integer(pid)]
         case .call(let pid, let call):
             return [Self.callMark] + (0..<4).map { UInt8(truncatingIfNeeded: pid >> ($0 * 8)) } + call
         case .answering(let pid, let call):

@@ -16,8 +16,6 @@ final class KeptCalls: EventSource {
 
     let node: String
     let pid: Int
-    /// Whether the process has the filter of this release, and not that of one which knew only TCP.
-    let isComplete: Bool
     let sockets: SocketCalls
     /// The last call that is known to have been received. The kernel numbers the calls in sequence.
     var latest: UInt64?
@@ -28,10 +26,9 @@ final class KeptCalls: EventSource {
     private var isReceiving = false
     private unowned let wire: WireProcess
 
-    init(_ node: String, _ pid: Int, isComplete: Bool, _ calls: consuming InterceptedCalls, _ wire: WireProcess) {
+    init(_ node: String, _ pid: Int, _ calls: consuming InterceptedCalls, _ wire: WireProcess) {
         self.node = node
         self.pid = pid
-        self.isComplete = isComplete
         sockets = SocketCalls(calls, on: NodeName.number(ofName: node), wire.book)
         self.wire = wire
         super.init()

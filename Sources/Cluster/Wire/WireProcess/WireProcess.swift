@@ -114,7 +114,7 @@ package final class WireProcess: EventSource {
 
     /// Tells a new daemon everything that the last one knew.
     private func handOver() {
-        report(.hello(version: WireReport.version, pid: Int(CurrentProcess.pid)))
+        report(.hello(compatibility: Version.compatibility, pid: Int(CurrentProcess.pid)))
         // Connections come before calls, so that the daemon knows the ids in use when it answers the first call.
         for connection in connections.values {
             let link = connection.dialler.link
@@ -128,7 +128,7 @@ package final class WireProcess: EventSource {
             calls.answerLostCalls()
             calls.receive(false)
             guard let copy = try? calls.sockets.calls.descriptor.duplicate() else { continue }
-            let report = WireReport.calls(node: calls.node, pid: calls.pid, isComplete: calls.isComplete)
+            let report = WireReport.calls(node: calls.node, pid: calls.pid)
             daemon?.send(report.bytes, owning: [copy.take()])
         }
         if !looping.isEmpty { report(.loop(senders: Array(looping))) }
@@ -153,12 +153,12 @@ package final class WireProcess: EventSource {
     private func received(_ message: [UInt8], _ descriptors: inout ReceivedDescriptors) {
         do {
             switch try WireOrder(parsing: message) {
-            case .keepCalls(let node, let pid, _, let isComplete):
+            case .keepCalls(let node, let pid):
                 guard let descriptor = descriptors.take() else {
                     Self.log("cannot keep the calls of \(node): too many open files; raise `ulimit -n`")
                     return
                 }
-                let calls = KeptCalls(node, pid, isComplete: isComplete, InterceptedCalls(descriptor), self)
+                let calls = KeptCalls(node, pid, InterceptedCalls(descriptor), self)
                 // Even without an interest, epoll reports the exit of the last process.
                 try loop.register(calls.sockets.calls.descriptor.rawValue, source: calls, interest: [])
                 kept[pid] = calls

@@ -61,7 +61,7 @@ struct AccessPolicy {
     /// Checks the proof in an opening handshake. Returns nil if the client has not sent any.
     mutating func checkProof(in request: HTTPRequestHead, now: Instant) -> Proof? {
         guard hasProof(request), let authorization = request.fields["Authorization"] else { return nil }
-        guard let member = verifier.accept(authorization, host: request.fields["Host"] ?? "", now: now) else {
+        guard let member = verifier.accept(authorization, now: now) else {
             var random = SystemRandomNumberGenerator()
             var fields = HTTPFields.json
             fields.add("WWW-Authenticate", verifier.challenge(now: now, using: &random))

@@ -74,8 +74,7 @@ final class SupervisorLink {
                     peers: reportedPeers,
                     pool: pool,
                     countsBytes: true,
-                    takesMeshOrders: true,
-                    answersQuestions: true
+                    compatibility: Version.compatibility
                 )
             )
         )
@@ -89,9 +88,9 @@ final class SupervisorLink {
             case .welcome(let seconds, let faults, let messagesPerSecond):
                 welcomed(heartbeatSeconds: seconds)
                 worker.reportMessages(perSecond: messagesPerSecond)
-                apply(faults)
+                worker.apply(faults)
                 worker.joinWithFaults()
-            case .faults(let faults): apply(faults)
+            case .faults(let faults): worker.apply(faults)
             case .reportMessages(let rate): worker.reportMessages(perSecond: rate)
             case .reportTraffic:
                 // `status` asks for the traffic, and should show the problems of this moment.
@@ -135,11 +134,6 @@ final class SupervisorLink {
         worker.log.write(.debug, "registered with the supervisor")
         heartbeatInterval = heartbeatSeconds.map { .seconds($0) }
         scheduleHeartbeat()
-    }
-
-    private func apply(_ faults: WorkerFaults) {
-        worker.apply(faults)
-        if let revision = faults.revision { send(.faultsApplied(revision: revision)) }
     }
 
     private func carryOut(_ order: MeshOrder) {

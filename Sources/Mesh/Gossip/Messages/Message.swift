@@ -11,8 +11,7 @@ package enum Message {
     case subscribe(FeedStart)
     /// A summary of the sender's pool, as an invitation to compare.
     case digest(PoolSummary)
-    /// The sender gets its missing transactions from a faster peer now. On the wire this is a DIGEST with `"stop":true`,
-    /// because nodes of earlier releases close a link after a message of an unknown type.
+    /// The sender gets its missing transactions from a faster peer now. On the wire this is a DIGEST with `"stop":true`.
     case stop
     /// The sender's sixteen ranges below a prefix, in order.
     case summaries(IDPrefix, [PoolSummary])

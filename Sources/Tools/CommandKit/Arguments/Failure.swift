@@ -57,13 +57,14 @@ package struct Failure: Error, Equatable, Sendable {
         switch error.code {
         case .configuration: self.init(.configuration, error.message)
         case .nodeNotFound: self.init(.failed, error.message, advice: Self.listNodes)
-        case .notFound: self = .oldDaemon
+        // Every path that a command requests exists, unless the daemon does not know ``Version/pathPrefix``.
+        case .notFound: self = .incompatibleCluster
         case .badRequest: self.init(.usage, error.message)
         case .forbidden, .noSession, .methodNotAllowed, .conflict, .portInUse, .notStored, .rejected,
             .unavailable, .internalError, .transactionNotFound, .unknownCursor:
             self.init(.failed, error.message)
         }
-        reason = error.reason ?? TextFallback.reason(of: error)
+        reason = error.reason
     }
 
     /// The message, and the advice below it.
@@ -90,7 +91,6 @@ package struct Failure: Error, Equatable, Sendable {
         return failure
     }
 
-    package static let replaceDaemon: Sentence = "To replace the daemon without stopping the nodes, type: supervisor up"
     private static let listNodes: Sentence = "List the nodes with: supervisor status"
 }
 
@@ -100,11 +100,7 @@ extension Failure {
     /// Ends a command that has printed why it fails as its result.
     package static func silent(_ code: ExitCode) -> Failure { Failure(code, "") }
 
-    package static let oldDaemon = Failure(
-        .failed,
-        "the running daemon is an older version that cannot do this",
-        advice: replaceDaemon
-    )
+    package static let incompatibleCluster = Failure(APIError.incompatibleCluster)
 
     /// A command line that cannot be parsed; `verb` is nil if the mistake comes before the verb.
     package static func usage(_ message: String, of verb: Verb? = nil) -> Failure {
@@ -141,6 +137,7 @@ extension Failure {
     package static func noDaemon(_ layout: Layout) -> Failure {
         // A copy of a running cluster's directory contains the socket, too, but none of its nodes runs there.
         let record = (try? StateFile.load(layout)) ?? nil
+        if record?.hasIncompatibleNodes(in: layout) == true { return .incompatibleCluster.exiting(with: .noCluster) }
         if layout.hasSocket, record?.isCopy(in: layout) != true { return .daemonGone(in: layout.directory) }
         guard layout.hasState else { return .noCluster(in: layout.directory) }
         return Failure(

@@ -76,7 +76,7 @@ extension Invocation {
     }
 
     /// Checks the operands such as `node-1` that are the number of one node, and the host name of another. The number
-    /// counts, as in earlier releases, so the user may have meant the other node.
+    /// takes precedence, but the user may have meant the other node.
     ///
     /// - Parameter isDestructive: whether the command stops nodes, deletes data or sets faults. For such a command, an
     ///   ambiguous operand is an error. Other commands only print a note.

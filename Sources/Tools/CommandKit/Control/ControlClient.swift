@@ -44,7 +44,7 @@ package final class ControlClient {
     package func statusDocument(syncingFor timeout: Duration? = nil, measuring: Bool = false) throws(Failure) -> [UInt8]
     {
         let lack: Sentence? = timeout.map { _ in "some nodes have not reported their transactions" }
-        // A header field (RFC 7240) keeps the request valid for the daemon of any release.
+        // RFC 7240 defines this header field.
         try send(APICall(.status, ["sync": timeout?.seconds]), fields: measuring ? [] : [("Prefer", "return=minimal")])
         var bytes = try answer(lacking: lack)
         while bytes.last == UInt8(ascii: "\n") { bytes.removeLast() }
@@ -63,7 +63,7 @@ package final class ControlClient {
         }
     }
 
-    /// Compares the cluster with its files. Returns nil if the daemon is too old for that.
+    /// Compares the cluster with its files.
     ///
     /// - Parameters:
     ///   - mode: the kind of start whose effect the comparison predicts.
@@ -72,18 +72,14 @@ package final class ControlClient {
         _ scope: ComparisonScope,
         for mode: StartMode = .plain,
         in shell: [String: String]? = CurrentProcess.environment()
-    ) throws(Failure) -> Comparison? {
-        do {
-            let call = APICall(
-                .compare,
-                ["exact": mode == .update, "nodes": scope != .settings, "lists": scope == .nodesAndPeerLists],
-                body: ShellVariables(environment: shell).json.bytes()
-            )
-            let bytes = try request(call)
-            return try Self.read(Comparison(parsing: bytes))
-        } catch let error where error == .oldDaemon {
-            return nil
-        }
+    ) throws(Failure) -> Comparison {
+        let call = APICall(
+            .compare,
+            ["exact": mode == .update, "nodes": scope != .settings, "lists": scope == .nodesAndPeerLists],
+            body: ShellVariables(environment: shell).json.bytes()
+        )
+        let bytes = try request(call)
+        return try Self.read(Comparison(parsing: bytes))
     }
 
     @discardableResult
@@ -107,8 +103,6 @@ package final class ControlClient {
     }
 
     /// Submits transactions of one line each, and returns their results in the same order.
-    ///
-    /// - Throws: ``Failure/oldDaemon`` if the daemon takes no batches.
     package func submit(batch: [[UInt8]], to node: String?) throws(Failure) -> [Result<Receipt, APIError>] {
         let lines = Array(batch.joined(separator: [UInt8(ascii: "\n")]))
         let bytes = try submit(lines, with: .submitBatch, to: node)
@@ -121,16 +115,9 @@ package final class ControlClient {
         return try request(call, lacking: "\(receiver) has not confirmed the transaction")
     }
 
-    /// Throws if the daemon is of the first release, which would silently ignore later options. That release has the same
-    /// version as its successor, but no page.
-    package func requireLaterRelease() throws(Failure) {
-        _ = try pageAddress()
-    }
-
     /// Replaces the faults, and returns the new ones as soon as they apply to all links. Throws if somebody has changed the
     /// faults since they were read.
     package func setFaults(_ faults: Faults) throws(Failure) -> Faults {
-        if !faults.areBasic { try requireLaterRelease() }
         let bytes = try request(APICall(.setFaults, body: faults.json.bytes()))
         return try Self.read(Faults(parsing: bytes))
     }

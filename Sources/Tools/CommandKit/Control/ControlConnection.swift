@@ -86,7 +86,7 @@ final class ControlConnection {
 
     func send(_ call: APICall, fields: [(String, String)] = []) throws(Failure) {
         let fields = HTTPFields([("Host", "localhost")] + fields)
-        var head = HTTPRequestHead(method: call.method, target: call.target, fields: fields)
+        var head = HTTPRequestHead(method: call.method, target: Version.pathPrefix + call.target, fields: fields)
         if let body = call.body {
             head.fields.add("Content-Type", "application/json")
             head.fields.add("Content-Length", String(body.count))

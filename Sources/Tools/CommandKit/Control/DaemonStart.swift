@@ -28,13 +28,15 @@ package struct DaemonStart {
         self.waiter = waiter
     }
 
-    /// Connects to the running daemon, or starts one. A daemon of another version is replaced.
+    /// Connects to the running daemon, or starts one. A compatible daemon of another version is replaced.
     ///
     /// - Parameter prepare: runs before a daemon is started where none was running.
     package func findOrStart(after prepare: () throws(Failure) -> Void = { () throws(Failure) in }) throws(Failure)
         -> RunningDaemon
     {
         guard let daemon = try answeringDaemon() else {
+            // The new daemon would refuse too, but only after `prepare` has changed files. It also reports a damaged file.
+            if (try? StateFile.load(layout))?.hasIncompatibleNodes(in: layout) == true { throw .incompatibleCluster }
             try prepare()
             return (try start(), nil)
         }
@@ -55,6 +57,18 @@ package struct DaemonStart {
             )
         }
         return (client, try client.status())
+    }
+
+    /// Returns the running daemon, which has refused this command's requests.
+    package func incompatibleDaemon() throws(Failure) -> Predecessor? {
+        guard let pid = layout.runningDaemon else {
+            throw Failure(
+                .failed,
+                "another version of the supervisor runs this cluster, and its daemon is not visible from here",
+                advice: "If the daemon runs in another container, stop the cluster in that container"
+            )
+        }
+        return try reporting(Predecessor(pid))
     }
 
     /// How a running daemon was started. Its successor starts in the same way, because cluster.yaml and the nodes may

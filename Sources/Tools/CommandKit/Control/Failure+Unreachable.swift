@@ -6,7 +6,7 @@ import Posix
 
 /// The failures of commands that cannot reach a cluster, although it exists.
 extension Failure {
-    /// The daemon is running, but has not made its socket: it is slow to start, suspended, or of an earlier release.
+    /// The daemon is running, but has not made its socket: it is slow to start, or suspended.
     static func daemonWithoutSocket(_ layout: Layout, _ daemon: Int32) -> Failure {
         Failure(
             .noCluster,

@@ -418,7 +418,7 @@ package struct FormationProgress: Equatable, Sendable {
 }
 
 extension ClusterEvent {
-    package var announcesShutdown: Bool { (code ?? TextFallback.code(of: self)) == .goingDown }
+    package var announcesShutdown: Bool { code == .goingDown }
 }
 
 extension ClusterStatus {

@@ -312,8 +312,7 @@ final class HuntedCluster {
         let latest = crashes.last { $0.node == node } ?? crashes.last
         if let latest, let crashed = latest.node, let reason = latest.crash {
             // An exit code alone does not say what went wrong, so quote the log.
-            let exit = latest.exit ?? TextFallback.exit(in: latest)
-            let lines = exit?.code != nil && exit?.isExplained == false ? lastLines(of: crashed) : []
+            let lines = latest.exit?.code != nil && latest.exit?.isExplained == false ? lastLines(of: crashed) : []
             let quote =
                 ErrorLine.aboveTrace(in: lines).map { "; the last error in its log: \($0)" }
                 ?? lines.last.map { "; its log ends with: \($0)" }

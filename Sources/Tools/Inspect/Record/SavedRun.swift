@@ -84,6 +84,7 @@ package struct SavedRun {
     /// Keeps a removed node's role and its place in the network, which the status at the end no longer says.
     mutating func add(former node: NodeStatus) {
         var place: JSONObject = ["name": .string(node.name), "public": .bool(node.isPublic)]
+        place["label"] = node.label.map(JSONValue.string)
         place["role"] = node.role.map(JSONValue.string)
         if node.isJob { place["job"] = .bool(true) }
         place["region"] = node.region.map { .string($0.rawValue) }

@@ -41,7 +41,6 @@ import Testing
         let labels = NodeLabels(Dictionary(uniqueKeysWithValues: [db] + webs))
         let names = numbers.map(NodeName.name)
         #expect(labels.text(of: names) == expected)
-        #expect(TextFallback.sentence("\(NodeName.text(of: names)) wait").text(with: labels) == "\(expected) wait")
     }
 
     @Test func nodesWithoutRolesKeepTheirRanges() {

@@ -10,7 +10,6 @@ private enum Size: String, CaseIterable {
 /// A document with one field of each kind.
 private struct Order: APIDocument, Equatable {
     var name = "tea"
-    var shop = "corner"
     var table: Int?
     var size: Size?
     var isPaid = false
@@ -18,11 +17,10 @@ private struct Order: APIDocument, Equatable {
     var extras: [Extra] = []
     var wish: JSONValue?
 
-    static var blank: Self { Order(name: "", shop: "", cups: 0) }
+    static var blank: Self { Order(name: "", cups: 0) }
 
     mutating func declareFields(_ fields: inout FieldCoder) {
         fields.required("name", &name, .text)
-        fields.required("shop", &shop, .text, fallback: "corner")
         fields.nullable("table", &table, .count)
         fields.optional("size", &size, .word())
         fields.optional("paid", &isPaid, .flag, default: false)
@@ -48,14 +46,14 @@ private struct Extra: APIDocument, Equatable {
 
 @Suite struct APIDocumentTests {
     @Test func nilAndDefaultsAreWrittenAsDeclared() {
-        #expect(Order().json.text() == #"{"name":"tea","shop":"corner","table":null,"cups":1}"#)
+        #expect(Order().json.text() == #"{"name":"tea","table":null,"cups":1}"#)
     }
 
     @Test func fieldsAreWrittenInTheirOrderAndReadBack() throws {
         let extras = [Extra(name: "milk", size: .small)]
-        let order = Order(shop: "park", table: 4, size: .large, isPaid: true, cups: 2, extras: extras, wish: [1])
+        let order = Order(table: 4, size: .large, isPaid: true, cups: 2, extras: extras, wish: [1])
         let text =
-            #"{"name":"tea","shop":"park","table":4,"size":"large","paid":true,"cups":2,"#
+            #"{"name":"tea","table":4,"size":"large","paid":true,"cups":2,"#
             + #""extras":[{"name":"milk","size":"small"}],"wish":[1]}"#
         #expect(order.json.text() == text)
         #expect(try Order(parsing: text.utf8) == order)
@@ -63,7 +61,7 @@ private struct Extra: APIDocument, Equatable {
 
     @Test(arguments: [
         #"{"name":"tea"}"#,
-        #"{"name":"tea","shop":null,"table":null,"size":null,"paid":null,"cups":null,"extras":null}"#,
+        #"{"name":"tea","table":null,"size":null,"paid":null,"cups":null,"extras":null}"#,
         #"{"name":"tea","added_later":1}"#,
     ])
     func missingFieldsGetTheirDefaults(_ text: String) throws {
@@ -77,7 +75,6 @@ private struct Extra: APIDocument, Equatable {
     @Test(arguments: [
         (#"{}"#, "name: expected a string"),
         (#"{"name":""}"#, "name: expected a drink"),
-        (#"{"name":"tea","shop":1}"#, "shop: expected a string"),
         (#"{"name":"tea","size":"huge"}"#, "size: expected one of small, large"),
         (#"{"name":"tea","cups":10}"#, "cups: expected a whole number from 1 to 9"),
         (#"{"name":"tea","extras":[{"name":"milk"},{}]}"#, "extras[1].name: expected a string"),
@@ -112,7 +109,6 @@ private struct Extra: APIDocument, Equatable {
             "type": "object",
             "properties": [
                 "name": ["type": "string"],
-                "shop": ["type": "string"],
                 "table": ["type": ["integer", "null"]],
                 "size": ["enum": ["small", "large"]],
                 "paid": ["type": "boolean"],
@@ -120,7 +116,7 @@ private struct Extra: APIDocument, Equatable {
                 "extras": ["type": "array", "items": ["$ref": "#/components/schemas/Extra"]],
                 "wish": ["type": "object"],
             ],
-            "required": ["name", "shop", "table"],
+            "required": ["name", "table"],
         ]
         #expect(Order.schema == expected)
     }

@@ -36,27 +36,26 @@ struct MeshSecretTests {
 
     @Test func bothLearnTheNameOfTheOther() throws {
         let (handshake, proof) = try answering(challenge(accepter))
-        let member = try #require(accepter.member(authorization: proof, host: "b.example:4000", nonce: "n1"))
+        let member = try #require(accepter.member(authorization: proof, nonce: "n1"))
         #expect(member.name == "node-1" && !member.isItself)
         #expect(try handshake.check(opening(handshake, answer: member.answer)) == "node \"2\"\n")
     }
 
     @Test func aProofHoldsForOneNonceAndAddress() throws {
         let (_, proof) = try answering(challenge(accepter))
-        #expect(accepter.member(authorization: proof, host: "b.example:4000", nonce: "n2") == nil)
-        #expect(accepter.member(authorization: proof, host: "upstream", nonce: "n1")?.host == "b.example:4000")
+        #expect(accepter.member(authorization: proof, nonce: "n2") == nil)
+        #expect(accepter.member(authorization: proof, nonce: "n1")?.host == "b.example:4000")
         let redirected = proof.replacing("b.example", with: "c.example")
-        #expect(accepter.member(authorization: redirected, host: "b.example:4000", nonce: "n1") == nil)
+        #expect(accepter.member(authorization: redirected, nonce: "n1") == nil)
         let namesake = MeshSecret(Self.secret, nodeName: "node-3")
-        #expect(namesake.member(authorization: proof, host: "b.example:4000", nonce: "n1") == nil)
+        #expect(namesake.member(authorization: proof, nonce: "n1") == nil)
         let renamed = proof.replacing("bm9kZS0x", with: "bm9kZS0y")
-        #expect(accepter.member(authorization: renamed, host: "b.example:4000", nonce: "n1") == nil)
+        #expect(accepter.member(authorization: renamed, nonce: "n1") == nil)
     }
 
-    @Test func theProofOfAnEarlierReleaseCoversTheHostField() throws {
+    @Test func aProofMustNameTheDialledAddress() throws {
         let proof = try answering(challenge(accepter)).proof.replacing(#"host="b.example:4000", "#, with: "")
-        #expect(accepter.member(authorization: proof, host: "b.example:4000", nonce: "n1") != nil)
-        #expect(accepter.member(authorization: proof, host: "c.example:4000", nonce: "n1") == nil)
+        #expect(accepter.member(authorization: proof, nonce: "n1") == nil)
     }
 
     /// Returns the `Authorization` with which node-1 answers a verifier's challenge.
@@ -73,9 +72,9 @@ struct MeshSecretTests {
         for second in 0..<30 {
             let now = Instant.origin + .seconds(second)
             let fresh = try proof(for: &verifier, at: now)
-            #expect(verifier.accept(fresh, host: "b", now: now) != nil)
+            #expect(verifier.accept(fresh, now: now) != nil)
             recorded += [fresh, fresh + #", more="1""#, fresh.dropLast(65) + fresh.suffix(65).uppercased()]
-            for replayed in recorded { #expect(verifier.accept(replayed, host: "b", now: now) == nil) }
+            for replayed in recorded { #expect(verifier.accept(replayed, now: now) == nil) }
         }
     }
 
@@ -85,8 +84,8 @@ struct MeshSecretTests {
         let late = try proof(for: &verifier, at: .origin)
         let renewal = Instant.origin + ProofVerifier.renewalInterval
         _ = try proof(for: &verifier, at: renewal)
-        #expect(verifier.accept(slow, host: "b", now: renewal) != nil)
-        #expect(verifier.accept(late, host: "b", now: .origin + ProofVerifier.lifetime) == nil)
+        #expect(verifier.accept(slow, now: renewal) != nil)
+        #expect(verifier.accept(late, now: .origin + ProofVerifier.lifetime) == nil)
     }
 
     @Test func onlyTheChallengerCanShowThatTheSecretsDiffer() throws {
@@ -112,7 +111,7 @@ struct MeshSecretTests {
     @Test func aNodeRefusesItsOwnProof() throws {
         let (handshake, proof) = try answering(challenge(dialler))
         let values = try #require(AuthenticationValues(proof, scheme: "Mesh"))
-        let itself = dialler.member(authorization: proof, host: "b.example:4000", nonce: "n1")
+        let itself = dialler.member(authorization: proof, nonce: "n1")
         #expect(itself?.isItself == true)
         let reflected = try opening(handshake, answer: "proof=\"\(values["proof"] ?? "")\"")
         #expect(throws: HandshakeResponseError.otherSecret) { try handshake.check(reflected) }
@@ -121,7 +120,7 @@ struct MeshSecretTests {
     @Test func strangersAreRefused() throws {
         let stranger = MeshSecret(Array(repeating: 7, count: 32), nodeName: "node-2")
         let (handshake, proof) = try answering(challenge(stranger))
-        #expect(stranger.member(authorization: proof, host: "b.example:4000", nonce: "n1") == nil)
+        #expect(stranger.member(authorization: proof, nonce: "n1") == nil)
         #expect(throws: HandshakeResponseError.unproved) { try handshake.check(opening(handshake, answer: nil)) }
         var generator = SeededGenerator(seed: 2)
         var repeated = handshake
@@ -137,6 +136,6 @@ struct MeshSecretTests {
         "Mesh node=\"bm9kZS0x\", nonce=\"1\", proof=\"00\"", "Mesh ,,,", "Meshnode=\"bm9kZS0x\"",
     ])
     func ignoresMalformedCredentials(text: String) {
-        #expect(accepter.member(authorization: text, host: "b.example:4000", nonce: "n1") == nil)
+        #expect(accepter.member(authorization: text, nonce: "n1") == nil)
     }
 }

@@ -58,7 +58,7 @@ class Controls {
   showConnection() {
     const { trouble, silence, findings = [], labelledFindings } = this.source;
     if (silence !== undefined) setText(byId('notes'), silence);      // a recording has notes of its own
-    setText(byId('findings'), silence ? '' : labelledFindings?.join('\n') ?? this.mesh.labelled(findings.join('\n')));   // they would repeat its reason
+    setText(byId('findings'), silence ? '' : (labelledFindings ?? findings).join('\n'));   // they would repeat its reason
     setText(byId('trouble'), trouble ?? '');
     document.body.classList.toggle('lost', trouble !== null);
   }

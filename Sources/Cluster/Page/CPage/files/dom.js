@@ -44,13 +44,6 @@ function list(parent, items, keyOf, create, update = () => {}) {
   while (parent.children.length > items.length) parent.lastElementChild.remove();
 }
 
-// Returns the user's name for a node of a status; undefined without roles. Earlier releases have no `label`.
-const nodeLabel = ({ label, role, index }, nodes) =>
-  label ?? (role && nodes.filter((node) => node.role === role).length > 1 ? `${role}-${index}` : role);
-
-// Replaces each node-N in a sentence with its label, except in a path or a file name.
-const withLabels = (text, labelOf) => text.replace(/(?<![\w/.-])node-\d+(?![\w/-]|\.\w)/g, (name) => labelOf(name));
-
 const count = (number, noun) => `${number} ${noun}${number === 1 ? '' : 's'}`;
 const clockTime = (time) => new Date(time).toLocaleTimeString('en-GB');
 

@@ -114,7 +114,7 @@ class Finding {
     this.history = history;
     /** @type {{promise: string, text: string, values: string[], messages?: {cursor: number}[], anomaly?: Anomaly}} */
     this.breach = history.breach;
-    const labels = new Map(run.status.nodes.map((/** @type {any} */ node) => [node.name, nodeLabel(node, run.status.nodes)]));
+    const labels = new Map(run.status.nodes.map((/** @type {any} */ node) => [node.name, node.label]));
     /** @type {(node: string) => string} returns the user's name for a node */
     this.labelOf = (node) => labels.get(node) ?? node;
     /** @type {string} the breach in words, with the nodes' labels */

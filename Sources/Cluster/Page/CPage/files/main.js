@@ -63,7 +63,7 @@ async function act(verb, details) {
     const remark = await source.act(verb, verb === 'save' && lesson.isOn ? { run: lesson.tape.run } : details);
     if (remark) notify(remark);
   } catch (error) {
-    notify(error instanceof Refusal ? error.labelledMessage ?? mesh.labelled(error.message) : error.message);
+    notify(error instanceof Refusal ? error.labelledMessage ?? error.message : error.message);
   }
 }
 

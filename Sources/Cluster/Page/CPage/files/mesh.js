@@ -118,32 +118,21 @@ class Mesh {
   shortLabelOf(name) { return this.sites.get(name)?.label ?? String(shortName(name)); }
 
   // Returns the reason in a node's facts, with labels.
-  reasonOf({ reason, labelledReason }) { return labelledReason ?? this.labelled(reason ?? ''); }
+  reasonOf({ reason, labelledReason }) { return labelledReason ?? reason ?? ''; }
 
   // Returns what a line of the log says after the name of its node, with labels.
   textOf({ text, labelledText, drop, time }) {
-    if (!drop) return labelledText ?? this.labelled(text, time);
+    if (!drop) return labelledText ?? text;
     return `missed a ${drop.datagram ? 'datagram' : 'dial'} from ${this.labelOf(drop.from, time)}: ${this.dropReasonOf(drop, time)}`;
   }
 
   // Returns why the network has dropped a message, with labels.
   dropReasonOf({ reason, reasonParts }, time) {
-    return reasonParts?.map(({ node, text }) => (node ? this.labelOf(node, time) : text)).join('') ?? this.labelled(reason, time);
+    return reasonParts?.map(({ node, text }) => (node ? this.labelOf(node, time) : text)).join('') ?? reason;
   }
 
-  // Returns the node at which the network has dropped a message. Only the reason of an older daemon has to be searched.
-  dropperOf({ reason, reasonParts }) {
-    return reasonParts ? reasonParts.find(({ node }) => node)?.node : reason?.match(/node-\d+/)?.[0];
-  }
-
-  // Searches a sentence for the names of nodes, and replaces them with labels. Use this only if the daemon has sent no
-  // labelled text and no parts. Older daemons and older saved runs have neither.
-  // A sentence about a fault has bare numbers instead of names, as in "set: partitioned 2 | 1,3" or "healed: 1 – 2: down".
-  labelled(text, time) {
-    if (!this.hasLabels) return text;
-    const numbers = /(?<=^(?:set|healed): (?:silently )?(?:partitioned )?)(?:client|[\d,|–→ ])+/;
-    return withLabels(text.replace(numbers, (all) => all.replace(/\d+/g, 'node-$&').replaceAll(',', ', ')), (name) => this.labelOf(name, time));
-  }
+  // Returns the node at which the network has dropped a message.
+  dropperOf({ reasonParts }) { return reasonParts?.find(({ node }) => node)?.node; }
 
   // Groups nodes by their roles. A new node is left out until the next status, so that it appears in its place.
   roleGroups(names) {

@@ -101,8 +101,7 @@ class Reports {
     this.#tellVerdict(mesh, nodes.filter(({ state }) => state === 'ready').length, time);
   }
 
-  // The status of an earlier release has only `sample`.
-  #learnProgram({ sample, has_pools: hasPools = !sample, takes_submissions: canSend = true }) {
+  #learnProgram({ has_pools: hasPools, takes_submissions: canSend }) {
     this.hasNoPools = !hasPools;
     this.cannotSend = !canSend;
   }
@@ -119,8 +118,8 @@ class Reports {
 
   #tellSites(nodes, time) {
     for (const node of nodes) {
-      const { name, role, job: isJob, keep_data: keepsData, published, region = 'none', nat, public: isPublic = true } = node;
-      const site = { label: nodeLabel(node, nodes), role, isJob, keepsData, published, region, wall: nat ? 'nat' : isPublic ? null : 'firewall' };
+      const { name, label, role, job: isJob, keep_data: keepsData, published, region = 'none', nat, public: isPublic = true } = node;
+      const site = { label, role, isJob, keepsData, published, region, wall: nat ? 'nat' : isPublic ? null : 'firewall' };
       if (JSON.stringify(this.sites.get(name)) === JSON.stringify(site)) continue;
       this.sites.set(name, site);
       this.tell({ event: 'site', time, node: name, ...site });

@@ -82,7 +82,7 @@ class Stream {
   async #changeNodes(method, path, body) {
     const { notes = [], labelled_notes: labelled } = JSON.parse(await this.#ask(method, path, body));
     this.#askStatus();
-    return labelled?.join('\n') ?? this.mesh.labelled(notes.join('\n'));
+    return (labelled ?? notes).join('\n');
   }
 
   async #send(node, data) {

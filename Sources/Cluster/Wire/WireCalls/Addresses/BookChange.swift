@@ -57,17 +57,15 @@ package struct Detour: Equatable, Sendable {
 
 /// Something that users have to know about the traffic of some nodes.
 package struct Remark: Hashable, Sendable {
-    package let text: String
+    let parts: [SentencePart]
     /// The remark ends with a process of these nodes.
     let nodes: [Int]
     /// Whether it names traffic that faults do not reach.
     package let limitsFaults: Bool
     /// Whether it names a Unix socket outside a temporary copy. A hunt then runs only one copy at a time.
     let isAboutSharedSocket: Bool
-    /// The pieces of ``text``; nil if the remark has passed through a process of an older version.
-    var parts: [SentencePart]?
 
-    package var sentence: Sentence { parts.map(Sentence.init(parts:)) ?? TextFallback.sentence(text) }
+    package var sentence: Sentence { Sentence(parts: parts) }
 }
 
 /// A change of the ``SocketBook``. The daemon and the wire process send these to each other to keep their books equal.
@@ -94,17 +92,6 @@ package enum BookChange: Equatable {
     /// The node's sockets are closed.
     case exited(node: Int)
     case removed(node: Int)
-
-    /// The oldest wire process that understands this change.
-    package var revision: WireRevision {
-        switch self {
-        case .loopback, .added, .expected, .bound, .boundUnixSocket, .remark, .exited, .removed: .datagrams
-        case .connected: .byteCounts
-        case .placed, .rebound, .crossed, .unplugged: .places
-        case .usedOutsideServer: .congestionWindows
-        case .aliased: .aliases
-        }
-    }
 }
 
 extension BookChange {
@@ -123,13 +110,11 @@ extension BookChange {
             self = .connected(Detour(inode: try fields.unsigned("inode"), dialled: dialled, actual: actual))
         case "unix": self = .boundUnixSocket(node: try fields.integer("node"), path: try fields.string("path"))
         case "remark":
-            let (text, nodes) = (try fields.string("text"), try fields.integers("nodes"))
             let remark = Remark(
-                text: text,
-                nodes: nodes,
+                parts: try fields.objects("parts").map(SentencePart.init),
+                nodes: try fields.integers("nodes"),
                 limitsFaults: try fields.bool("limits"),
-                isAboutSharedSocket: try fields.optional("shared_socket", fields.bool) ?? false,
-                parts: try fields.optional("parts", fields.objects)?.map(SentencePart.init)
+                isAboutSharedSocket: try fields.bool("shared_socket")
             )
             self = .remark(remark)
         case "rebound": self = .rebound(node: try fields.integer("node"))
@@ -175,9 +160,9 @@ extension BookChange {
         case .boundUnixSocket(let node, let path): ["change": "unix", "node": .integer(node), "path": .string(path)]
         case .remark(let remark):
             [
-                "change": "remark", "text": .string(remark.text), "nodes": .array(remark.nodes.map(JSONValue.integer)),
+                "change": "remark", "nodes": .array(remark.nodes.map(JSONValue.integer)),
                 "limits": .bool(remark.limitsFaults), "shared_socket": .bool(remark.isAboutSharedSocket),
-                "parts": .optional(remark.parts) { .array($0.map(\.json)) },
+                "parts": .array(remark.parts.map(\.json)),
             ]
         case .rebound(let node): ["change": "rebound", "node": .integer(node)]
         case .crossed(let id, let crossing):
@@ -224,7 +209,7 @@ extension Binding {
             inode: try fields.unsigned("inode")
         )
         peer = try fields.optional("peer", fields.address)
-        isExclusive = try fields.optional("exclusive", fields.bool) ?? false
+        isExclusive = try fields.bool("exclusive")
     }
 }
 

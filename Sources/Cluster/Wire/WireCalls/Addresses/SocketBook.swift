@@ -246,15 +246,13 @@ package final class SocketBook {
         limitsFaults: Bool = true,
         isAboutSharedSocket: Bool = false
     ) {
-        let text = Sentence(parts: parts).plain
         let alike = remarks.filter { $0.limitsFaults == limitsFaults }
-        guard alike.count < Self.maxRemarks, !alike.contains(where: { $0.text == text }) else { return }
+        guard alike.count < Self.maxRemarks, !alike.contains(where: { $0.parts == parts }) else { return }
         let remark = Remark(
-            text: text,
+            parts: parts,
             nodes: nodes,
             limitsFaults: limitsFaults,
-            isAboutSharedSocket: isAboutSharedSocket,
-            parts: parts
+            isAboutSharedSocket: isAboutSharedSocket
         )
         record(.remark(remark))
     }
@@ -290,7 +288,7 @@ package final class SocketBook {
         case .boundUnixSocket(let node, let path): if unixSockets.count < Self.maxOthers { unixSockets[path] = node }
         case .usedOutsideServer(let node, let address): members[node]?.outsideServers.insert(address)
         case .remark(let remark):
-            if !remarks.contains(where: { $0.text == remark.text && $0.nodes == remark.nodes }) {
+            if !remarks.contains(where: { $0.parts == remark.parts && $0.nodes == remark.nodes }) {
                 remarks.append(remark)
             }
         case .exited(let node): closeSockets(of: node)

@@ -18,7 +18,7 @@ package struct DatagramRoute: Equatable, Sendable {
     package private(set) var hasReceiver: Bool
     /// Whether the sender's own socket has already sent the datagram. The wire then only reports it.
     var isSent = false
-    /// The header for the duplicate; nil with ``isSent``, and in a route from the daemon of an earlier release.
+    /// The header for the duplicate; nil with ``isSent``.
     var header: Datagram.Header?
     /// Nil if no NAT or firewall is on the way.
     package var crossing: Crossing?
@@ -96,7 +96,7 @@ extension DatagramRoute {
             actualSource: try fields.address("actual"),
             destination: try fields.address("destination"),
             hasReceiver: try fields.bool("received"),
-            isSent: try fields.optional("sent", fields.bool) ?? false
+            isSent: try fields.bool("sent")
         )
         if fields.has("crossing") { crossing = try Crossing(try fields.object("crossing")) }
         guard fields.has("hops") else { return }

@@ -16,7 +16,7 @@ package final class InterceptionTest {
         var intercepted: InterceptedCalls?
         let process: ProcessHandle
         do {
-            let request = SpawnRequest(command: try CurrentProcess.executablePath(), arguments: [Self.verb])
+            let request = SpawnRequest(command: try CurrentProcess.pathOfThisBuild(), arguments: [Self.verb])
             process = try request.spawn(intercepting: [.connect]) { _, calls in intercepted = consume calls }
         } catch {
             throw WireObstacle(error)

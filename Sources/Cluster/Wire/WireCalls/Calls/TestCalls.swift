@@ -268,7 +268,7 @@ package final class TestCalls {
         book.original = copy.originalAddresses
         book.changed = { [unowned client] change in
             // The command of a copy may have exited. The book limits the remarks, so they fit into the socket.
-            if case .remark(let remark) = change { try? client.service.send(Array(remark.text.utf8)) }
+            if case .remark(let remark) = change { try? client.service.send(Array(remark.sentence.plain.utf8)) }
         }
         client.sockets = SocketCalls(InterceptedCalls(descriptor), on: nil, book)
         client.sockets?.client = copy.clientOf.map { ClientLink(toCopyIn: $0, book) }

@@ -68,7 +68,7 @@ struct TestFolder {
         if try reporting(FileInfo.ifExists(at: path)) != nil { time += "-\(CurrentProcess.pid)" }
         try reporting(Directory.createParents(of: "\(path)/\(Self.logs)/."))
         try link("latest", in: "\(store)/\(workload)", to: time)
-        // Earlier releases left the name `current` to the user, so only a link to a test's folder is replaced.
+        // The user may have a link of their own named `current`, so replace only a link to a test's folder.
         let current = (try? Directory.linkTarget("\(store)/current")).map { File.split($0).name }
         if current.map({ $0.prefix(8).allSatisfy(\.isNumber) && $0.dropFirst(8).first == "T" }) != false {
             try link("current", in: store, to: "\(workload)/\(time)")

@@ -152,7 +152,7 @@ extension SocketBook {
         #expect(other.sockets(of: 2) == book.sockets(of: 2))
         #expect(other.leads("127.0.0.1:2380") == book.leads("127.0.0.1:2380"))
         #expect(other.node(atUnixSocket: "/run/a") == 3)
-        #expect(other.remarks.map(\.text) == ["a remark"])
+        #expect(other.remarks.map(\.sentence) == ["a remark"])
     }
 
     @Test func aRemarkKeepsItsNodesOnTheWayToAnotherBook() throws {

@@ -364,7 +364,7 @@ private func frame(
         var faults = Faults()
         try faults.divide(into: [["node-1"], ["node-2"]], silently: true)
         let orders: [WireOrder] = [
-            .keepCalls(node: "node-1", pid: 77, ports: [4_001, 5_001]), .answering(pid: 70_000, call: .max - 1),
+            .keepCalls(node: "node-1", pid: 77), .answering(pid: 70_000, call: .max - 1),
             .relay(id: 3, from: "node-1", to: "node-2"), .faults(faults), .sync(request: 3), .end,
             .trap(Trap(id: 1)), .trap(Trap(id: 2, type: "A", from: "a", to: "b", nth: 3, deliversHalf: true)),
             .holding(pid: 77, call: .max), .release(trap: 2), .receiveCalls(pid: 77), .book(["a": 1]),
@@ -372,7 +372,7 @@ private func frame(
         ]
         for order in orders { #expect(try WireOrder(parsing: order.bytes) == order) }
         let reports: [WireReport] = [
-            .hello(version: "1", pid: 4), .calls(node: "node-1", pid: 77), .relaying(id: 1, from: "a", to: "b"),
+            .hello(compatibility: 1, pid: 4), .calls(node: "node-1", pid: 77), .relaying(id: 1, from: "a", to: "b"),
             .complete, .synced(request: 9), .closed(id: 1), .speaks(id: 1, .lines), .messages([1, 2, 3]),
             .sprung(trap: 1, from: "a", to: "b", type: "", summary: "message"), .call(pid: 70_000, [0, 1]),
             .answering(pid: 7, call: .max),
@@ -385,11 +385,7 @@ private func frame(
         ]
         for report in reports { #expect(try WireReport(parsing: report.bytes) == report) }
         let old = try WireReport(parsing: Array(#"{"type":"hello","version":"1","pid":4}"#.utf8))
-        #expect(old == .hello(version: "1", pid: 4, revision: .connections))
-        let oldCalls = try WireReport(parsing: Array(#"{"type":"calls","node":"a","pid":4}"#.utf8))
-        #expect(oldCalls == .calls(node: "a", pid: 4, isComplete: false))
-        let oldTrap = Array(#"{"type":"sprung","id":1,"from":"a","to":"b","message":""}"#.utf8)
-        #expect(try WireReport(parsing: oldTrap) == .sprung(trap: 1, from: "a", to: "b", type: "", summary: ""))
+        #expect(old == .hello(compatibility: 0, pid: 4))
         #expect(throws: DocumentError.self) { try WireOrder(parsing: []) }
         #expect(throws: DocumentError.self) { try WireReport(parsing: Array(#"{"type":"x"}"#.utf8)) }
     }

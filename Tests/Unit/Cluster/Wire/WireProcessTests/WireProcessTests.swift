@@ -180,7 +180,7 @@ import WireModel
             try bench.wait { accepter.read().text == "alone\n" }
             try bench.startDaemon()
             let expected: [WireReport?] = [
-                .hello(version: WireReport.version, pid: Int(CurrentProcess.pid)),
+                .hello(compatibility: Version.compatibility, pid: Int(CurrentProcess.pid)),
                 .relaying(id: 1, from: "node-1", to: "node-2"), .speaks(id: 1, .lines),
                 .book(BookChange.loopback(Loopback()).json), .complete,
             ]

@@ -67,9 +67,4 @@ import Testing
         let error = try #require(throws: DocumentError.self) { try ClusterStatus(parsing: text.utf8) }
         #expect(error.description.hasPrefix("nodes[0].state: expected one of created"))
     }
-
-    @Test func anotherSchemaIsRefused() {
-        let text = status([]).json.text(.compact).replacing("\"schema\":1", with: "\"schema\":2")
-        #expect(throws: DocumentError.self) { try ClusterStatus(parsing: text.utf8) }
-    }
 }

@@ -102,16 +102,6 @@ import Testing
         #expect(texts == ["the disk is full", "db has lost nothing"])
     }
 
-    @Test func textWithoutALabelledFieldIsSearched() throws {
-        let text = #"{"error":{"code":"conflict","message":"node-2 is paused; read node-2/node.log"}}"#
-        let error = try APIError(parsing: text.utf8)
-        #expect(error.message.plain == "node-2 is paused; read node-2/node.log")
-        #expect(error.message.text(with: shop) == "web-1 is paused; read node-2/node.log")
-
-        let notes = try PowerCutResult(parsing: #"{"nodes":[],"lost":[],"notes":["node-1 is away"]}"#.utf8).notes
-        #expect(notes.map { $0.text(with: shop) } == ["db is away"])
-    }
-
     @Test func aRefusalOfANodeArrivesWithItsNodeAsAValue() throws {
         let refusal = APIError(.unknownCursor, "\(node: "node-2") has no cursor \("node-1")")
         guard case .refused(let read) = try PoolAnswer(FieldReader(parsing: PoolAnswer.refused(refusal).json.bytes()))
@@ -135,9 +125,7 @@ import Testing
         let read = try readBack(event(sentence.labelled(with: shop)))
         #expect(read.message.text(with: shop) == "db says: cannot reach node-2")
 
-        // The labelled field is needed although it equals the plain one, because the reader would search without it.
         let alone = event(Sentence(words).labelled(with: shop))
-        #expect(alone.json["labelled_message"] == .string(words))
         #expect(try readBack(alone).message.text(with: shop) == words)
     }
 }

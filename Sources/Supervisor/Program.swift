@@ -91,7 +91,7 @@ enum Program {
         do {
             try verb.run(invocation)
         } catch {
-            throw invocation.pointingToProject(error, typed: words)
+            throw invocation.aimingRestart(in: invocation.pointingToProject(error, typed: words))
         }
         return .done
     }

@@ -94,7 +94,7 @@ class TestWhileNodesRun:
         before = state.read_text()
         result = cluster.run("up")
         assert result.returncode == 1, result.stderr
-        assert "supervisor down --keep && supervisor up" in result.stderr
+        assert "down --keep && supervisor" in result.stderr
         assert state.read_text() == before
         assert {process.poll() for process in survivors.values()} == {None}
 

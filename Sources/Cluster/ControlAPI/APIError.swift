@@ -70,7 +70,8 @@ package struct APIError: Error, Equatable, Sendable, CustomStringConvertible {
         .unavailable,
         "another version of the supervisor has started this cluster, and version \(Version.current) cannot work with it; "
             + "nothing was changed\n"
-            + "Restart the cluster with this version, which keeps the nodes' folders: \(Version.upgradeStep)"
+            + "Restart the cluster with this version, which keeps the nodes' folders: \(Version.upgradeStep)\n"
+            + "If the cluster was started with --file or with variables, give them to this `up` too"
     )
 
     package static let noClient: Sentence =

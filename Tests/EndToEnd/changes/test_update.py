@@ -238,8 +238,8 @@ def test_a_new_base_port_moves_the_nodes_onto_each_others_ports(mesh, how):
 @pytest.mark.parametrize(
     ("settings", "code", "words"),
     [
-        ({"hosts": "separate"}, 1, "supervisor down --keep && supervisor up"),
-        ({"worker": {"command": ["node-worker"]}}, 1, "supervisor down --keep && supervisor up"),
+        ({"hosts": "separate"}, 1, "down --keep && supervisor"),
+        ({"worker": {"command": ["node-worker"]}}, 1, "down --keep && supervisor"),
         ({"nodes": "many"}, 4, "cluster.yaml:1:"),
         ({"worker": {"command": ["no-such-program"]}}, 4, "not in the PATH"),
         ({"worker": {"command": ["../no-such-program"]}}, 4, "no-such-program, which does not exist"),

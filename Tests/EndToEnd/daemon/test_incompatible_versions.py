@@ -148,3 +148,13 @@ def test_a_crashed_wire_is_replaced_by_the_build_of_the_daemon(own_program, tmp_
     kill_and_wait(crashed)
     eventually(lambda: cluster.status().get("wire_pid") not in (None, crashed), "another wire process runs")
     cluster.do("partition", 1, 2)
+
+
+def test_the_step_names_the_cluster_and_its_file(mesh, tmp_path):
+    (mesh.directory / "other.yaml").write_text((mesh.directory / "cluster.yaml").read_text())
+    command = f"supervisor -C {mesh.directory}"
+    with incompatible_daemon(mesh):
+        words = [SUPERVISOR, "-C", mesh.directory, "up", "--file", "other.yaml"]
+        result = subprocess.run(words, cwd=tmp_path, capture_output=True, text=True, check=False)
+        assert f"{command} down --keep && {command} up --file other.yaml\n" in result.stderr
+        mesh.do("down")

@@ -60,7 +60,7 @@ def test_programs_that_were_started_unobserved_say_so_instead_of_ignoring_faults
     configure(cluster, program)
     cluster.do("up", 2)
     result = cluster.run("partition", 1, 2)
-    assert result.returncode == 1 and "supervisor down --keep && supervisor up" in result.stderr
+    assert result.returncode == 1 and "down --keep && supervisor" in result.stderr
 
 
 def test_a_page_leaves_its_port_to_the_node_of_a_neighbour(cluster, new_cluster):

@@ -71,7 +71,9 @@ final class NodeLink: ConnectionOwner {
         }
         registration = found
         // The link stays open without a driver, because the node would only connect again.
-        if driver.isBuiltIn, !found.isCompatible { return driver.refuseIncompatibleProgram(version: found.version) }
+        if driver.needsSameVersion, !found.isCompatible {
+            return driver.refuseIncompatibleProgram(version: found.version)
+        }
         self.driver = driver
         if found.isCompatible { questions = PoolQuestions(to: found.node) { [weak self] in self?.send($0) } }
         driver.registered(found, on: self)

@@ -156,7 +156,8 @@ final class ReportingNode: NodeDriver {
         node.readinessChanged(true)
     }
 
-    var isBuiltIn: Bool { program == nil }
+    /// A program of the user's own that reports has no version of ours.
+    var needsSameVersion: Bool { program == nil }
 
     /// Reports that the node will not become ready, because the `node-worker` on the disk is of an incompatible version.
     func refuseIncompatibleProgram(version: String) {

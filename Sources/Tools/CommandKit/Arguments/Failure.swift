@@ -84,6 +84,14 @@ package struct Failure: Error, Equatable, Sendable {
         return failure
     }
 
+    /// Returns the same failure with changed texts.
+    func transformed(by change: @escaping @Sendable (String) -> String) -> Failure {
+        var failure = self
+        failure.message = message.transformed(by: change)
+        failure.advice = advice?.transformed(by: change)
+        return failure
+    }
+
     /// Returns the same failure with its context before the message, as in `line 3: the write was refused`.
     package func prefixed(with context: Sentence) -> Failure {
         var failure = self

@@ -54,6 +54,18 @@ extension Invocation {
         )
     }
 
+    /// Returns the failure with `-C` and `--file` in its advice to restart. Without them, that advice would stop another
+    /// cluster, or start this one with other settings.
+    package func aimingRestart(in failure: Failure) -> Failure {
+        let command = command(in: projectAbove.flatMap { $0.layout == (try? layout()) ? $0 : nil })
+        let file = arguments[.file].map { " --file \(ReadableText.forShell($0))" } ?? ""
+        let step = "\(command) down --keep && \(command) up"
+        return failure.transformed {
+            // Some advice names a file already.
+            $0.replacing(Version.upgradeStep, with: $0.contains("\(Version.upgradeStep) --file") ? step : step + file)
+        }
+    }
+
     /// Returns the beginning of a command for a project, or for this command's own directory.
     private func command(in project: ClusterSearch.Project?) -> String {
         let named = arguments[.directory]

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/filter.h>
 #include <linux/landlock.h>
 #include <linux/mount.h>
 #include <sched.h>
@@ -21,14 +22,22 @@
 // glibc has wrappers for the newer calls on mounts only since 2.36, and some versions of its <sys/mount.h> conflict with
 // the kernel's <linux/mount.h>. So this file includes only the kernel's header, and makes all these calls directly.
 
-static int change_mount(const char *source, const char *target, unsigned long flags) {
-    return (int)syscall(SYS_mount, source, target, NULL, flags, NULL);
+static int mount_new(const char *type, const char *target, const char *options) {
+    return (int)syscall(SYS_mount, type, target, type, 0, options);
+}
+
+static int make_read_only(int folder, const char *path) {
+    struct mount_attr read_only = {.attr_set = MOUNT_ATTR_RDONLY};
+    return (int)syscall(SYS_mount_setattr, folder, path, AT_RECURSIVE | AT_EMPTY_PATH, &read_only, sizeof read_only);
 }
 
 // What the parent shares with the child that makes the namespace.
 struct making {
-    char *const *protected;
-    char *const *writable;
+    const struct linux_mount *mounts;
+    int count;
+    // For each of the mounts a detached clone of its source, or -1.
+    int *trees;
+    const char *scratch;
     struct linux_barrier *barrier;
     // The lines for uid_map and gid_map; empty for root, who needs no user namespace.
     char user_map[32];
@@ -55,37 +64,60 @@ static int enter_new_namespaces(struct making *making) {
     return making->barrier->users = open("/proc/self/ns/user", O_RDONLY | O_CLOEXEC);
 }
 
-static int protect(char *const *paths) {
-    struct mount_attr read_only = {.attr_set = MOUNT_ATTR_RDONLY};
-    for (; *paths != NULL; paths++) {
-        // The kernel can make only a whole mount read-only, so bind each path onto itself first. "/" is a mount
-        // already, and processes would not see a second mount on top of it.
-        if (strcmp(*paths, "/") != 0 && change_mount(*paths, *paths, MS_BIND | MS_REC) != 0) return -1;
-        if (syscall(SYS_mount_setattr, AT_FDCWD, *paths, AT_RECURSIVE, &read_only, sizeof read_only) != 0) return -1;
+// Covers a folder with a layer in the working directory, which takes all changes.
+static int overlay(const char *folder, int number) {
+    char upper[32], work[32], options[160];
+    snprintf(upper, sizeof upper, "upper-%d", number);
+    snprintf(work, sizeof work, "work-%d", number);
+    struct stat status;
+    if (stat(folder, &status) != 0 || mkdir(upper, 0700) != 0 || mkdir(work, 0700) != 0) return -1;
+    // The top of an overlay has the owner and the mode of the upper folder.
+    if (chown(upper, status.st_uid, status.st_gid) != 0 || chmod(upper, status.st_mode) != 0) return -1;
+    // The options would need escapes for a path with a comma or a colon.
+    int lower = open(folder, O_PATH | O_CLOEXEC);
+    if (lower < 0) return -1;
+    snprintf(options, sizeof options, "lowerdir=/proc/self/fd/%d,upperdir=%s,workdir=%s,userxattr", lower, upper, work);
+    int result = mount_new("overlay", folder, options);
+    close(lower);
+    return result;
+}
+
+// Clones the sources of those mounts that are overlaid, or of all others. Skips a source that has vanished.
+static int clone_sources(struct making *making, int overlaid) {
+    int has_scratch = 0;
+    for (int index = 0; index < making->count; index++) {
+        const struct linux_mount *mount = &making->mounts[index];
+        if ((mount->access == LINUX_MOUNT_OVERLAID) != overlaid) continue;
+        if (overlaid) {
+            has_scratch = has_scratch || (mount_new("tmpfs", making->scratch, NULL) == 0 && chdir(making->scratch) == 0);
+            if (has_scratch) overlay(mount->source, index);
+        }
+        int flags = OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_RECURSIVE;
+        int tree = making->trees[index] = (int)syscall(SYS_open_tree, AT_FDCWD, mount->source, flags);
+        if (tree < 0 && errno != ENOENT) return -1;
+        if (tree >= 0 && mount->access == LINUX_MOUNT_READ_ONLY && make_read_only(tree, "") != 0) return -1;
     }
     return 0;
 }
 
-// Clones the mounts of each writable path before anything is read-only, and puts the clones on top afterwards.
-static int protect_except(char *const *protected, char *const *writable) {
-    if (*writable == NULL) return protect(protected);
-    int tree = (int)syscall(SYS_open_tree, AT_FDCWD, *writable, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_RECURSIVE);
-    if (tree < 0) return -1;
-    int result = protect_except(protected, writable + 1);
-    if (result == 0) result = (int)syscall(SYS_move_mount, tree, "", AT_FDCWD, *writable, MOVE_MOUNT_F_EMPTY_PATH);
-    int code = errno;
-    close(tree);
-    errno = code;
-    return result;
+// The sources are cloned before anything hides them or makes them read-only.
+static int arrange_mounts(struct making *making) {
+    // MS_SLAVE keeps our mounts out of the parent's namespace.
+    if (syscall(SYS_mount, NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) != 0) return -1;
+    if (clone_sources(making, 0) != 0 || clone_sources(making, 1) != 0 || make_read_only(AT_FDCWD, "/") != 0) return -1;
+    for (int index = 0; index < making->count; index++) {
+        int tree = making->trees[index];
+        const char *target = making->mounts[index].target;
+        if (tree >= 0 && syscall(SYS_move_mount, tree, "", AT_FDCWD, target, MOVE_MOUNT_F_EMPTY_PATH) != 0) return -1;
+    }
+    return 0;
 }
 
 // Runs with the memory and the descriptors of the parent, which is suspended. The descriptors keep the namespaces alive.
 static int make_namespace(void *argument) {
     struct making *making = argument;
     struct linux_barrier *barrier = making->barrier;
-    // MS_SLAVE keeps our mounts out of the parent's namespace.
-    int is_made = enter_new_namespaces(making) >= 0 && change_mount(NULL, "/", MS_REC | MS_SLAVE) == 0
-        && protect_except(making->protected, making->writable) == 0
+    int is_made = enter_new_namespaces(making) >= 0 && arrange_mounts(making) == 0
         && (barrier->root = open("/", O_PATH | O_CLOEXEC)) >= 0
         && (barrier->mounts = open("/proc/self/ns/mnt", O_RDONLY | O_CLOEXEC)) >= 0;
     // Test setns as well: a sandbox may allow an ordinary user to create a namespace, but not to enter it.
@@ -93,10 +125,12 @@ static int make_namespace(void *argument) {
     _exit(0);
 }
 
-int linux_make_mount_barrier(char *const *protected, char *const *writable, struct linux_barrier *barrier) {
+int linux_make_mount_barrier(const struct linux_mount *mounts, int count, const char *scratch, struct linux_barrier *barrier) {
     static const size_t stack_bytes = 64 << 10;
+    int trees[count + 1];
+    memset(trees, -1, sizeof trees);
     // The initial error code is the result if a seccomp filter kills the child before it can report.
-    struct making making = {.protected = protected, .writable = writable, .barrier = barrier, .code = EPERM};
+    struct making making = {.mounts = mounts, .count = count, .trees = trees, .scratch = scratch, .barrier = barrier, .code = EPERM};
     if (geteuid() != 0) {
         snprintf(making.user_map, sizeof making.user_map, "%u %u 1", geteuid(), geteuid());
         snprintf(making.group_map, sizeof making.group_map, "%u %u 1", getegid(), getegid());
@@ -112,6 +146,9 @@ int linux_make_mount_barrier(char *const *protected, char *const *writable, stru
     if (pid > 0) waitpid(pid, NULL, 0);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     munmap(stack, stack_bytes);
+    for (int index = 0; index < count; index++) {
+        if (trees[index] >= 0) close(trees[index]);
+    }
     return code;
 }
 
@@ -176,4 +213,18 @@ int linux_enter_barrier(const struct linux_barrier *barrier) {
     if (barrier->ruleset < 0) return 0;
     if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0) return -1;
     return (int)syscall(SYS_landlock_restrict_self, barrier->ruleset, 0);
+}
+
+// Datagrams.
+
+// What one program of a machine sends to another passes the loopback, whatever the addresses.
+int linux_drop_foreign_datagrams(int socket) {
+    struct sock_filter code[] = {
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, SKF_AD_OFF + SKF_AD_IFINDEX),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, LINUX_LOOPBACK_DEVICE, 0, 1),
+        BPF_STMT(BPF_RET | BPF_K, UINT32_MAX),
+        BPF_STMT(BPF_RET | BPF_K, 0),
+    };
+    struct sock_fprog program = {sizeof code / sizeof *code, code};
+    return setsockopt(socket, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof program);
 }

@@ -35,11 +35,13 @@ enum linux_file_effect linux_effect_on_files(const struct linux_call *call) {
     case __NR_linkat: return LINUX_FILE_LINK;
 #ifdef __NR_open
     case __NR_unlink: return LINUX_FILE_UNLINK;
+    case __NR_mkdir: return LINUX_FILE_MAKE_FOLDER;
     case __NR_rename:
 #endif
     case __NR_renameat:
     case __NR_renameat2: return LINUX_FILE_RENAME;
     case __NR_unlinkat: return LINUX_FILE_UNLINK;
+    case __NR_mkdirat: return LINUX_FILE_MAKE_FOLDER;
     default: return LINUX_FILE_WRITE;
     }
 }
@@ -58,7 +60,7 @@ static int read_path(pid_t thread, uint64_t address, char *path, size_t room) {
 
 int linux_read_opening(const struct linux_call *call, struct linux_opening *opening, char *path, size_t room) {
     int has_folder = call->number == __NR_openat || call->number == __NR_openat2 || call->number == __NR_renameat ||
-                     call->number == __NR_renameat2 || call->number == __NR_unlinkat;
+                     call->number == __NR_renameat2 || call->number == __NR_unlinkat || call->number == __NR_mkdirat;
     const uint64_t *arguments = call->arguments + has_folder;
     uint64_t flags = arguments[1];
 #ifdef __NR_creat

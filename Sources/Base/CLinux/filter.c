@@ -98,6 +98,7 @@ static const struct rule {
     {__NR_rename, LINUX_CALL_FILE, ALWAYS},
     {__NR_link, LINUX_CALL_FILE, ALWAYS},
     {__NR_unlink, LINUX_CALL_FILE, ALWAYS},
+    {__NR_mkdir, LINUX_CALL_FILE, ALWAYS},
 #endif
     {__NR_openat, LINUX_CALL_FILE, IF_WRITING_AT},
     {__NR_openat2, LINUX_CALL_FILE, ALWAYS},
@@ -105,6 +106,7 @@ static const struct rule {
     {__NR_renameat2, LINUX_CALL_FILE, ALWAYS},
     {__NR_linkat, LINUX_CALL_FILE, ALWAYS},
     {__NR_unlinkat, LINUX_CALL_FILE, ALWAYS},
+    {__NR_mkdirat, LINUX_CALL_FILE, ALWAYS},
     {__NR_ftruncate, LINUX_CALL_FILE, ALWAYS},
     {__NR_truncate, LINUX_CALL_FILE, ALWAYS},
     {__NR_fallocate, LINUX_CALL_FILE, ALWAYS},

@@ -12,9 +12,6 @@
 #include <string.h>
 #include <unistd.h>
 
-// The loopback has this index in every network namespace.
-enum { LOOPBACK_DEVICE = 1 };
-
 static int read_answer(int netlink, struct inet_diag_msg *found) {
     union {
         struct nlmsghdr header;
@@ -59,7 +56,7 @@ static void set_end(const struct sockaddr *end, __be16 *port, __be32 address[4])
 
 // Returns the device by which this machine reaches one of its own addresses.
 static unsigned device_of(int family, const __be32 address[4]) {
-    unsigned device = LOOPBACK_DEVICE;
+    unsigned device = LINUX_LOOPBACK_DEVICE;
     int is_loopback = address[0] == 0 || (family == AF_INET && ntohl(address[0]) >> 24 == IN_LOOPBACKNET);
     struct ifaddrs *all;
     if (is_loopback || getifaddrs(&all) != 0) return device;
@@ -82,6 +79,10 @@ static int find(const struct sockaddr *local, const struct sockaddr *remote, str
     // A socket with SO_BINDTODEVICE matches only packets from its device, and all other sockets match any.
     wanted.id.idiag_if = device_of(local->sa_family, wanted.id.idiag_src);
     wanted.id.idiag_cookie[0] = wanted.id.idiag_cookie[1] = INET_DIAG_NOCOOKIE;
+    if (ask(wanted, found) == 0) return 0;
+    if (errno != ENOENT || wanted.id.idiag_if == LINUX_LOOPBACK_DEVICE) return -1;
+    // A sealed socket is tied to the loopback, whatever its address.
+    wanted.id.idiag_if = LINUX_LOOPBACK_DEVICE;
     return ask(wanted, found);
 }
 

@@ -50,7 +50,7 @@ struct SharedParts {
                 hosts: plan.separateHosts,
                 copy: ownLoopback,
                 gateways: gateways,
-                confinedTo: copy == nil ? nil : layout.directory
+                seal: copy?.enclosure.seal
             ),
             loop
         )

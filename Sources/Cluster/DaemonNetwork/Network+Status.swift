@@ -30,15 +30,6 @@ extension Network {
             )
         }
         status.caveats = remarks.filter { !$0.limitsFaults }.map(\.sentence) + links.overflows + status.interruptions
-        // MachineServices has named the servers of this machine.
-        let remote =
-            book.loopback.confinedTo == nil ? [] : book.outsideServers.map(\.address).filter { !$0.isOfThisMachine }
-        status.caveats += Set(
-            remote.map {
-                "the nodes have connected to \($0), which is outside the temporary cluster. "
-                    + "Any changes that they make there are permanent"
-            }
-        ).sorted().map { Sentence($0) }
         if let obstacle = wire.obstacle {
             status.notes.append(
                 "the supervisor cannot show the nodes' messages or inject network faults, because \(obstacle)"

@@ -59,7 +59,7 @@ enum Exec {
             syncs: syncObserver(invocation, in: node.directory),
             attaches: try debuggerObserver(for: request, at: status.nodes.first { $0.name == name }, invocation)
         )
-        let view = NodeView(of: name, in: status, try reporting(copy(at: client.layout)), observers)
+        let view = NodeView(of: name, in: status, try reporting(enclosure(at: client.layout)), observers)
         let label = NodeLabels(status).label(of: name)
         let error: SpawnError
         switch try reporting(view?.run(request)) {
@@ -80,10 +80,10 @@ enum Exec {
         CurrentProcess.exit(error.exitCode)
     }
 
-    /// Returns the loopback of a temporary copy; nil if the cluster uses the machine's.
-    private static func copy(at layout: Layout) throws(SystemCallError) -> Loopback.Copy? {
+    /// Returns nil for a cluster that is meant to last.
+    private static func enclosure(at layout: Layout) throws(SystemCallError) -> Enclosure? {
         guard let root = try TemporaryRoot(around: layout) else { return nil }
-        return Loopback.Copy(in: try Enclosure(describedIn: root.path), directory: layout.directory)
+        return try Enclosure(describedIn: root.path)
     }
 
     /// Returns nil if the node has no signal guard.

@@ -20,8 +20,9 @@ struct NodeView {
     var hasOwnHost: Bool { !book.loopback.isPlain }
 
     /// Returns nil if none of the command's calls has to be intercepted.
-    init?(of name: String, in status: ClusterStatus, _ copy: Loopback.Copy?, _ observers: CommandCalls.Observers) {
+    init?(of name: String, in status: ClusterStatus, _ enclosure: Enclosure?, _ observers: CommandCalls.Observers) {
         guard let own = status.nodes.first(where: { $0.name == name }) else { return nil }
+        let copy = enclosure.flatMap { Loopback.Copy(in: $0, directory: status.directory) }
         node = own.number
         self.observers = observers
         let aliases = RecordedAliases(of: Layout(directory: status.directory))
@@ -29,9 +30,11 @@ struct NodeView {
         else {
             if observers.kinds.isEmpty, copy == nil { return nil }
             book = SocketBook(Loopback(copy: copy), aliases: aliases)
+            book.visitedSeal = enclosure?.seal
             return
         }
         book = SocketBook(Loopback(hosts: HostBlock(base: address)), aliases: aliases)
+        book.visitedSeal = enclosure?.seal
         for node in status.nodes {
             book.apply(.added(node: node.number, ports: [node.port] + node.ports.values))
             for binding in (node.listens ?? []).compactMap({ Self.binding($0, of: node.number) }) {

@@ -41,7 +41,9 @@ struct CoverageFiles {
     func deliver() -> [String] {
         let written = mesh.enclosure.originals.flatMap { mesh.files(in: mesh.enclosure.mirror + $0) }.filter(isWritten)
         var notes: [String] = []
-        var others: [String] = []
+        var others = (mesh.enclosure.seal?.replacements ?? [:]).flatMap { shared, own in
+            mesh.files(in: own).filter { $0.info.sizeInBytes > 0 }.map { shared + $0.path.dropFirst(own.count) }
+        }
         var ofPython: [String] = []
         for (path, _) in written {
             guard let target = target(of: path) else {
@@ -140,11 +142,11 @@ struct CoverageFiles {
                 return nil
             }
             let place = Directory.resolved(value)
-            guard !original.directory.isWithin(place),
+            guard !original.directory.isWithin(place), mesh.enclosure.seal?.replacements[place] == nil,
                 let path = paths.first(where: { $0.hasPrefix(place) && !$0[...].has("/__pycache__/") })
             else { return nil }
-            return "\(path) is lost, because the nodes have written it in their copy of your directory\n"
-                + "To get it, name a place outside your directory: \(name)=/tmp/\(File.split(place).name)"
+            return "\(path) is lost, because the nodes have written it in the temporary cluster\n"
+                + "To get it, let \(name) lead into a folder that cluster.yaml opens, as in: allow_outside: [./results]"
         }
     }
 }

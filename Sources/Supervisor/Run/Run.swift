@@ -161,7 +161,8 @@ struct Run {
             in: layout,
             copyingWhole: try TemporaryMesh.wholePaths(invocation),
             onFreePorts: invocation.arguments.has(TemporaryMesh.freePorts),
-            hasClient: hasClient
+            hasClient: hasClient,
+            testedBy: test.map(Int32.init) ?? CurrentProcess.pid
         )
         network = TestNetwork(of: mesh, beside: layout, original, resized: plan, invocation.arguments)
         let coverage = CoverageFiles(of: mesh, for: layout, by: plan)
@@ -221,7 +222,6 @@ struct Run {
             )
         }
         review.begin()
-        if mesh.plan.runsOwnPrograms, let note = mesh.noteOnOutsideData(status) { invocation.console.note(note) }
         return status
     }
 

@@ -64,8 +64,8 @@ final class RunReview {
             found += crashes.news()
             findings.notes += coverage.deliver()
         }
-        if hasFailed || stops, let refusal = mesh.refusedWrite(besidesLogs: ""), hasFailed || refusal.path != nil {
-            findings.notes.append(mesh.note(on: refusal).plain)
+        if hasFailed || stops, let refusal = mesh.refusal(), hasFailed || refusal.hasTarget {
+            findings.notes.append(refusal.note.text(with: roles.read()))
         }
         findings.notes += crashes.takeDoubts()
         findings.crashes = CrashSearch.Crash.sentences(found, roles.read())
@@ -75,7 +75,7 @@ final class RunReview {
         return findings
     }
 
-    /// Returns what limits the worth of the test, such as a database that the nodes share with the user's cluster.
+    /// Returns what limits the worth of the test, such as traffic that faults do not reach.
     private func caveats() -> [String] {
         let waiter = DaemonWaiter(mesh.layout, invocation.console, until: MonotonicClock.now() + FailedRun.timeout)
         // The test may have taken the cluster down.

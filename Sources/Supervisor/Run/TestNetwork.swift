@@ -94,6 +94,7 @@ final class TestNetwork {
             translatesPorts: mesh.translatesPorts
         )
         copy.movedPorts = movedPorts
+        copy.seal = mesh.enclosure.seal
         copy.signalGuard = plan.signalGuard
         if hasClient { copy.clientOf = mesh.layout.directory }
         return copy

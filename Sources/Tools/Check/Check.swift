@@ -172,10 +172,10 @@ enum Check {
             result = .failure(error)
         }
         let isBroken = (try? result.get())?.contains(where: \.isBroken) == true
-        let refusal = mesh.refusedWrite(besidesLogs: "")
-        if isBroken, let failure = refusal.flatMap(mesh.failure) {
-            result = .failure(failure)
-        } else if let note = refusal.map(mesh.note)?.plain ?? (isBroken ? mesh.noteOnLinks : nil) {
+        let refusal = mesh.refusal()
+        if isBroken, let refusal, refusal.isCertain {
+            result = .failure(refusal.failure)
+        } else if let note = refusal?.note.plain ?? (isBroken ? mesh.noteOnLinks : nil) {
             invocation.console.note(note)
         }
         // There may be no daemon any more: it exits by itself if it cannot create its first nodes.

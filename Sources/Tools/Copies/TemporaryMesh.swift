@@ -80,6 +80,7 @@ package struct TemporaryMesh {
             own.overrides[number, default: NodeOverride()].port = override.port
         }
         own.lifecycle.stop = plan.lifecycle.stop
+        own.allowedOutside = plan.allowedOutside
         let contents = CopyContents(of: layout, plan, copyingWhole: wholes, into: try Self.room(forCopies: 1))
         try self.init(own, .check, from: plan, in: layout, contents)
     }
@@ -110,13 +111,16 @@ package struct TemporaryMesh {
 
     /// Creates the directory for `run`: the user's cluster with all its policies, but without its pools.
     ///
-    /// - Parameter onFreePorts: whether the user says that the program takes all ports from cluster.yaml.
+    /// - Parameters:
+    ///   - onFreePorts: whether the user says that the program takes all ports from cluster.yaml.
+    ///   - tester: the process whose servers the nodes may reach, with those of its descendants.
     package init(
         forCommand plan: ClusterPlan,
         in layout: Layout,
         copyingWhole wholes: [String],
         onFreePorts: Bool,
-        hasClient: Bool = false
+        hasClient: Bool = false,
+        testedBy tester: Int32 = CurrentProcess.pid
     )
         throws(Failure)
     {
@@ -127,7 +131,7 @@ package struct TemporaryMesh {
         let room = try Self.room(forCopies: 1)
         let contents =
             needsFiles
-            ? CopyContents(of: layout, plan, copyingWhole: wholes, into: room) : CopyContents(nothingOf: layout)
+            ? CopyContents(of: layout, plan, copyingWhole: wholes, into: room) : CopyContents(nothingOf: layout, plan)
         var own = plan
         if hasClient, !plan.observesConnections { own.wire = .all }
         try self.init(
@@ -137,7 +141,8 @@ package struct TemporaryMesh {
             in: layout,
             contents,
             onFreePorts: onFreePorts || Self.canMove(plan),
-            hasClient: hasClient
+            hasClient: hasClient,
+            testedBy: tester
         )
     }
 
@@ -151,7 +156,7 @@ package struct TemporaryMesh {
         self.root = root
         contents = CopyContents(nothingOf: Layout(directory: root.path))
         do throws(SystemCallError) {
-            enclosure = try Enclosure(in: root.path, around: contents)
+            enclosure = try Enclosure(in: root.path, around: contents, testedBy: nil)
             layout = Layout(directory: enclosure.mirror)
             try Directory.create(layout.directory, mode: 0o700)
             try File.create(layout.configFile, with: Array(own.yaml.utf8))
@@ -169,7 +174,8 @@ package struct TemporaryMesh {
         _ contents: CopyContents,
         snapshot: String? = nil,
         onFreePorts: Bool = false,
-        hasClient: Bool = false
+        hasClient: Bool = false,
+        testedBy tester: Int32 = CurrentProcess.pid
     ) throws(Failure) {
         self.purpose = purpose
         self.contents = contents
@@ -208,7 +214,13 @@ package struct TemporaryMesh {
         let root = try reporting(TemporaryRoot(for: purpose.rawValue))
         self.root = root
         do {
-            enclosure = try Enclosure(in: root.path, around: contents, loopbackPort: closedPort, hasClient: hasClient)
+            enclosure = try Enclosure(
+                in: root.path,
+                around: contents,
+                testedBy: tester,
+                loopbackPort: closedPort,
+                hasClient: hasClient
+            )
         } catch {
             try reporting(root.delete())
             throw Failure(error)
@@ -226,10 +238,12 @@ package struct TemporaryMesh {
         self.plan = purpose == .run ? own : Self.restartingAtOnce(own)
         loopback = Loopback(
             hosts: own.separateHosts,
-            copy: Loopback.Copy(in: enclosure, directory: self.layout.directory)
+            copy: Loopback.Copy(in: enclosure, directory: self.layout.directory),
+            seal: enclosure.seal
         )
         original = Original(port: plan.node(1).port, knownPeers: nil)
-        do {
+        do throws(Failure) {
+            try requireSeal(beside: layout)
             let listening = (1...own.nodes + spare).flatMap { own.node($0).listeningPorts }
             try reporting(moves ? loopback.keep(Set(listening)) : loopback.reserve(listening))
             try copyFiles(of: layout, like: snapshot)

@@ -52,7 +52,7 @@ package final class LiveCluster {
         }
         if enclosure == nil { try Self.requireSameAddresses(in: plan.cluster, as: status) }
         let copy = enclosure.flatMap { Loopback.Copy(in: $0, directory: layout.directory) }
-        let loopback = Loopback(hosts: plan.cluster.separateHosts, copy: copy)
+        let loopback = Loopback(hosts: plan.cluster.separateHosts, copy: copy, seal: enclosure?.seal)
         CurrentProcess.raiseDescriptorLimit()
         self.plan = plan
         self.origin = origin

@@ -111,9 +111,23 @@ struct linux_barrier {
     int ruleset;
 };
 
-/// Makes a mount namespace in which the `protected` paths are read-only, except for the `writable` ones within them. Both
-/// lists end with NULL. Returns 0 or an errno; the caller owns the descriptors in either case.
-int linux_make_mount_barrier(char *const *protected, char *const *writable, struct linux_barrier *barrier);
+enum linux_mount_access {
+    LINUX_MOUNT_READ_ONLY,
+    LINUX_MOUNT_WRITABLE,
+    /// Writes go to a layer in memory. If the kernel cannot make one, they go to the source.
+    LINUX_MOUNT_OVERLAID,
+};
+
+/// Shows the file or folder `source` at the path `target`.
+struct linux_mount {
+    const char *source;
+    const char *target;
+    enum linux_mount_access access;
+};
+
+/// Makes a mount namespace in which everything is read-only, with the `mounts` on top in their order. The layers are
+/// mounted on the empty folder `scratch`. Returns 0 or an errno; the caller owns the descriptors in either case.
+int linux_make_mount_barrier(const struct linux_mount *mounts, int count, const char *scratch, struct linux_barrier *barrier);
 
 /// Makes a ruleset that refuses all writes: a descriptor, or -1 and errno.
 int linux_make_ruleset(void);
@@ -123,6 +137,12 @@ int linux_allow_writes(int ruleset, const char *path);
 
 /// Puts the calling process behind a barrier: 0, or -1 and errno. Changes its working directory.
 int linux_enter_barrier(const struct linux_barrier *barrier);
+
+/// The loopback has this index in every network namespace.
+enum { LINUX_LOOPBACK_DEVICE = 1 };
+
+/// Makes a datagram socket drop whatever comes from another machine: 0, or -1 and errno.
+int linux_drop_foreign_datagrams(int socket);
 
 // Starting a process.
 
@@ -211,7 +231,7 @@ int linux_install_filter(unsigned kinds);
 /// The same, but gives up the rights of setuid programs if the kernel demands that, as it does of all users but root.
 int linux_install_own_filter(unsigned kinds);
 
-enum { LINUX_FILTER_BYTES = 1024 };
+enum { LINUX_FILTER_BYTES = 2048 };
 
 /// Writes the instructions of that filter into a buffer of LINUX_FILTER_BYTES, and returns their size in bytes.
 size_t linux_write_filter(unsigned kinds, void *buffer);
@@ -283,6 +303,7 @@ enum linux_file_effect {
     LINUX_FILE_RENAME,
     LINUX_FILE_UNLINK,
     LINUX_FILE_LINK,
+    LINUX_FILE_MAKE_FOLDER,
     LINUX_FILE_ASYNCHRONOUS,
     LINUX_FILE_TRUNCATE,
     LINUX_FILE_TRUNCATE_BY_NAME,

@@ -20,6 +20,7 @@ extension InterceptedCall {
         case rename(path: String)
         case unlink(path: String)
         case link
+        case makeFolder(path: String)
         /// `io_setup`, after which a program can synchronise files without any further call that a filter could read.
         case asynchronous
     }
@@ -44,6 +45,7 @@ extension InterceptedCall {
         case LINUX_FILE_WRITE: .write
         case LINUX_FILE_RENAME: .rename(path: try namedPath())
         case LINUX_FILE_UNLINK: .unlink(path: try namedPath())
+        case LINUX_FILE_MAKE_FOLDER: .makeFolder(path: try namedPath())
         case LINUX_FILE_OPEN: try opening(repairsNames)
         case LINUX_FILE_TRUNCATE: .resize(path: path, bytes: Int(clamping: second), mayShrink: true)
         case LINUX_FILE_TRUNCATE_BY_NAME:

@@ -22,7 +22,7 @@ package struct InterceptedCall {
         case peerAddress
         /// Waits for the disk, as `fsync` does.
         case sync
-        /// Opens a file for writing, sizes, renames or deletes one, or sets up asynchronous I/O.
+        /// Opens a file for writing, sizes, renames or deletes one, makes a folder, or sets up asynchronous I/O.
         case file
         /// `io_uring_setup`.
         case ringSetup

@@ -1,48 +1,44 @@
 import CLinux
 import Glibc
 
-/// Keeps child processes from changing some files and folders, without any privilege.
+/// Keeps child processes from changing anything but some files and folders, without any privilege.
 package final class WriteBarrier: Sendable {
     /// The two mechanisms, the better one first.
     package enum Kind: String, CaseIterable, Sendable {
-        /// Read-only mounts in a mount namespace. They refuse exactly what is protected, with EROFS, but Ubuntu 24.04 and
-        /// containers do not let users make namespaces.
+        /// Read-only mounts in a mount namespace, which refuse writes with EROFS. Ubuntu 24.04 and containers do not let
+        /// users make namespaces.
         case mounts
-        /// A ruleset of landlock(7), which refuses writes with EACCES. Landlock applies a folder's rights to everything
-        /// below the folder, so the parents of a protected path get no write access: programs cannot create or delete
-        /// files directly in them. Landlock does not protect modes and times.
+        /// A ruleset of landlock(7), which refuses writes with EACCES. It can only open a path with everything below it,
+        /// so it takes no other access than ``Access/writable``. Landlock does not protect modes and times.
         case landlock
+    }
+
+    /// What the processes can do with a path and with everything below it.
+    package enum Access: Equatable, Sendable {
+        case readOnly
+        case writable
+        /// They read the real files, and their changes last only as long as the barrier. Where the kernel has no
+        /// overlays, this is the same as ``writable``.
+        case overlaid
+        /// They see and change another folder.
+        case replaced(by: String)
     }
 
     static let noDescriptors = linux_barrier(mounts: -1, root: -1, users: -1, ruleset: -1)
 
-    package let kind: Kind
     let descriptors: linux_barrier
-    private let protected: [String]
-    package let writable: [String]
 
     /// - Parameters:
-    ///   - protected: existing, canonical paths.
-    ///   - writable: existing, canonical paths within those, which stay writable.
+    ///   - places: the exceptions, by their absolute paths. Below a replaced folder, each needs an entry to cover.
+    ///   - scratch: an empty folder, on which the changes of the overlays are mounted.
     /// - Throws: if this system does not offer the kind.
-    package init(_ kind: Kind, protecting protected: [String], except writable: [String]) throws(SystemCallError) {
-        var made = Self.noDescriptors
+    package init(_ kind: Kind, except places: [String: Access], scratch: String) throws(SystemCallError) {
         switch kind {
-        case .mounts:
-            let code = withCStrings(protected) { protected in
-                withCStrings(writable) { linux_make_mount_barrier(protected, $0, &made) }
-            }
-            guard code == 0 else {
-                Self.close(made)
-                throw SystemCallError("mount", protected.joined(separator: ", "), code: code)
-            }
+        case .mounts: descriptors = try Self.namespace(with: places.sorted { $0.key < $1.key }, scratch: scratch)
         case .landlock:
-            made.ruleset = try Self.ruleset(allowing: PathSurroundings(of: protected).siblings + writable).take()
+            let ruleset = try Self.ruleset(allowing: Array(places.filter { $0.value == .writable }.keys)).take()
+            descriptors = linux_barrier(mounts: -1, root: -1, users: -1, ruleset: ruleset)
         }
-        self.kind = kind
-        self.protected = protected
-        self.writable = writable
-        descriptors = made
     }
 
     deinit { Self.close(descriptors) }
@@ -51,6 +47,25 @@ package final class WriteBarrier: Sendable {
         for number in [barrier.mounts, barrier.root, barrier.users, barrier.ruleset] where number >= 0 {
             _ = FileDescriptor(owning: number)
         }
+    }
+
+    /// - Parameter places: each before those below it.
+    private static func namespace(with places: [(key: String, value: Access)], scratch: String) throws(SystemCallError)
+        -> linux_barrier
+    {
+        let paths = places.flatMap { path, access in
+            if case .replaced(let other) = access { [other, path] } else { [path, path] }
+        }
+        var made = noDescriptors
+        let code = withCStrings(paths) { paths in
+            let mounts = places.enumerated().map { index, place in
+                linux_mount(source: paths[2 * index], target: paths[2 * index + 1], access: place.value.ofMount)
+            }
+            return linux_make_mount_barrier(mounts, Int32(mounts.count), scratch, &made)
+        }
+        if code == 0 { return made }
+        close(made)
+        throw SystemCallError("mount", "a read-only view of the files", code: code)
     }
 
     private static func ruleset(allowing paths: [String]) throws(SystemCallError) -> FileDescriptor {
@@ -65,15 +80,15 @@ package final class WriteBarrier: Sendable {
         }
         return ruleset
     }
+}
 
-    /// Whether a canonical path is protected.
-    package func protects(_ path: String) -> Bool {
-        protected.contains(where: path.isWithin) && !writable.contains(where: path.isWithin)
-    }
-
-    /// Whether nothing can be created directly in a folder, although it may not be protected itself.
-    package func refusesNewFiles(in folder: String) -> Bool {
-        protects(folder) || kind == .landlock && protected.contains { $0.isWithin(folder) }
+extension WriteBarrier.Access {
+    fileprivate var ofMount: linux_mount_access {
+        switch self {
+        case .readOnly: LINUX_MOUNT_READ_ONLY
+        case .writable, .replaced: LINUX_MOUNT_WRITABLE
+        case .overlaid: LINUX_MOUNT_OVERLAID
+        }
     }
 }
 

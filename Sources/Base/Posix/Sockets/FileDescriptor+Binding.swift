@@ -125,6 +125,29 @@ extension FileDescriptor {
         try bind(to: address)
     }
 
+    /// Ties a TCP socket to the loopback device. Other machines cannot reach a listener then, and a connection to another
+    /// IPv4 address of this machine gets through only if its socket is tied as well.
+    package func tieToLoopback() throws(SystemCallError) {
+        let device = Int32(LINUX_LOOPBACK_DEVICE)
+        // Only root may set this option twice.
+        if option(SOL_SOCKET, SO_BINDTOIFINDEX) == device { return }
+        try set(SOL_SOCKET, SO_BINDTOIFINDEX, device, "SO_BINDTOIFINDEX")
+    }
+
+    /// Makes a UDP socket drop what other machines send to it.
+    package func dropForeignDatagrams() throws(SystemCallError) {
+        _ = try systemCall("setsockopt", "SO_ATTACH_FILTER") { linux_drop_foreign_datagrams(rawValue) }
+    }
+
+    /// Undoes ``dropForeignDatagrams()``.
+    package func takeForeignDatagrams() throws(SystemCallError) {
+        do {
+            try set(SOL_SOCKET, SO_DETACH_FILTER, 0, "SO_DETACH_FILTER")
+        } catch let error where error.code == ENOENT {
+            // The socket takes them already.
+        }
+    }
+
     /// Undoes IP_MULTICAST_IF.
     package func forgetMulticastDevice() throws(SystemCallError) {
         try set(SOL_IP, IP_MULTICAST_IF, 0, "IP_MULTICAST_IF")

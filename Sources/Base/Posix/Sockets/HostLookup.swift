@@ -12,6 +12,17 @@ package struct HostLookup: ~Copyable {
         descriptor = FileDescriptor(owning: try systemCall("look up", host) { linux_look_up(host) })
     }
 
+    /// Waits for the addresses of a host, which have port 0.
+    package static func addresses(of host: String) throws(HostLookupError) -> [SocketAddress] {
+        do {
+            let lookup = try HostLookup(host)
+            _ = try Readable.which(of: [lookup.descriptor.rawValue], until: .distantFuture)
+            return try lookup.answer(port: 0) ?? []
+        } catch {
+            throw error as? HostLookupError ?? HostLookupError(host: host, reason: "\(error)")
+        }
+    }
+
     /// Returns the addresses in the order in which to try them; nil if there is no answer yet.
     ///
     /// - Throws: ``HostLookupError`` if the host has none, or if no name server answers.

@@ -31,6 +31,8 @@ package struct ClusterPlan: Equatable, Sendable {
     package var lists: [String: NodeList] = [:]
     package var wire = WirePolicy.on
     package var signalGuard = SignalGuardPolicy.on
+    /// What stays open to the processes of a temporary cluster.
+    package var allowedOutside: [OutsideEntry] = []
     /// Whether the daemon follows what the nodes have not synchronised, so that a power cut can lose it.
     package var allowsPowerCuts = false
     /// The port of the page that shows the mesh in a browser; nil for no page. No node has this port.

@@ -129,6 +129,7 @@ extension ClusterPlan {
         ("overrides", "Settings of single nodes, under names such as node-4."),
         ("power_cuts", "Allows `kill --power`, which loses what a node has not synchronised."),
         ("signal_guard", "Which programs are traced, so that signals cannot make their intercepted calls fail."),
+        ("allow_outside", "The paths and addresses that a temporary cluster may use, although they are not its own."),
         ("maelstrom", "The nodes speak Maelstrom's protocol on standard input and output."),
         ConfigSection.gapKey,
     ]
@@ -146,6 +147,9 @@ extension ClusterPlan {
         worker = WorkerPlan(in: file.section("worker", keys: WorkerPlan.keys), defaults: worker)
         wire = file.value("wire", as: .oneOf, default: wire)
         signalGuard = file.value("signal_guard", as: .oneOf, default: signalGuard)
+        allowedOutside = file.oneOrMore("allow_outside").compactMap {
+            ConfigValueKind.outsideEntry.read($0, path: "allow_outside", problems)
+        }
         allowsPowerCuts = file.value("power_cuts", as: .boolean, default: allowsPowerCuts)
         if allowsPowerCuts, wire == .off {
             let message =

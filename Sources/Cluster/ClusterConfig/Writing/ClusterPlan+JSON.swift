@@ -36,6 +36,7 @@ extension ClusterPlan {
         if network != NetworkPlan() { members["network"] = network.json }
         members["sources"] = sources.map(JSONValue.strings)
         members["keep_data"] = keepsData.map(JSONValue.bool)
+        if !allowedOutside.isEmpty { members["allow_outside"] = .strings(allowedOutside.map(\.text)) }
         members["maelstrom"] = maelstrom?.json
         return .object(members)
     }

@@ -23,7 +23,7 @@ package struct CopyBaseline {
     package init(of enclosure: Enclosure, _ layout: Layout) throws(SystemCallError) {
         self.enclosure = enclosure
         directory = layout.directory
-        top = [try scan(enclosure.mirror), try scan(enclosure.temporaryFolder)]
+        top = try ([enclosure.mirror] + (enclosure.seal?.privateFolders ?? [])).map(scan)
     }
 
     /// Makes the present files the baseline. The snapshot stays as it is, because other copies share it.
@@ -60,7 +60,7 @@ package struct CopyBaseline {
     private func stays(_ name: String, in folder: String) -> Bool {
         if folder == directory, CopyContents.isClustersOwn(name) || name == "cluster.yaml" { return true }
         // The tag is that of the Cache Directory Tagging Specification, which Cargo follows.
-        return name == "__pycache__" || "\(folder)/\(name)" == enclosure.cacheFolder
+        return name == "__pycache__" || "\(folder)/\(name)" == enclosure.seal?.cacheFolder
             || (try? FileInfo(at: "\(folder)/\(name)/CACHEDIR.TAG")) != nil
     }
 

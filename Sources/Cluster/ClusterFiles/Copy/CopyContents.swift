@@ -42,16 +42,16 @@ package struct CopyContents: Sendable {
     package private(set) var originals: [String] = []
     /// Other names of these, which lead through symbolic links, each with its canonical path.
     package private(set) var aliases: [String: String] = [:]
-    /// The caches and folders of the system within the originals. They are linked, and stay writable.
-    package private(set) var shared: [String] = []
-    /// The other paths within the originals that are linked instead of copied.
+    /// The paths within the originals that are read-only links instead of copies.
     package private(set) var linked: [String] = []
-    /// The data elsewhere that is named by an absolute path. It may be a service's or meant to be shared, so it has no copy.
-    package private(set) var outside: [String] = []
     /// By the path of the original; each folder before its contents.
     var items: [(path: String, item: Item)] = []
 
     let layout: Layout
+    /// What the processes may use outside the copy. It is linked, never copied.
+    let openings: Openings
+    /// The absolute paths that the cluster's texts name.
+    private var named: Set<String> = []
     private let data: UserData
     private let room: FreeSpace
     /// The paths that have a budget of their own.
@@ -63,8 +63,15 @@ package struct CopyContents: Sendable {
     /// - Parameters:
     ///   - wholes: canonical paths that are copied whatever their size.
     ///   - room: what one copy may use of its file system.
-    package init(of layout: Layout, _ plan: ClusterPlan, copyingWhole wholes: [String] = [], into room: FreeSpace) {
+    package init(
+        of layout: Layout,
+        _ plan: ClusterPlan,
+        copyingWhole wholes: [String] = [],
+        into room: FreeSpace
+    ) {
         self.layout = layout
+        let openings = Openings(plan.allowedOutside, in: layout)
+        self.openings = openings
         self.room = room
         data = UserData(around: layout)
         let named = NamedPaths(of: plan, in: layout)
@@ -73,12 +80,12 @@ package struct CopyContents: Sendable {
         for path in named.workingFolders where path != "/" && !data.sharedFolders.contains(path) {
             budgets[path] = budgets[path] ?? bounded(.usual)
         }
+        for path in named.absolute.compactMap(data.scratch) { budgets[path] = budgets[path] ?? bounded(.usual) }
+        budgets = budgets.filter { !openings.has(path: $0.key) }
         budgets[layout.directory] = bounded(.usual)
         for path in wholes { budgets[path] = .unlimited }
         addOriginals()
-        shared = data.sharedFolders.filter { path in originals.contains(where: path.isBelow) }
-        outside = Set(named.absolute.compactMap(data.nearest)).filter { !originals.contains(where: $0.isWithin) }
-            .sorted()
+        self.named = named.absolute.union(named.relative.filter { $0[...].has("/../") })
         for path in named.absolute.union([CurrentProcess.environment()["PWD"] ?? "/"]) {
             guard let (written, canonical) = Self.entrance(of: path, to: originals), written != canonical else {
                 continue
@@ -87,8 +94,22 @@ package struct CopyContents: Sendable {
         }
     }
 
-    package init(nothingOf layout: Layout) {
+    package init(nothingOf layout: Layout, _ plan: ClusterPlan = ClusterPlan()) {
         (self.layout, room, data) = (layout, FreeSpace(bytes: 0), UserData(around: layout))
+        openings = Openings(plan.allowedOutside, in: layout)
+    }
+
+    /// What the seal around this copy has to guard, and to show.
+    var surroundings: Seal.Surroundings {
+        let variables = CurrentProcess.environment()
+        let inherited = variables.values.flatMap { $0.split { ":= ".contains($0) } }.filter { $0.hasPrefix("/") }
+        let targets = items.compactMap { path, item in if case .link = item { path } else { nil } }
+        let own = [try? CurrentProcess.executablePath(), variables["HOME"]].compactMap(\.self)
+        return Seal.Surroundings(
+            guarded: Set(originals + [layout.directory, Directory.resolved(variables["HOME"] ?? "/")]).sorted(),
+            needed: named + inherited.map(String.init) + targets + own,
+            inUse: pathsInUse
+        )
     }
 
     /// Those of the linked paths that a program may expect to be ordinary files.
@@ -96,19 +117,36 @@ package struct CopyContents: Sendable {
 
     /// Returns a copied file that a node of the user's own cluster has open for writing, and that node.
     package func fileInUse() -> (path: String, node: String)? {
-        guard !originals.isEmpty, let record = try? StateFile.load(layout) else { return nil }
-        for node in record.nodes where record.isAlive(node, in: layout) {
-            let written = node.process.map { dataWritten(by: $0.pid) } ?? []
-            let copied = written.filter {
+        for (name, pid) in originals.isEmpty ? [] : runningNodes {
+            let copied = dataWritten(by: pid).filter {
                 originals.contains(where: $0.isWithin) && !layout.isInNodeFolder($0) && !NameHint.isLog($0)
             }
-            if let path = copied.min() { return (path, node.name) }
+            if let path = copied.min() { return (path, name) }
         }
         return nil
     }
 
+    /// The nodes of the user's own cluster that have a process.
+    package var runningNodes: [(name: String, pid: Int32)] {
+        guard let record = try? StateFile.load(layout) else { return [] }
+        return record.nodes.filter { record.isAlive($0, in: layout) }.compactMap { node in
+            node.process.map { (node.name, $0.pid) }
+        }
+    }
+
+    /// Returns the files that those nodes write to, and their Unix sockets.
+    private func pathsInUse() -> [String] {
+        let leaders = runningNodes.map(\.pid)
+        let sockets = leaders.isEmpty ? [] : (try? NamedUnixSocket.all()) ?? []
+        let bound = leaders.flatMap(ProcessTree.members).flatMap { pid in
+            let inodes = TCPSocket.inodes(heldBy: pid)
+            return sockets.filter { inodes.contains($0.inode) }.map { $0.path(heldBy: pid) }
+        }
+        return leaders.flatMap(dataWritten) + bound
+    }
+
     /// Returns the data that a process or its descendants have open for writing. They may exit or close it at any time.
-    package func dataWritten(by pid: Int32) -> [String] {
+    private func dataWritten(by pid: Int32) -> [String] {
         ProcessTree.members(under: pid).flatMap { pid in
             ((try? Directory.list("/proc/\(pid)/fd")) ?? []).compactMap { number -> String? in
                 // The permissions of the link are those of the descriptor (proc_pid_fd(5)).
@@ -150,6 +188,9 @@ package struct CopyContents: Sendable {
 
     /// Adds a file or a folder. Of a folder that exceeds the budget, the smallest entries are copied.
     private mutating func add(_ path: String, _ info: FileInfo, within budget: Size) {
+        if openings.paths.contains(path), !layout.directory.isWithin(path) {
+            return items.append((path, .link(to: path)))
+        }
         switch info.kind {
         // Skip sockets and pipes, which belong to the user's running cluster.
         case .special: return
@@ -238,7 +279,7 @@ package struct CopyContents: Sendable {
             return items.append((path, .link(to: typed)))
         }
         let target = Directory.resolved(path)
-        if data.contains(target) { pending.append(target) }
+        if data.contains(target), !openings.has(path: target) { pending.append(target) }
         let up = String(repeating: "../", count: path.utf8.count { $0 == UInt8(ascii: "/") } - 1)
         items.append((path, .link(to: up + "." + target)))
     }

@@ -6,15 +6,15 @@ import Posix
 // `hunt`, `check` and `run` start the program in a copy, which must neither change the original nor outlive the command.
 //
 //     CopyContents   decides which of the user's files are copied, and which are only linked; UserData knows their kinds
-//     Enclosure      starts each process of the copy behind a write barrier, with paths that lead into the copy
+//     Enclosure      starts each process of the copy in a Seal, with paths that lead into the copy
 //     CopyBaseline   puts the copied files back before each life
-//     RefusedWrite   finds a write that the barrier has refused, and says what to do about it
+//     RefusedWrite   finds a refused write in what a program has printed
 //
 // A temporary folder holds it all. `mesh/home/ada/raft` in it is the copy of /home/ada/raft, and `snapshot/home/ada/raft`
 // has the same files, which nothing changes.
 
-/// Keeps the processes of a copy from writing to the user's files. The command creates the enclosure and saves
-/// its description; the copy's daemon builds the same enclosure from that file.
+/// Keeps the processes of a copy within it. The command creates the enclosure and saves its description; the copy's
+/// daemon builds the same enclosure from that file.
 package struct Enclosure: Sendable {
     private static let fileName = "enclosure.json"
     private static let limitInBytes = 16 << 20
@@ -26,8 +26,9 @@ package struct Enclosure: Sendable {
     package let originals: [String]
     /// Their names that lead through symbolic links, each with its canonical path.
     private let aliases: [String: String]
-    /// Nil if this system offers no protection.
-    package private(set) var barrier: WriteBarrier?
+    /// Nil for `maelstrom test`, whose nodes write where Maelstrom's do.
+    package private(set) var seal: Seal?
+    private var barrier: WriteBarrier?
     /// A port of the machine that stays closed for the copy's own loopback; nil if it has none.
     package let loopbackPort: UInt16?
     /// Whether the command of `run` is a member of the network.
@@ -36,72 +37,60 @@ package struct Enclosure: Sendable {
     /// The folder that stands for `/` in the copy.
     package var mirror: String { "\(root)/mesh" }
     package var snapshot: String { "\(root)/snapshot" }
-    /// The processes' TMPDIR, if the barrier refuses new files in the usual one.
-    package var temporaryFolder: String { "\(root)/tmp" }
-    /// Their XDG_CACHE_HOME, if the usual one does not exist and cannot be made.
-    var cacheFolder: String { "\(temporaryFolder)/.cache" }
 
-    /// Makes the best barrier that this system offers, and describes it in `root` for the daemon.
-    package init(in root: String, around contents: CopyContents, loopbackPort: UInt16? = nil, hasClient: Bool = false)
-        throws(SystemCallError)
-    {
+    /// Makes the seal, and describes it in `root` for the daemon.
+    ///
+    /// - Parameter tester: the process whose servers the nodes may reach; nil to make no seal.
+    package init(
+        in root: String,
+        around contents: CopyContents,
+        testedBy tester: Int32?,
+        loopbackPort: UInt16? = nil,
+        hasClient: Bool = false
+    ) throws(SystemCallError) {
         self.hasClient = hasClient
         self.loopbackPort = loopbackPort
         self.root = root
         originals = contents.originals
         aliases = contents.aliases
-        let writable = contents.shared + (originals.contains(where: root.isWithin) ? [root] : [])
-        barrier = (originals.isEmpty ? [] : WriteBarrier.Kind.allCases).lazy.compactMap { [originals] in
-            // Any error means that this system lacks this kind of barrier. The command warns the user if no kind works.
-            try? WriteBarrier($0, protecting: originals, except: writable)
-        }.first { _ in true }
+        if let tester {
+            (seal, barrier) = try Seal.make(
+                in: root,
+                around: File.normalised(mirror + contents.layout.directory),
+                copyOf: contents.layout.directory,
+                testedBy: tester,
+                opening: contents.openings,
+                contents.surroundings
+            )
+        }
         let description: JSONValue = [
-            "originals": .array(originals.map(JSONValue.string)), "writable": .array(writable.map(JSONValue.string)),
-            "aliases": .array(aliases.map { [.string($0.key), .string($0.value)] }),
-            "barrier": .optional(barrier?.kind.rawValue, JSONValue.string),
-            "loopback": .optional(loopbackPort, JSONValue.integer), "client": .bool(hasClient),
+            "originals": .strings(originals), "aliases": .array(aliases.map { .strings([$0.key, $0.value]) }),
+            "seal": seal?.json ?? .null, "loopback": .optional(loopbackPort, JSONValue.integer),
+            "client": .bool(hasClient),
         ]
         try File.create("\(root)/\(Self.fileName)", with: description.bytes(), mode: 0o600)
-        try Directory.create(temporaryFolder)
-        if TemporaryRoot.admitsOtherUsers { try File.setMode(of: temporaryFolder, to: 0o1777) }
     }
 
-    /// Makes the same barrier as the command has made.
+    /// Makes the same enclosure as the command has made.
     package init(describedIn root: String) throws(SystemCallError) {
         let path = "\(root)/\(Self.fileName)"
-        let fields = try? FieldReader(parsing: try File.read(path, limitInBytes: Self.limitInBytes))
-        guard let originals = try? fields?.strings("originals"), let writable = try? fields?.strings("writable"),
-            let pairs = try? fields?.lists("aliases")
-        else {
+        let bytes = try File.read(path, limitInBytes: Self.limitInBytes)
+        self.root = root
+        do throws(DocumentError) {
+            let fields = try FieldReader(parsing: bytes)
+            originals = try fields.strings("originals")
+            aliases = try fields.lists("aliases").reduce(into: [:]) { $0[$1.first ?? ""] = $1.last }
+            loopbackPort = try fields.optionalInteger("loopback").flatMap(UInt16.init(exactly:))
+            hasClient = try fields.bool("client")
+            if fields.has("seal") { seal = try Seal(try fields.object("seal")) }
+        } catch {
             throw .damaged(path)
         }
-        self.root = root
-        self.originals = originals
-        aliases = pairs.reduce(into: [:]) { $0[$1.first ?? ""] = $1.last }
-        loopbackPort = (try? fields?.integer("loopback")).flatMap(UInt16.init(exactly:))
-        hasClient = fields?.json("client")?.bool == true
-        let kind = fields?.json("barrier")?.string.flatMap(WriteBarrier.Kind.init)
-        barrier = try kind.map { kind throws(SystemCallError) in
-            try WriteBarrier(kind, protecting: originals, except: writable)
-        }
-    }
-
-    /// Returns an enclosure that protects only some entries of a folder, so that new files can be made beside them.
-    /// Returns this one where the system cannot tell the two apart.
-    ///
-    /// - Parameter entries: canonical paths.
-    package func protecting(only entries: [String], in folder: String) -> Enclosure {
-        guard let barrier, barrier.kind == .mounts, originals.contains(folder) else { return self }
-        var wider = self
-        let protected = originals.filter { $0 != folder } + entries
-        // An entry may be gone by now, or they may be more than the kernel allows mounts.
-        wider.barrier = (try? WriteBarrier(.mounts, protecting: protected, except: barrier.writable)) ?? barrier
-        return wider
+        barrier = try seal?.makeBarrier()
     }
 
     /// Changes a request so that its process belongs to the copy.
     package func enclose(_ request: inout SpawnRequest) {
-        request.barrier = barrier
         request.endsWithParent = true
         request.command = redirected(request.command)
         request.workingDirectory = redirected(request.workingDirectory)
@@ -112,16 +101,7 @@ package struct Enclosure: Sendable {
             let text = redirected(String(decoding: settings, as: UTF8.self))
             request.environment[Self.coverageVariable] = Base64.encode(Array(text.utf8))
         }
-        guard let barrier else { return }
-        if barrier.refusesNewFiles(in: Directory.resolved(request.environment["TMPDIR"] ?? "/tmp")) {
-            request.environment["TMPDIR"] = temporaryFolder
-        }
-        // A compiler that has never run has to create its cache.
-        if let cache = request.environment["XDG_CACHE_HOME"] ?? request.environment["HOME"].map({ "\($0)/.cache" }),
-            (try? FileInfo(at: cache)) == nil, barrier.refusesNewFiles(in: File.split(Directory.resolved(cache)).folder)
-        {
-            request.environment["XDG_CACHE_HOME"] = cacheFolder
-        }
+        seal?.close(around: &request, with: barrier)
     }
 
     /// Returns the text with the paths of originals, such as `${PWD}/data` gives, replaced by those of their copies.

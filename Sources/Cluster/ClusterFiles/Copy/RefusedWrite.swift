@@ -1,11 +1,9 @@
 import Basics
-import Glibc
 import Posix
 
-/// A write that the barrier of a copy has refused.
+/// A write that a seal has refused, as far as a program's output tells: the text of the error, and a path on the same line.
 ///
-/// The kernel tells only the program, so this is read from what the program prints: the text of the error, and a path on the
-/// same line.
+/// This finds the writes of the processes whose calls on files are not intercepted.
 package struct RefusedWrite: Equatable, Sendable {
     private static let maxQuoteLength = 300
     private static let phrases: [WriteBarrier.Kind: [String]] = [
@@ -22,29 +20,34 @@ package struct RefusedWrite: Equatable, Sendable {
     /// Who has printed the line, such as `node-2`.
     package let writer: String
     package let line: String
-    /// The user's file; nil if the line names none, as with SQLite and Rust.
-    package let path: String?
+    /// Nil if the line names no file, as with SQLite and Rust.
+    package let refusal: SealRefusal?
     /// Whether the line is surely about a file.
     package let isCertain: Bool
 
     /// Returns the first refusal with a path, or else the first without one; nil if the lines tell of none.
     ///
     /// - Parameter folder: where relative paths begin.
-    package init?(in lines: [String], of writer: String, workingIn folder: String, behind barrier: WriteBarrier) {
-        let phrases = Self.phrases[barrier.kind, default: []] + Self.coveragePhrases
+    package init?(in lines: [String], of writer: String, workingIn folder: String, behind seal: Seal) {
+        guard let kind = seal.kind else { return nil }
+        let phrases = Self.phrases[kind, default: []] + Self.coveragePhrases
         let suspects = lines.filter { phrases.contains(where: $0.lowercased()[...].has) }
             .map { line in (line: line, paths: Self.paths(in: line, from: folder)) }
         let named = suspects.lazy.compactMap { line, paths in
-            paths.first { Self.isRefused($0, by: barrier) }.map { (line, Optional($0)) }
+            // A word such as /values is more often the path of a URL than that of a file.
+            let refusals = paths.filter { File.split($0).folder != "/" }.compactMap {
+                seal.refusal(ofWriteTo: $0, .newFile, by: writer)
+            }
+            return refusals.first.map { (line, Optional($0)) }
         }
         // A line that names another file is about something else.
-        let unnamed = suspects.first { !$0.line.contains("/") }.map { ($0.line, String?.none) }
-        guard let (line, path) = named.first(where: { _ in true }) ?? unnamed else { return nil }
+        let unnamed = suspects.first { !$0.line.contains("/") }.map { ($0.line, SealRefusal?.none) }
+        guard let (line, refusal) = named.first(where: { _ in true }) ?? unnamed else { return nil }
         self.writer = writer
         self.line = ReadableText.onOneLine(String(line.drop(while: \.isWhitespace).prefix(Self.maxQuoteLength)))
-        self.path = path
+        self.refusal = refusal
         isCertain =
-            path != nil || phrases.contains { !Self.vaguePhrases.contains($0) && line.lowercased().contains($0) }
+            refusal != nil || phrases.contains { !Self.vaguePhrases.contains($0) && line.lowercased().contains($0) }
     }
 
     /// Returns the possible paths in a line of output. Quoted texts come first, because a quoted path may contain
@@ -52,17 +55,6 @@ package struct RefusedWrite: Equatable, Sendable {
     private static func paths(in line: String, from folder: String) -> [String] {
         let quoted = line.split { "'\"`‘’".contains($0) }.dropFirst()
         let words = line.split { $0.isWhitespace || "'\"`‘’:,()[]=".contains($0) }
-        return (quoted + words).map { Directory.resolved($0.hasPrefix("/") ? String($0) : "\(folder)/\($0)") }
-    }
-
-    private static func isRefused(_ path: String, by barrier: WriteBarrier) -> Bool {
-        let folder = File.split(path).folder
-        // Ignore refused writes to caches: tools keep them among their libraries, and work without them.
-        if path.split(separator: "/").map(String.init).contains(where: ["__pycache__", ".cache"].contains) {
-            return false
-        }
-        if barrier.protects(path) { return true }
-        // A word such as /values is more often the path of a URL than that of a file.
-        return folder != "/" && barrier.refusesNewFiles(in: folder) && access(folder, W_OK) == 0
+        return (quoted + words).map { $0.hasPrefix("/") ? String($0) : "\(folder)/\($0)" }
     }
 }

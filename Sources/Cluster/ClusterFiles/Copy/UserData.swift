@@ -9,17 +9,17 @@ struct UserData: Sendable {
 
     /// The folders that all programs of the user share: those for temporary files, and the caches of compilers.
     let sharedFolders: [String]
+    let temporaryFolders: [String]
     private let directory: String
 
     init(around layout: Layout) {
         directory = layout.directory
-        let variables = CurrentProcess.environment()
-        let caches = [".cache", ".cargo", ".gradle", ".m2", ".npm", ".nuget", "go/pkg"]
-        let paths =
-            ["/dev", "/proc", "/sys", "/run", "/tmp", "/var/tmp"]
-            + ["TMPDIR", "XDG_CACHE_HOME", "GOCACHE", "GOMODCACHE", "CARGO_HOME"].compactMap { variables[$0] }
-            + (variables["HOME"].map { home in caches.map { "\(home)/\($0)" } } ?? [])
-        sharedFolders = Set(paths.compactMap { try? Directory.canonicalPath($0) }).sorted()
+        let shared = SharedFolders()
+        temporaryFolders = shared.temporary
+        let others = ["/dev", "/proc", "/sys", "/run", TemporaryRoot.parent].compactMap {
+            try? Directory.canonicalPath($0)
+        }
+        sharedFolders = Set(shared.temporary + shared.caches + others).sorted()
     }
 
     /// Whether a folder holds what programs only read: modules, a Python environment, or the history of the project.
@@ -42,11 +42,17 @@ struct UserData: Sendable {
         return caches.contains(where: path.isWithin) || path[...].has("/hsperfdata_")
     }
 
-    /// Returns the data that a path names, or else the folder in which it would be created; nil if that is no data.
-    func nearest(to path: String) -> String? {
+    /// Returns the data in a temporary folder that a path names or would be created in, such as `/tmp/etcd`; nil for any
+    /// other path. A part of /tmp that holds the project or the home folder is no scratch, nor is a server's socket.
+    func scratch(at path: String) -> String? {
         let place = Directory.resolved(path)
         let existing = (try? FileInfo(at: place)) == nil ? File.split(place).folder : place
-        return contains(existing) ? existing : nil
+        let lasting = [directory, TemporaryRoot.parent, CurrentProcess.environment()["HOME"] ?? "/"]
+        guard let entry = temporaryFolders.lazy.compactMap(existing.entry).first, contains(existing),
+            !lasting.contains(where: { Directory.resolved($0).isWithin(entry) })
+        else { return nil }
+        let names = (try? Directory.list(existing)) ?? []
+        return names.contains { NamedUnixSocket.exists(at: "\(existing)/\($0)") } ? nil : existing
     }
 
     /// Returns the topmost data that a path leads into, seen from the cluster: `data` for `../data/{{name}}/log`.

@@ -60,7 +60,7 @@ final class InterceptedNodes {
 
     /// Spawns a node's process with the filter on its system calls.
     func spawn(_ request: SpawnRequest, for node: String, interceptingSyncs: Bool) throws(SpawnError) -> ProcessHandle {
-        let signalGuard = newGuard(interceptingSyncs: interceptingSyncs)
+        let signalGuard = newGuard(for: node, interceptingSyncs: interceptingSyncs)
         pageCache?.willSpawn(node, interceptingWrites: addedCalls.contains(.write))
         // In a copy, an interruption matters until the test or the life has ended.
         if !isInCopy { interrupted.forget(node) }
@@ -70,9 +70,13 @@ final class InterceptedNodes {
         }
     }
 
-    private func newGuard(interceptingSyncs: Bool) -> SignalGuard {
+    private func newGuard(for node: String, interceptingSyncs: Bool) -> SignalGuard {
+        // A program may ignore a write that the seal refuses. Without a guard, a signal could make its `open` fail.
+        let watchesWrites =
+            book.loopback.seal?.kind != nil && guardPolicy != .off && endpoints[node]?.settings.isBuiltIn != true
         let kinds =
-            book.loopback.interceptedCalls + (interceptingSyncs ? [.sync] : []) + (pageCache == nil ? [] : [.file])
+            book.loopback.interceptedCalls + (interceptingSyncs ? [.sync] : [])
+            + (pageCache != nil || watchesWrites ? [.file] : [])
             + addedCalls + [.outputMode]
         return SignalGuard(guardPolicy, isInCopy: isInCopy, beside: kinds)
     }
@@ -84,7 +88,7 @@ final class InterceptedNodes {
             return DaemonLog.write("cannot observe the connections of \(node): too many open files; raise `ulimit -n`")
         }
         pageCache?.loseTrack(of: node, because: "an earlier daemon has started its process")
-        add(InterceptedCalls(descriptor), newGuard(interceptingSyncs: true), of: node, pid: pid)
+        add(InterceptedCalls(descriptor), newGuard(for: node, interceptingSyncs: true), of: node, pid: pid)
         calls[pid]?.signalGuard.adopt(processesUnder: pid)
     }
 

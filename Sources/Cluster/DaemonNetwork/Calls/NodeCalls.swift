@@ -82,7 +82,9 @@ final class NodeCalls: EventSource {
     func answer(_ call: InterceptedCall) {
         switch call.kind {
         case .write: return passToDisk(call)
-        case .sync, .file: return isTrapped(call) ? () : passToDisk(call)
+        case .sync, .file:
+            if call.kind == .file { sockets.noticeWrite(call) }
+            return isTrapped(call) ? () : passToDisk(call)
         // A file may have got a watched descriptor.
         case .send, .renumber:
             if failIfDiskDoes(call) { return }

@@ -268,7 +268,7 @@ extension Dial {
     {
         if source.port != 0 {
             do throws(SystemCallError) {
-                let socket = try StreamSocket.makeSharing(for: address)
+                let socket = try makeSocket(for: address)
                 try socket.bind(to: source.asSource(towards: address))
                 _ = try socket.connect(to: address)
                 return socket
@@ -277,9 +277,15 @@ extension Dial {
                 // better than an error that it would not have had.
             }
         }
-        let socket = try StreamSocket.makeSharing(for: address)
+        let socket = try makeSocket(for: address)
         if !source.isAny, source.ipFamily == address.ipFamily { try socket.bind(source: source) }
         _ = try socket.preferring(port: port) { () throws(SystemCallError) in try socket.connect(to: address) }
+        return socket
+    }
+
+    private func makeSocket(for address: SocketAddress) throws(SystemCallError) -> FileDescriptor {
+        let socket = try StreamSocket.makeSharing(for: address)
+        if needsLoopbackDevice { try socket.tieToLoopback() }
         return socket
     }
 }

@@ -40,7 +40,7 @@ extension FileCall {
         case .open(let path, _, let mayCreate, let truncates):
             let exists = try Self.exists(path, followingLinks: true)
             return (exists ? truncates : mayCreate) ? (exists ? .truncate : .create, Directory.resolved(path)) : nil
-        case .resize, .syncAll, .syncMapped, .write, .link, .asynchronous, nil: return nil
+        case .resize, .syncAll, .syncMapped, .write, .link, .makeFolder, .asynchronous, nil: return nil
         }
     }
 }

@@ -92,7 +92,7 @@ package final class PageCache {
                 guard let folder = unnamedFiles[node] else { return }
                 exempt("a new file in \(displayName(of: folder))", of: node, because: "it was made with O_TMPFILE")
             case .asynchronous: loseTrack(of: node, because: "it uses asynchronous I/O, whose syncs cannot be seen")
-            case .rename, .unlink, nil: break
+            case .rename, .unlink, .makeFolder, nil: break
             }
         }
     }

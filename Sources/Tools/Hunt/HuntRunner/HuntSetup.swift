@@ -26,8 +26,6 @@ struct HuntSetup {
     var clusterCount: Int
     /// Whether `--clusters` forbids more.
     let isClusterCountFixed: Bool
-    /// What the cluster's directory holds when the hunt begins. The command of `keep` may put files beside these.
-    let usersFiles: [String]
     /// The strategies that a benchmark has switched off; nil outside of a benchmark.
     let omittedStrategies: [Strategy]?
 
@@ -75,9 +73,6 @@ struct HuntSetup {
             cluster.logs = LogPolicy()
         }
         for warning in plan.warnings { invocation.console.note(warning) }
-        let directory = layout.directory
-        let names = plan.keep.needs.command == nil ? [] : try reporting(Directory.list(directory))
-        usersFiles = names.map { Directory.resolved("\(directory)/\($0)") }.filter { $0.isBelow(directory) }
         let words = try Self.faults(in: arguments[Hunt.faults], for: cluster, of: verb)
         kinds = words.map(Fault.Kind.named) ?? plan.faults ?? Fault.Kind.usual
         if words == nil, !plan.rolesOfCommands.isEmpty, !kinds.contains(.command) { kinds.append(.command) }

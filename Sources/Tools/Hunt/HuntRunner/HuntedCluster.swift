@@ -74,9 +74,6 @@ final class HuntedCluster {
             like: first?.mesh
         )
         self.init(mesh, setup.plan, setup.invocation, loop)
-        if plan.keep.needs.command != nil {
-            client.enclosureOfCheck = mesh.enclosure.protecting(only: setup.usersFiles, in: setup.layout.directory)
-        }
     }
 
     init(_ mesh: TemporaryMesh, _ plan: HuntPlan, _ invocation: Invocation, _ huntLoop: HuntLoop) {

@@ -22,7 +22,6 @@ final class Hunter {
     private let loop: HuntLoop
     private let pool: ClusterPool
     private var hasNotedCopy = false
-    private var notesOnOutsideData: Set<String> = []
     /// Whether the nodes of some cluster have used a Unix socket outside their copy.
     private var hasSharedSocket = false
     /// Whether only one cluster may run, because the nodes of two would reach each other.
@@ -61,7 +60,7 @@ final class Hunter {
             line.note("the network of cluster.yaml adds \(ReadableText.span(allowance)) to `settle`")
         }
         let surveyed = Result { () throws(Failure) in try Survey(of: cluster, profile, loop) }
-        if case .failure(let failure) = surveyed { try checkForRefusedWrite(in: cluster, after: failure.message.plain) }
+        if case .failure(let failure) = surveyed { try checkForRefusal(in: cluster, after: failure.message.plain) }
         let survey = try surveyed.get()
         profile = survey.findings.profile
         if setup.kinds.contains(.command) { try survey.tryCommands() }
@@ -109,17 +108,13 @@ final class Hunter {
         )
     }
 
-    /// Returns what the copies have noticed since the last call: traffic that faults do not reach, and services of the
-    /// machine that the programs use.
+    /// Returns what the copies have noticed since the last call, such as traffic that faults do not reach.
     func newRemarks() throws(Failure) -> [Sentence] {
         let before = remarks.count
         for cluster in pool.clusters {
             let status = try cluster.status()
             for remark in cluster.remarks(from: status) where !remarks.contains(remark) { remarks.append(remark) }
             if status.hasSharedSocket || cluster.client.hasSharedSocket { hasSharedSocket = true }
-            // A log whose name has the time or a pid would get a note from each cluster.
-            guard let note = cluster.mesh.noteOnOutsideData(status) else { continue }
-            if notesOnOutsideData.insert(note.filter { !$0.isNumber }).inserted { remarks.append(Sentence(note)) }
         }
         return Array(remarks[before...])
     }
@@ -217,7 +212,7 @@ final class Hunter {
     ///
     /// - Throws: the failure of a life that has come to no verdict.
     private func learn(from life: Life) throws(Failure) {
-        try checkForRefusedWrite(in: life.cluster, after: life.problem)
+        try checkForRefusal(in: life.cluster, after: life.problem)
         if try life.result?.get() == nil { profile.learn(from: life.history, lull: life.settling.longestLull) }
         let isWatch = life.attempt.watch != nil
         let messages =
@@ -253,15 +248,18 @@ final class Hunter {
         }
     }
 
-    /// Looks for a refused write in the first life, and in each that has gone wrong. Otherwise a program that could not
-    /// write its files would be accused of losing them.
-    private func checkForRefusedWrite(in cluster: HuntedCluster, after problem: String?) throws(Failure) {
+    /// Looks for what the seal has refused, in the first life and in each that has gone wrong. Otherwise a program that
+    /// could not write its files would be accused of losing them.
+    private func checkForRefusal(in cluster: HuntedCluster, after problem: String?) throws(Failure) {
         let mesh = cluster.mesh
         guard profile.lives == 0 || problem != nil else { return }
-        let refusal = mesh.refusedWrite(besidesLogs: problem ?? "")
-        if problem != nil, let failure = refusal.flatMap(mesh.failure) { throw failure }
+        let refusal = mesh.refusal(besidesLogs: problem ?? "")
+        // A program that works without other machines, as it has in the first life, must not fail for lack of them.
+        if problem != nil, let refusal, refusal.isCertain, !refusal.isOnlyRemote || profile.lives == 0 {
+            throw refusal.failure
+        }
         let onLinks = problem == nil ? nil : mesh.noteOnLinks.map { Sentence($0) }
-        guard !hasNotedCopy, let note = refusal.map(mesh.note) ?? onLinks else { return }
+        guard !hasNotedCopy, let note = refusal?.note ?? onLinks else { return }
         hasNotedCopy = true
         line.note(sentence: note)
     }

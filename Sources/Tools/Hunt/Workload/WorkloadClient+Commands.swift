@@ -81,7 +81,7 @@ extension WorkloadClient {
             environment: environment,
             workingDirectory: layout.directory
         )
-        (host == nil ? enclosureOfCheck ?? enclosure : enclosure)?.enclose(&request)
+        enclosure?.enclose(&request)
         return NodeCommand(
             [request.command] + request.arguments,
             like: request,

@@ -41,8 +41,6 @@ package final class WorkloadClient {
     package var extraTime = Duration.zero
     /// How the program answers a read of a key that nobody has written, if it does so with an error.
     package var missingKeyAnswer: NodeAnswer?
-    /// The enclosure for the command of `keep`, if that differs from the copy's.
-    package var enclosureOfCheck: Enclosure?
     /// Takes the syncs of commands; nil unless a power cut may follow.
     package var syncObserver: CommandCalls.SyncObserver?
     /// Receives the path of each file that a client command opens for writing. Without an observer, the supervisor does

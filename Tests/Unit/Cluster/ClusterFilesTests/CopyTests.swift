@@ -70,7 +70,7 @@ import Testing
         }
     }
 
-    @Test func aTemplateNamesDataTooAndAnAbsolutePathIsOnlyReported() throws {
+    @Test func aTemplateNamesDataTooAndAnAbsolutePathIsNotCopied() throws {
         try withTemporaryFolder { folder in
             let layout = try project(in: folder, ["../near/file": 0, "../far/file": 0, "templates/node/.env": 0])
             try File.create(layout.path(of: "templates/node/server.conf"), with: Array("dir ../../near\n".utf8))
@@ -78,7 +78,6 @@ import Testing
             plan.worker.command = ["/bin/sh", "--log=\(folder)/far/{{name}}.log"]
             let contents = CopyContents(of: layout, plan, into: room)
             #expect(contents.originals.sorted() == ["\(folder)/near", layout.directory])
-            #expect(contents.outside == ["\(folder)/far"])
         }
     }
 
@@ -93,7 +92,8 @@ import Testing
             try Directory.create("\(folder)/root")
             let enclosure = try Enclosure(
                 in: "\(folder)/root",
-                around: CopyContents(of: layout, ClusterPlan(), into: room)
+                around: CopyContents(of: layout, ClusterPlan(), into: room),
+                testedBy: nil
             )
             let filled = { (text: String) in
                 text.replacing("#", with: enclosure.mirror).replacing("@", with: layout.directory)

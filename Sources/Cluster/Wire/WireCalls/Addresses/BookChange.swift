@@ -136,7 +136,8 @@ extension BookChange {
                 "gateways": .optional(loopback.gateways?.base, JSONValue.integer),
                 "port": .optional(loopback.copy?.closedPort, JSONValue.integer),
                 "ports": .optional(loopback.copy?.ports.folder, JSONValue.string),
-                "directory": .optional(loopback.confinedTo, JSONValue.string),
+                "directory": .optional(loopback.copy?.directory, JSONValue.string),
+                "seal": loopback.seal?.json ?? .null,
             ]
         case .added(let node, let ports):
             ["change": "added", "node": .integer(node), "ports": .array(ports.map(JSONValue.integer))]
@@ -190,7 +191,7 @@ extension Loopback {
             hosts: hosts,
             copy: copy,
             gateways: gateways,
-            confinedTo: try fields.optional("directory", fields.string)
+            seal: fields.has("seal") ? try Seal(try fields.object("seal")) : nil
         )
     }
 }

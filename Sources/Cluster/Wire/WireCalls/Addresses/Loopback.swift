@@ -51,13 +51,12 @@ package struct Loopback: Equatable {
     package let copy: Copy?
     /// The outer addresses of the nodes' NATs; nil if no node can have one.
     package let gateways: HostBlock?
-    /// The directory of a copy, whose programs must not reach other clusters. The copy of `run` on separate hosts has
-    /// addresses of its own, and so no ``copy`` that translates ports.
-    package let confinedTo: String?
+    /// The seal around all processes of the cluster; nil for a cluster that is meant to last, and for a visitor of a copy.
+    package let seal: Seal?
 
     /// - Parameter copy: nil for a cluster that uses the machine's loopback.
-    package init(hosts: HostBlock? = nil, copy: Copy? = nil, gateways: HostBlock? = nil, confinedTo: String? = nil) {
-        self.confinedTo = copy?.directory ?? confinedTo
+    package init(hosts: HostBlock? = nil, copy: Copy? = nil, gateways: HostBlock? = nil, seal: Seal? = nil) {
+        self.seal = seal
         self.hosts = hosts
         self.copy = copy
         self.gateways = gateways

@@ -11,11 +11,13 @@ package final class SocketBook {
         /// Nil for an address that belongs to no node.
         package let node: Int?
         /// The actual address.
-        package let address: SocketAddress
+        package internal(set) var address: SocketAddress
         /// The socket there; nil if the node has none, or if it is not a node's.
         let binding: Binding?
         /// Whether a socket is there that belongs to the copy, although the book lacks it.
         var isInCopy = false
+        /// What a seal says of an address that belongs to no node.
+        var verdict: SealGate.Verdict?
     }
 
     private struct Key: Hashable {
@@ -43,6 +45,10 @@ package final class SocketBook {
     private static let maxOthers = 65_536
 
     package private(set) var loopback: Loopback
+    /// The gate of the loopback's seal.
+    private(set) var gate: SealGate?
+    /// The seal around the nodes, if the programs are outside of it, as a test is.
+    package var visitedSeal: Seal?
     /// Nil unless the programs are tests.
     var original: OriginalAddresses?
     /// Where the aliases come from in a book that gets no changes from the daemon.
@@ -74,6 +80,7 @@ package final class SocketBook {
     package init(_ loopback: Loopback = Loopback(), aliases: RecordedAliases? = nil) {
         recordedAliases = aliases
         self.loopback = loopback
+        gate = loopback.seal.map(SealGate.init)
     }
 
     // MARK: Questions
@@ -146,6 +153,13 @@ package final class SocketBook {
     ///
     /// - Parameter caller: the node whose `localhost` the program has; nil for a program outside all nodes.
     package func destination(_ dialled: SocketAddress, _ transport: IPProtocol, from caller: Int?) -> Destination {
+        destination(dialled, transport, from: caller, through: gate)
+    }
+
+    /// - Parameter gate: that of the program's seal.
+    func destination(_ dialled: SocketAddress, _ transport: IPProtocol, from caller: Int?, through gate: SealGate?)
+        -> Destination
+    {
         let port = dialled.port ?? 0
         var wanted = resolveAlias(dialled.asPeer, transport)
         if let node = node(behind: wanted) { return Destination(node: node, address: wanted, binding: nil) }
@@ -160,20 +174,40 @@ package final class SocketBook {
             let address = binding.actual.isAny ? wanted.with(port: binding.actual.port ?? 0) : binding.actual
             return Destination(node: binding.node, address: address, binding: binding)
         }
-        guard let copy = loopback.copy else {
-            let node = expectedNode(at: wanted)
-            guard node == nil, loopback.confinedTo != nil, wanted.port != 0, wanted.isOfThisMachine else {
-                return Destination(node: node, address: loopback.actual(wanted), binding: nil)
-            }
-            let access = services.access(to: wanted, transport, from: loopback)
-            if let text = access.remark { remark(text, on: [], limitsFaults: false) }
-            // Nobody can listen on port 0.
-            return Destination(node: nil, address: access.isAllowed ? wanted : wanted.with(port: 0), binding: nil)
+        if let copy = loopback.copy, wanted.port != 0, wanted.isOfThisMachine {
+            return destination(wanted, transport, in: copy, through: gate)
         }
-        guard wanted.port != 0, wanted.isOfThisMachine else {
+        guard loopback.copy == nil else { return destination(outside: wanted, transport, gate, closed: wanted) }
+        if let node = expectedNode(at: wanted) {
+            return Destination(node: node, address: loopback.actual(wanted), binding: nil)
+        }
+        return destination(outside: loopback.actual(wanted), transport, gate, closed: loopback.actual(wanted))
+    }
+
+    /// Finds where an address leads that belongs to no node.
+    ///
+    /// - Parameter closed: where it leads if nobody has a socket there.
+    private func destination(
+        outside wanted: SocketAddress,
+        _ transport: IPProtocol,
+        _ gate: SealGate?,
+        closed: SocketAddress
+    )
+        -> Destination
+    {
+        guard let verdict = gate?.verdict(on: wanted, transport) else {
             return Destination(node: nil, address: wanted, binding: nil)
         }
-        return destination(wanted, transport, in: copy)
+        var address = verdict == .vacant ? closed : wanted
+        if verdict == .ofOriginal {
+            let text =
+                "the temporary nodes were not allowed to reach \(transport.rawValue.uppercased()) port \(wanted.port ?? 0), "
+                + "because it belongs to the running cluster in \(gate?.seal.original ?? "")"
+            remark(text, on: [], limitsFaults: false)
+            // Nobody can listen on port 0.
+            address = closed == wanted ? wanted.with(port: 0) : closed
+        }
+        return Destination(node: nil, address: address, binding: nil, isInCopy: verdict == .inside, verdict: verdict)
     }
 
     /// Returns whether the kernel has given the port of a node's closed socket to another program, whose traffic a NAT, a
@@ -187,7 +221,12 @@ package final class SocketBook {
     }
 
     /// Finds where an address of this machine leads in a copy, if no node has published it.
-    private func destination(_ wanted: SocketAddress, _ transport: IPProtocol, in copy: Loopback.Copy) -> Destination {
+    private func destination(
+        _ wanted: SocketAddress,
+        _ transport: IPProtocol,
+        in copy: Loopback.Copy,
+        through gate: SealGate?
+    ) -> Destination {
         let port = wanted.port ?? 0
         let node = expectedNode(at: wanted)
         var assigned = copy.ports.actual(of: port)
@@ -204,8 +243,13 @@ package final class SocketBook {
         if assigned != nil, node != nil || (try? TCPSocket.inode(serving: actual, transport)) != nil {
             return Destination(node: node, address: actual, binding: nil, isInCopy: node == nil)
         }
-        let access = services.access(to: wanted, transport, from: loopback)
-        if let text = access.remark, access.isAllowed || node == nil { remark(text, on: [], limitsFaults: false) }
+        if gate != nil {
+            return node == nil
+                ? destination(outside: wanted, transport, gate, closed: actual)
+                : Destination(node: node, address: actual, binding: nil)
+        }
+        let access = services.access(to: wanted, transport, from: copy)
+        if let text = access.remark, node == nil { remark(text, on: [], limitsFaults: false) }
         return Destination(
             node: node,
             address: access.isAllowed ? wanted : actual,
@@ -263,7 +307,7 @@ package final class SocketBook {
     /// Takes over a change that was made in the other book.
     package func apply(_ change: BookChange) {
         switch change {
-        case .loopback(let new): loopback = new
+        case .loopback(let new): (loopback, gate) = (new, new.seal.map(SealGate.init))
         case .added(let node, let ports):
             for port in members[node]?.ports ?? [] where !ports.contains(port) {
                 let left = loopback.published(

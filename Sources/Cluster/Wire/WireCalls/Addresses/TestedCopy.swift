@@ -18,6 +18,8 @@ package struct TestedCopy {
     package var clientOf: String?
     /// The copy's port for each port that a node has under `up`, if the copy runs on free ports.
     package var movedPorts: [Int: Int] = [:]
+    /// The seal around the copy's nodes.
+    package var seal: Seal?
     package var signalGuard = SignalGuardPolicy.on
 
     package init(_ loopback: Loopback, in directory: String, of original: String, translatesPorts: Bool) {
@@ -40,6 +42,7 @@ package struct TestedCopy {
             of: try fields.string("original"),
             translatesPorts: try fields.bool("translates")
         )
+        if fields.has("seal") { seal = try Seal(try fields.object("seal")) }
         movedPorts = try fields.publishedPorts()
         clientOf = try fields.optional("client_of", fields.string)
         signalGuard = try fields.optional("signal_guard", fields.string).flatMap(SignalGuardPolicy.init) ?? .on
@@ -50,7 +53,7 @@ package struct TestedCopy {
             "loopback": BookChange.loopback(loopback).json, "original": .string(original),
             "directory": .string(directory), "published": .publishedPorts(movedPorts),
             "translates": .bool(translatesPorts), "client_of": .optional(clientOf, JSONValue.string),
-            "signal_guard": .string(signalGuard.rawValue),
+            "signal_guard": .string(signalGuard.rawValue), "seal": seal?.json ?? .null,
         ]
     }
 

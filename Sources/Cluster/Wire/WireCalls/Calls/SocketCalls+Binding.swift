@@ -8,10 +8,13 @@ extension SocketCalls {
     func bind(_ call: InterceptedCall) throws(SystemCallError) {
         guard let given = try call.address() else { return calls.proceed(call.id) }
         if case .unix(let path) = given {
-            if let node { book.record(.boundUnixSocket(node: node, path: call.absolute(unixPath: path))) }
+            let absolute = call.absolute(unixPath: path)
+            if let node { book.record(.boundUnixSocket(node: node, path: absolute)) }
+            if absolute.hasPrefix("/") { gate?.noticeWrite(to: absolute, .newFile, of: name) }
             return calls.proceed(call.id)
         }
         let socket = try calls.descriptor(of: call)
+        if gate != nil, socket.ipProtocol == .udp { try socket.dropForeignDatagrams() }
         guard let transport = socket.ipProtocol, !given.isLinkLocal || given.isMulticast && !loopback.isPlain else {
             return calls.proceed(call.id)
         }
@@ -21,7 +24,8 @@ extension SocketCalls {
         // A TCP socket without a port of its own is entered if it listens. Go probes the stack with such sockets.
         if asked.port == 0, transport == .tcp { return calls.proceed(call.id) }
         do throws(SystemCallError) {
-            let actual = try actualAddress(for: socket, transport, asked, of: call)
+            var actual = try actualAddress(for: socket, transport, asked, of: call)
+            if gate != nil, transport == .tcp, actual.isOfThisMachine { actual = actual.onLoopbackDevice }
             if loopback.hosts != nil, actual.ipFamily == .ipv4 || actual.port == 0 { socket.allowMappedAddresses() }
             let address = actual == asked ? given : actual.mapped(like: given)
             if transport == .udp, actual.port == 0, socket.sharesPort {
@@ -48,6 +52,7 @@ extension SocketCalls {
 
     func listen(_ call: InterceptedCall) throws(SystemCallError) {
         let socket = try calls.descriptor(of: call)
+        if gate != nil, socket.ipProtocol == .tcp, try !socket.localAddress().isLoopback { try socket.tieToLoopback() }
         guard let node, socket.ipProtocol == .tcp, let local = try? socket.localAddress(), local.port != nil else {
             return calls.proceed(call.id)
         }

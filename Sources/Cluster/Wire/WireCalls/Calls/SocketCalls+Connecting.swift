@@ -15,6 +15,8 @@ package struct Dial {
     package internal(set) var source: SocketAddress
     /// Nil if no NAT or firewall is on the way.
     package internal(set) var crossing: Crossing?
+    /// Whether the target is sealed, and has another address of this machine than the loopback's.
+    package internal(set) var needsLoopbackDevice = false
 
     /// Lets the kernel refuse the connection, so that a nonblocking socket learns of it later, as it does in a network.
     package func refuse(_ socket: borrowing FileDescriptor) -> InterceptedCall.Result? {
@@ -32,16 +34,22 @@ package struct Dial {
 extension SocketCalls {
     func connect(_ call: InterceptedCall) throws(SystemCallError) {
         guard let dialled = try call.address() else { return calls.proceed(call.id) }
-        if case .unix(let path) = dialled { return finish(call, reach(unixPath: path, of: call)) }
+        if case .unix(let path) = dialled { return finish(call, try reach(unixPath: path, of: call)) }
         let mayBeNameServer = loopback.hosts != nil && dialled.port == NameService.port
         guard mayBeNameServer || dialled.isOfThisMachine else {
+            if let refusal = try leave(for: dialled, call) { return finish(call, refusal) }
             noteOutsideServer(at: dialled, if: (try? calls.descriptor(of: call).ipProtocol) == .tcp)
             return calls.proceed(call.id)
         }
         let socket = try calls.descriptor(of: call)
         if socket.ipProtocol == .udp { return finish(call, try connectDatagrams(socket, to: dialled, call)) }
         guard socket.isUnusedTCP, dialled.isOfThisMachine else { return calls.proceed(call.id) }
-        let destination = book.destination(dialled, .tcp, from: host)
+        var destination = self.destination(dialled, .tcp)
+        guard try admits(socket, to: destination) else { return calls.end(call.id, .refused) }
+        let isSealed = (gate != nil || book.visitedSeal != nil) && (destination.node != nil || destination.isInCopy)
+        if isSealed { destination.address = destination.address.onLoopbackDevice }
+        let needsLoopbackDevice = isSealed && !destination.address.isLoopback
+        if needsLoopbackDevice { try socket.tieToLoopback() }
         var local = try socket.localAddress()
         // The kernel refuses an address of the other family.
         guard socket.canReach(dialled, from: local) || loopback.hosts != nil else { return calls.proceed(call.id) }
@@ -81,6 +89,7 @@ extension SocketCalls {
         }
         let to = destination.node ?? node
         var dial = Dial(from: node, to: to, dialled: dialled, target: destination.address, source: source)
+        dial.needsLoopbackDevice = needsLoopbackDevice
         if crosses { dial.crossing = book.crossing(from: node, at: asked, to: destination, dialled: dialled) }
         if traffic.sendsSlowly { socket.limitUnsentBytes() }
         do {
@@ -111,7 +120,8 @@ extension SocketCalls {
     ) throws(SystemCallError) -> InterceptedCall.Result? {
         if dialled.isLinkLocal { return nil }
         if dialled.isGroup { return try connect(socket, toGroup: dialled, call) }
-        let destination = book.destination(dialled, .udp, from: host)
+        let destination = self.destination(dialled, .udp)
+        guard try admits(socket, asPeer: destination, call) else { return .refused }
         if destination.node != nil { remarkIfUnwatched(call.descriptor) }
         if loopback.isPlain { return nil }
         try moveToSharedPort(socket, connectingTo: dialled)
@@ -186,8 +196,10 @@ extension SocketCalls {
     /// Translates the peer of a UDP socket that gets a descriptor whose writes are not seen. In a copy, these would
     /// reach the user's own cluster.
     func connectToActualPeer(_ socket: borrowing FileDescriptor) throws(SystemCallError) {
-        guard !loopback.isPlain, let peer = try intendedPeer(of: socket), !peer.isGroup else { return }
-        let actual = book.destination(peer, .udp, from: host).address
+        guard gate != nil || !loopback.isPlain, let peer = try intendedPeer(of: socket), !peer.isGroup else { return }
+        let destination = self.destination(peer, .udp)
+        // Nobody can listen on port 0.
+        let actual = try admits(socket, to: destination) ? destination.address : peer.ipFamily.loopback
         if actual != (try socket.peerAddress().unmapped) { _ = try setPeer(of: socket, to: actual, insteadOf: peer) }
     }
 
@@ -234,11 +246,13 @@ extension SocketCalls {
     }
 
     /// Notes that a program uses a Unix socket, and returns the answer to its call.
-    func reach(unixPath path: String, of call: InterceptedCall) -> InterceptedCall.Result? {
+    func reach(unixPath path: String, of call: InterceptedCall) throws(SystemCallError) -> InterceptedCall.Result? {
         if loopback.hosts != nil, NameService.rivals.contains(path) { return .refused }
-        guard let node else { return nil }
         let absolute = call.absolute(unixPath: path)
-        let isShared = loopback.copy.map { !absolute.hasPrefix($0.directory + "/") } ?? false
+        if let answer = try guardUnixSocket(absolute, call) { return answer }
+        guard let node else { return nil }
+        let isShared =
+            loopback.seal.map { absolute.hasPrefix("@") || !$0.actualPath(of: absolute).isWithin($0.folder) } ?? false
         if isShared, book.hasFixedName(unixSocket: absolute) {
             let text =
                 "the nodes use the Unix socket \(ReadableText.harmless(absolute)). "

@@ -43,9 +43,9 @@ extension SocketCalls {
         // A program with many descriptors can have a file or a TCP socket under a watched number.
         if InterceptedCall.watchedDescriptors.contains(call.descriptor) { return nil }
         let sent = try call.datagram(0, into: buffer)
-        if case .unix(let path) = sent.address { return reach(unixPath: path, of: call) }
+        if case .unix(let path) = sent.address { return try reach(unixPath: path, of: call) }
         // Such a connection would pass the wire. Programs fall back on `connect`.
-        return sent.opensConnection && sent.address?.isOfThisMachine == true ? .switchedOff : nil
+        return sent.opensConnection && (gate != nil || sent.address?.isOfThisMachine == true) ? .switchedOff : nil
     }
 
     /// Answers the usual call without taking the caller's socket, which would cost as much as everything else: one small
@@ -59,7 +59,7 @@ extension SocketCalls {
             let dialled = datagram.address?.unmapped, let port = dialled.port, port != NameService.port,
             !dialled.isGroup
         else { return false }
-        let destination = book.destination(dialled, .udp, from: host)
+        let destination = self.destination(dialled, .udp)
         guard let to = destination.node, to != sender.node, destination.address == dialled,
             !book.crosses(from: sender.node, to: destination)
         else { return false }
@@ -101,7 +101,8 @@ extension SocketCalls {
             return true
         }
         if dialled.isGroup { return try carry(datagram, toGroup: dialled, from: socket, of: call) }
-        let destination = book.destination(dialled, .udp, from: host)
+        let destination = self.destination(dialled, .udp)
+        guard try admits(socket, to: destination) else { return true }
         if try carry(datagram, ofClientTo: destination.address, from: socket, of: call) { return true }
         if destination.node == nil, !destination.isInCopy {
             noteOutsideServer(at: dialled, if: isServer(at: destination.address, for: socket))

@@ -1,13 +1,15 @@
 import ClusterConfig
+import ClusterFiles
 import Posix
 
 // This target answers the socket calls of programs. The daemon, the wire process, the hunt and `exec` all use it, so a
 // program sees the same network whoever answers.
 //
 //     Addresses/   Loopback translates addresses for separate hosts and for copies, whose ports are in a PortMap; the
-//                  SocketBook knows which node is at an address; MachineServices decides what else a copy may reach; a
+//                  SocketBook knows which node is at an address; MachineServices decides what else a test may reach; a
 //                  SharedPort chooses among the UDP sockets that a node has on one port; the AliasTable has the names of
 //                  roles and the ports of `publish`
+//     Seal/        the SealGate decides what a sealed program may reach, and records what it may not
 //     NAT/         what private nodes and NATs let pass; NATTable has the map
 //     Calls/       SocketCalls carries out one call on a duplicate of the program's socket, and leaves traffic between
 //                  nodes to a NodeTraffic; NameService answers questions for the names of nodes; CommandCalls serves a
@@ -46,6 +48,8 @@ package final class SocketCalls {
     let book: SocketBook
     /// The node whose `localhost` the processes have; nil if they have none of their own.
     let host: Int?
+    /// Nil unless the processes are sealed.
+    let gate: SealGate?
     /// Nil for a command, whose sockets belong to no node, so that no fault affects them.
     package weak var traffic: (any NodeTraffic)?
     /// Nil unless the processes are the client of `run --client-faults`.
@@ -58,7 +62,9 @@ package final class SocketCalls {
     /// The datagrams that were begun with MSG_MORE, by the inode of their socket.
     var unfinished: [UInt64: (address: SocketAddress, bytes: [UInt8])] = [:]
 
-    package init(_ calls: consuming InterceptedCalls, on host: Int?, _ book: SocketBook) {
+    /// - Parameter seal: a seal around these processes alone. Otherwise they are in that of their cluster, if it has one.
+    package init(_ calls: consuming InterceptedCalls, on host: Int?, _ book: SocketBook, in seal: Seal? = nil) {
+        gate = seal.map(SealGate.init) ?? book.gate
         self.calls = calls
         self.host = host
         self.book = book
@@ -68,6 +74,10 @@ package final class SocketCalls {
     var node: Int? { traffic == nil ? nil : host }
     var name: String { host.map(NodeName.name) ?? "a command" }
     var loopback: Loopback { book.loopback }
+
+    func destination(_ dialled: SocketAddress, _ transport: IPProtocol) -> SocketBook.Destination {
+        book.destination(dialled, transport, from: host, through: gate)
+    }
 
     /// Answers a call.
     ///
@@ -99,10 +109,10 @@ package final class SocketCalls {
         if call.kind != .send, !plainSenders.isEmpty { plainSenders = [:] }
     }
 
-    /// Answers a call for which ``answer(_:)`` has thrown. In a copy, an untranslated address would lead to the user's
-    /// own cluster, so there the call fails.
+    /// Answers a call for which ``answer(_:)`` has thrown. An address that nobody has checked could lead out of a
+    /// seal or to the user's own cluster, so in a copy the call fails.
     package func answerBlindly(_ call: InterceptedCall, after error: SystemCallError) {
-        let mayLeave = loopback.copy != nil && [.bind, .connect, .send].contains(call.kind)
+        let mayLeave = (gate != nil || loopback.copy != nil) && [.bind, .listen, .connect, .send].contains(call.kind)
         finish(call, mayLeave ? .failure(code: error.code) : nil)
     }
 
@@ -114,7 +124,7 @@ package final class SocketCalls {
     ///   - held: calls that the caller has received itself, and answers later.
     ///   - isCut: whether a fault has cut any link of the node.
     package func endLostCalls(from first: UInt64, count: UInt64, except held: Set<UInt64> = [], isCut: Bool) {
-        let mayProceed = !isCut && loopback.isPlain && book.places.values.allSatisfy(\.canBeDialled)
+        let mayProceed = !isCut && gate == nil && loopback.isPlain && book.places.values.allSatisfy(\.canBeDialled)
         for id in (0...count).map({ first &+ $0 }) where !held.contains(id) {
             if mayProceed { calls.proceed(id) } else { calls.end(id, isCut ? .refused : .interrupted) }
         }
@@ -130,6 +140,7 @@ package final class SocketCalls {
     /// Gives the program its UDP socket under a number whose writes are intercepted.
     private func makeSocket(_ call: InterceptedCall) throws(SystemCallError) {
         guard let socket = try call.makeSocket() else { return calls.proceed(call.id) }
+        if gate != nil { try socket.dropForeignDatagrams() }
         try give(socket, for: call)
     }
 
@@ -152,7 +163,7 @@ package final class SocketCalls {
     private func renumber(_ call: InterceptedCall) throws(SystemCallError) {
         let socket = try calls.descriptor(of: call)
         if socket.ipProtocol == .udp {
-            let peer = (try? socket.peerAddress()).map { book.destination($0, .udp, from: host) }
+            let peer = (try? socket.peerAddress()).map { self.destination($0, .udp) }
             if peer.map({ $0.node != nil }) ?? true { remarkIfUnwatched(call.number) }
             try connectToActualPeer(socket)
         }

@@ -266,6 +266,7 @@ package final class TestCalls {
         }
         let book = SocketBook(copy.loopback, aliases: RecordedAliases(of: Layout(directory: copy.directory)))
         book.original = copy.originalAddresses
+        book.visitedSeal = copy.seal
         book.changed = { [unowned client] change in
             // The command of a copy may have exited. The book limits the remarks, so they fit into the socket.
             if case .remark(let remark) = change { try? client.service.send(Array(remark.sentence.plain.utf8)) }

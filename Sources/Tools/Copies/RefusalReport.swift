@@ -1,0 +1,126 @@
+import Basics
+import ClusterConfig
+import ClusterFiles
+import CommandKit
+import ControlAPI
+import Posix
+
+/// Tells the user what the seal of a temporary cluster has refused, and how to open it.
+package struct RefusalReport {
+    private static let maxShown = 3
+
+    /// Each target once, and the remote ones last.
+    private let refusals: [SealRefusal]
+    private let printed: RefusedWrite?
+    private let contents: CopyContents
+    private let allowed: [OutsideEntry]
+    private let openings: Openings
+    /// That of the user's own cluster.
+    private let directory: String
+
+    /// Returns nil if there is nothing to tell.
+    ///
+    /// - Parameter printed: what a program's output says of a refused write.
+    init?(
+        _ recorded: [SealRefusal],
+        _ printed: RefusedWrite?,
+        of contents: CopyContents,
+        allowing allowed: [OutsideEntry],
+        _ seal: Seal
+    ) {
+        var targets: Set<String> = []
+        let all = (recorded + [printed?.refusal].compactMap(\.self)).filter { targets.insert($0.target).inserted }
+        if all.isEmpty, printed == nil { return nil }
+        refusals = all.filter { $0.kind != .remoteServer } + all.filter { $0.kind == .remoteServer }
+        self.printed = printed
+        self.contents = contents
+        self.allowed = allowed
+        openings = seal.openings
+        directory = seal.original ?? seal.cluster
+    }
+
+    /// Whether a path or an address is known.
+    package var hasTarget: Bool { !refusals.isEmpty }
+    /// False if a program's error message may have had another cause.
+    package var isCertain: Bool { hasTarget || printed?.isCertain == true }
+    /// Whether the program has only missed other machines, as it does on a computer without a network.
+    package var isOnlyRemote: Bool { refusals.first?.kind == .remoteServer && printed?.isCertain != true }
+
+    /// The failure to report instead of any verdict: the program did not run as it does in the user's cluster.
+    package var failure: Failure { Failure(.configuration, text, advice: Sentence(advice)) }
+
+    /// The note on a refusal that has not stopped the program, or that may be another error.
+    package var note: Sentence { "\(text)\n\(advice)" }
+
+    private var shown: ArraySlice<SealRefusal> { refusals.prefix(Self.maxShown) }
+
+    private var text: Sentence {
+        let reason = "but a temporary cluster can use nothing outside of itself"
+        let quote = printed.map { ":\n    \($0.line)" } ?? ""
+        guard let first = refusals.first else {
+            let deed = isCertain ? "tried" : "may have tried"
+            return "\(node: printed?.writer ?? "") \(deed) to write one of your files, \(reason)\(quote)"
+        }
+        var text: Sentence = "\(Self.attempt(first)), \(reason)\(printed?.refusal?.target == first.target ? quote : "")"
+        for refusal in shown.dropFirst() { text = "\(text)\n\(Self.attempt(refusal))" }
+        return text
+    }
+
+    private static func attempt(_ refusal: SealRefusal) -> Sentence {
+        let owner = refusal.owner.map { " (\(ReadableText.harmless($0)))" } ?? ""
+        let deed = refusal.kind.isWrite ? "write" : "reach"
+        return "\(node: refusal.actor) tried to \(deed) \(ReadableText.harmless(refusal.target))\(owner)"
+    }
+
+    private var advice: String { [adviceOnCopying, adviceOnOpening].compactMap(\.self).joined(separator: "\n") }
+
+    /// How the program gets by without the real file; nil if no write was refused.
+    private var adviceOnCopying: String? {
+        let naming =
+            "To make the program write to the copy instead of the original, use a relative path in the program, "
+            + "or pass the path to the program in cluster.yaml"
+        guard hasTarget else {
+            guard let first = contents.linkedData.first ?? contents.linked.first else { return naming }
+            return
+                "The temporary cluster did not copy \(ReadableText.few(contents.linked)), and uses read-only links to "
+                + "the originals instead. If the program has to write there, add: "
+                + "--copy \(ReadableText.forShell(first))\n\(naming)"
+        }
+        guard let write = shown.first(where: \.kind.isWrite) else { return nil }
+        if let linked = contents.linked.first(where: write.target.isWithin) {
+            return
+                "That path was not copied into the temporary cluster, because it is large or is inside a folder of "
+                + "libraries. To copy it, add: --copy \(ReadableText.forShell(linked))"
+        }
+        if contents.originals.contains(where: write.target.isWithin) { return naming }
+        return "To keep the real files as they are, give the program a relative path, such as data"
+    }
+
+    /// The line for cluster.yaml, with the entries that it has already.
+    private var adviceOnOpening: String? {
+        guard hasTarget else { return nil }
+        let paths = shown.filter(\.kind.isWrite).map(Self.place)
+        // A barrier can open only what exists.
+        let missing = Set(paths.filter { (try? FileInfo(at: $0)) == nil }).sorted()
+        let creation = missing.isEmpty ? [] : ["mkdir " + missing.map(ReadableText.forShell).joined(separator: " ")]
+        let new = shown.map(Self.place).filter { !openings.has(path: $0) }.map(entry)
+        let entries = (allowed.map(\.text) + new).distinct.map(YAMLText.quoted).joined(separator: ", ")
+        let line = new.isEmpty ? [] : ["allow_outside: [\(entries)]"]
+        let lead = "To let the nodes use the real \(shown.count == 1 ? "one" : "ones"), "
+        let steps = line.map { "put this line into cluster.yaml: \($0)" } + creation.map { "create the folder: \($0)" }
+        return steps.isEmpty ? nil : lead + steps.joined(separator: "\nThen ")
+    }
+
+    /// What has to be open for the attempt to succeed.
+    private static func place(of refusal: SealRefusal) -> String {
+        [.newFile, .removal].contains(refusal.kind) ? File.split(refusal.target).folder : refusal.target
+    }
+
+    /// Writes a path so that it is right for other users of the project, too.
+    private func entry(for place: String) -> String {
+        if place.isWithin(directory) { return "." + place.dropFirst(directory.count) }
+        guard let home = CurrentProcess.environment()["HOME"].map(Directory.resolved), home != "/", place.isWithin(home)
+        else { return place }
+        return "~" + place.dropFirst(home.count)
+    }
+}

@@ -40,6 +40,6 @@ def page(count: int, runs: int) -> Iterator[Figure]:
             rates = []
             for _ in range(runs):
                 browser.value("drawn.length = 0")
-                mesh.run("bench", "broadcast", "--rate", 100, "--seconds", 3)
+                mesh.run("bench", "broadcast", "--in-place", "--rate", 100, "--seconds", 3)
                 rates.append(browser.value("1000 * (drawn.length - 1) / (drawn.at(-1) - drawn[0])"))
         yield Figure("frames of the page, 50 nodes, 100 transactions a second", "supervisor", "/s", tuple(rates))

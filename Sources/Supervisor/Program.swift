@@ -155,7 +155,7 @@ extension Verb {
         case Verb.up.name, Verb.runCommand.name, Verb.export.name: true
         case Verb.hunt.name: arguments.operands.first != "judge"
         case Verb.checkNode.name: !typed.contains("list") && !typed.contains("address")
-        case Verb.bench.name: typed.contains("churn")
+        case Verb.bench.name: !typed.contains("in-place")
         default: false
         }
     }

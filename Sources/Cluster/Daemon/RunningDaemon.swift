@@ -98,7 +98,7 @@ struct RunningDaemon {
         platform.logRotator.startWatching(parts.layout.daemonLogPath)
         if parts.activity.current == .running { DaemonLog.noting(watchFolders) }
         // Subscribes to messages for the page of a failed `run`. Built-in nodes report them only to subscribers.
-        if parts.copy?.root.isForRun == true { parts.messages.readerJoined(rate: .max) {} }
+        if parts.copy?.root.recordsMessages == true { parts.messages.readerJoined(rate: .max) {} }
         var isOrphaned = false
         DaemonLog.noting {
             try whenOwnerExits {

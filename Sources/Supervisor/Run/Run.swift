@@ -146,7 +146,7 @@ struct Run {
     private init(nodes count: Int?, _ invocation: Invocation) throws(Failure) {
         self.invocation = invocation
         let layout = try invocation.announcedLayout()
-        try Up.refuseNodeFolder(layout)
+        try layout.refuseNodeFolder()
         let original = try invocation.builtPlan(in: layout)
         var plan = original
         try plan.setNodes(count, from: "`run`", invocation.console)

@@ -124,7 +124,7 @@ struct Up {
         self.invocation = invocation
         count = try Self.count(invocation.arguments, of: invocation.verb)
         layout = try invocation.announcedLayout()
-        try Self.refuseNodeFolder(layout)
+        try layout.refuseNodeFolder()
         interruption = try reporting(SignalReceiver([.interrupt, .terminate, .hangUp]))
     }
 
@@ -262,15 +262,5 @@ struct Up {
             throw .usage("up \(operand) contradicts --nodes \(option); write only one of them", of: verb)
         }
         return operand ?? option
-    }
-
-    /// Throws if the directory is the folder of a node that the user has written, and not that of a cluster.
-    static func refuseNodeFolder(_ layout: Layout) throws(Failure) {
-        guard OriginalNode.isNodeFolder(layout), let slash = layout.directory.lastIndex(of: "/") else { return }
-        throw Failure(
-            .failed,
-            "\(layout.directory) looks like the folder of a single node",
-            advice: "Rename it to \(layout.directory[..<slash])/node-1, and the other nodes will be copies of it"
-        )
     }
 }

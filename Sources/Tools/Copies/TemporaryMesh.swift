@@ -110,13 +110,16 @@ package struct TemporaryMesh {
 
     /// Creates the directory for `run`: the user's cluster with all its policies, but without its pools.
     ///
-    /// - Parameter onFreePorts: whether the user says that the program takes all ports from cluster.yaml.
+    /// - Parameters:
+    ///   - onFreePorts: whether the user says that the program takes all ports from cluster.yaml.
+    ///   - isMeasured: whether the cluster is for `bench`; see ``TemporaryRoot/recordsMessages``.
     package init(
         forCommand plan: ClusterPlan,
         in layout: Layout,
         copyingWhole wholes: [String],
         onFreePorts: Bool,
-        hasClient: Bool = false
+        hasClient: Bool = false,
+        isMeasured: Bool = false
     )
         throws(Failure)
     {
@@ -137,7 +140,8 @@ package struct TemporaryMesh {
             in: layout,
             contents,
             onFreePorts: onFreePorts || Self.canMove(plan),
-            hasClient: hasClient
+            hasClient: hasClient,
+            isMeasured: isMeasured
         )
     }
 
@@ -169,7 +173,8 @@ package struct TemporaryMesh {
         _ contents: CopyContents,
         snapshot: String? = nil,
         onFreePorts: Bool = false,
-        hasClient: Bool = false
+        hasClient: Bool = false,
+        isMeasured: Bool = false
     ) throws(Failure) {
         self.purpose = purpose
         self.contents = contents
@@ -205,7 +210,7 @@ package struct TemporaryMesh {
         let spare = purpose == .run && moves ? Self.spareNodes : 0
         ports = try moves ? PortClaim(for: own, spare: spare) : PortClaim(offsets: [0])
         let closedPort = hasLoopback ? UInt16(ports.basePort) : nil
-        let root = try reporting(TemporaryRoot(for: purpose.rawValue))
+        let root = try reporting(TemporaryRoot(for: isMeasured ? "bench" : purpose.rawValue))
         self.root = root
         do {
             enclosure = try Enclosure(in: root.path, around: contents, loopbackPort: closedPort, hasClient: hasClient)

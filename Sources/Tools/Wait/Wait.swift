@@ -31,7 +31,7 @@ extension Verb {
             For your own program, --converged compares the nodes' transactions.json files. If your program has no such
             file, describe in hunt.yaml how to `write` and `read` its data. The command sends the `read` request to all
             ready nodes, and waits until they return the same values. If you have written values with the benchmark
-            `supervisor bench broadcast`, the command also waits until all nodes return those values.
+            `supervisor bench broadcast --in-place`, the command also waits until all nodes return those values.
             """,
         examples: [
             ("wait --formed --converged", "wait until all nodes are connected and hold the same transactions"),

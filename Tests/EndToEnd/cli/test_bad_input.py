@@ -244,7 +244,7 @@ def test_a_broken_pool_file_is_reported_and_kept(mesh: Cluster) -> None:
 @pytest.mark.parametrize(
     "arguments",
     (
-        "stop 9", "remove node-9", "logs 9", "send --node 9", "bench broadcast --from 9", "partition 1,9 2",
+        "stop 9", "remove node-9", "logs 9", "send --node 9", "bench broadcast --in-place --from 9", "partition 1,9 2",
         "link 1 9", "link 1 9 --down", "heal 1 9",
     ),
 )

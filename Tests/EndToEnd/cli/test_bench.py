@@ -20,7 +20,7 @@ DONE, FAILED, USAGE = 0, 1, 2
 
 @pytest.mark.guards_data
 def test_every_transaction_is_seen_on_every_node_once(mesh: Cluster) -> None:
-    report = json.loads(mesh.do("bench", "broadcast", "--rate", 200, "--seconds", 2, "--json"))
+    report = json.loads(mesh.do("bench", "broadcast", "--in-place", "--rate", 200, "--seconds", 2, "--json"))
     assert report["watched"] == report["nodes"] == report["from"] == ["node-1", "node-2", "node-3"]
     assert report["sent"] == report["stored_on_all"] > 0
     assert (report["lost"], report["refused"], report["not_answered"]) == (0, 0, 0)
@@ -42,7 +42,7 @@ def test_the_table_and_one_source(mesh: Cluster) -> None:
 
 
 def test_a_load_that_is_ended_early_is_reported_with_its_real_time(mesh: Cluster) -> None:
-    command = mesh.command("bench", "broadcast", "--rate", 50, "--seconds", 600)
+    command = mesh.command("bench", "broadcast", "--in-place", "--rate", 50, "--seconds", 600)
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as bench:
         try:
             eventually(lambda: mesh.node(1)["transactions"] >= 10, "the load has begun")
@@ -56,7 +56,7 @@ def test_a_load_that_is_ended_early_is_reported_with_its_real_time(mesh: Cluster
 def test_nodes_without_websocket_get_nothing_from_it_and_lack_nothing(new_cluster: Callable[..., Cluster]) -> None:
     cluster = new_cluster("overrides: {node-3: {websocket: false}, node-4: {public: false}}")
     cluster.do("up", 4)
-    report = json.loads(cluster.do("bench", "broadcast", "--rate", 100, "--seconds", 1, "--json"))
+    report = json.loads(cluster.do("bench", "broadcast", "--in-place", "--rate", 100, "--seconds", 1, "--json"))
     assert report["from"] == ["node-1", "node-2"]
     assert set(report["watched"]) >= {"node-1", "node-2"}
     assert report["sent"] == report["stored_on_all"] == 100
@@ -66,7 +66,7 @@ def test_nodes_without_websocket_get_nothing_from_it_and_lack_nothing(new_cluste
 
 def test_what_one_side_lacks_is_lost(mesh: Cluster) -> None:
     mesh.do("partition", 3)
-    result = mesh.run("bench", "broadcast", "--rate", 50, "--seconds", 1, "--from", 1)
+    result = mesh.run("bench", "broadcast", "--in-place", "--rate", 50, "--seconds", 1, "--from", 1)
     assert result.returncode == FAILED
     assert "node-3 lacks" in result.stderr and "node-2" not in result.stderr
     mesh.do("heal")
@@ -86,7 +86,7 @@ def test_nodes_that_answer_nothing_and_count_nothing(new_cluster: Callable[..., 
     shutil.copy(NAIVE_NODE, template / "index.js")
     cluster.do("up", 2)
     wait_until_all_dialled(cluster, (1, 2), 1)
-    report = json.loads(cluster.do("bench", "broadcast", "--rate", 20, "--seconds", 1, "--json"))
+    report = json.loads(cluster.do("bench", "broadcast", "--in-place", "--rate", 20, "--seconds", 1, "--json"))
     assert report["sent"] == report["stored_on_all"] > 0
     assert report["lost"] == 0
     assert report["success_milliseconds"] is None and report["messages_per_transaction"] is None

@@ -95,7 +95,7 @@ def test_the_examples_reach_nodes_that_they_cannot_dial(new_cluster, monkeypatch
     cluster.do("send", "--node", 3, json.dumps(sent))
     cluster.do("start", 4)
     cluster.eventually_all_store([sent])
-    assert len(json.loads(cluster.do("bench", "broadcast", "--seconds", 1, "--rate", 5, "--json"))["watched"]) == 4
+    assert len(json.loads(cluster.do("bench", "broadcast", "--in-place", "--seconds", 1, "--rate", 5, "--json"))["watched"]) == 4
 
 
 def private(new_cluster, program):

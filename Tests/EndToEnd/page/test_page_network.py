@@ -161,7 +161,6 @@ def test_a_recording_knows_the_region_of_a_removed_node(world, page, tmp_path):
 
 def test_runs_of_any_speed_share_a_chart(cluster, page, tmp_path):
     file = tmp_path / "spread.html"
-    cluster.do("up", 3)
     cluster.do("bench", "broadcast", "--seconds", 1, "--rate", 10, "--output", file)
     before, document, after = re.split(r'(?<=id="run">)([^<]*)', file.read_text())
     [real] = json.loads(document)["runs"]

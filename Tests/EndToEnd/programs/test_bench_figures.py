@@ -62,11 +62,12 @@ def store(new_cluster):
 
 
 def bench(cluster, *options):
-    return json.loads(cluster.run("bench", "broadcast", "--from", 1, "--json", *options).stdout)
+    place = [] if "--churn" in options else ["--in-place"]
+    return json.loads(cluster.run("bench", "broadcast", *place, "--from", 1, "--json", *options).stdout)
 
 
 def start_bench(cluster, has_begun, *options):
-    command = cluster.command("bench", "broadcast", "--from", 1, "--seconds", 4, "--rate", 20, "--json", *options)
+    command = cluster.command("bench", "broadcast", "--in-place", "--from", 1, "--seconds", 4, "--rate", 20, "--json", *options)
     running = subprocess.Popen(command, stdout=subprocess.PIPE)
     eventually(has_begun, "the bench writes")
     return running
@@ -117,12 +118,6 @@ def test_the_copy_for_churn_has_as_many_peers_as_a_running_cluster_with_roles(st
     cluster.do("up", 4)
     said = cluster.run("bench", "broadcast", "--churn", "0%/min", "--from", 6).stderr
     assert "peer-3 and peer-4, set up by cluster.yaml" in said
-
-
-def test_churn_takes_whole_copies(store):
-    cluster = store()
-    assert "--copy needs --churn" in cluster.run("bench", "broadcast", "--copy", cluster.directory / "node.py").stderr
-    assert "--copy names /no/such" in cluster.run("bench", "broadcast", "--churn", "0%/min", "--copy", "/no/such").stderr
 
 
 def test_wait_compares_the_keys_of_a_bench_even_if_that_was_killed(store):

@@ -80,7 +80,7 @@ def test_a_node_that_is_cut_off_is_named(cluster):
     describe(cluster, SET + "settle: 1s\n")
     cluster.do("partition", 3)
     assert cluster.do("send", "-", stdin="v1\r\n\r\nv2\r\n") == "v1\nv2\n"
-    result = cluster.run("bench", "broadcast", "--seconds", 1, "--from", 1)
+    result = cluster.run("bench", "broadcast", "--in-place", "--seconds", 1, "--from", 1)
     assert result.returncode == 1 and "never arrived: 33.3 %" in result.stdout and "from node-3" in result.stderr
     cluster.do("heal")
     result = cluster.run("wait", "--converged", "--timeout", "2s")
@@ -91,7 +91,7 @@ def test_a_description_that_cannot_answer_says_what_to_write(cluster):
     assert "add the key `each`" in cluster.run("send", "hello").stderr
     describe(cluster, 'write: {http: "PUT /leader/{value}"}\nread: {http: GET /}\n')
     assert "written to node-1" in cluster.do("send", "--trace", "--node", 3)
-    verbs = [["send", "--trace"], ["wait", "--converged"], ["bench", "broadcast"]]
+    verbs = [["send", "--trace"], ["wait", "--converged"], ["bench", "broadcast"], ["bench", "broadcast", "--in-place"]]
     describe(cluster, WRITE + "read: {http: GET /leader}\n")
     for words in verbs:
         assert "redirects reads to node-1" in cluster.run(*words).stderr
@@ -132,7 +132,7 @@ def test_the_bench_says_which_nodes_it_measures(cluster):
     said = cluster.run("bench", "broadcast", "--churn", "0%/min", "--from", 3).stderr
     assert "temporary cluster with node-1 to node-2" in said and "That cluster has no node-3" in said
     cluster.do("stop", 3)
-    assert "The figures leave out node-3 (stopped)." in bench(cluster)["warnings"]
+    assert "The figures leave out node-3 (stopped)." in bench(cluster, "--in-place")["warnings"]
 
 
 def test_a_watcher_gets_the_wave(cluster):

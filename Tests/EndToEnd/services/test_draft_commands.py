@@ -68,6 +68,7 @@ COMMANDS = [
     ("up 3", 1),
     ("up --update", 0),
     ("bench broadcast --seconds 1", 0),
+    ("bench broadcast --in-place --seconds 1", 0),
     ("export compose --image peer", 0),
     ("export kubernetes --image peer", 0),
     ("export systemd --hosts HOSTS", 0),

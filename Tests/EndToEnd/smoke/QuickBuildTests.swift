@@ -12,7 +12,7 @@ import Testing
             #expect(String(decoding: result.standardErrorContent, as: UTF8.self).contains("is repeated"))
         }
 
-        @Test(arguments: [["version"], ["bench", "broadcast"], ["hunt", "again", "missing.story"]])
+        @Test(arguments: [["version"], ["bench", "broadcast", "--in-place"], ["hunt", "again", "missing.story"]])
         func theRemarkIsOnlyForPeople(command: [String]) throws {
             let cluster = try TestCluster()
             let plain = try run(Executables.supervisor, command, in: cluster.folder)

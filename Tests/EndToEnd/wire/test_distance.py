@@ -117,7 +117,7 @@ def test_built_in_nodes_and_later_ones_have_a_distance(new_cluster):
     cluster.do("send", '{"far": true}')
     cluster.wait_until_converged()
     assert f'"latency_seconds":{ONE_WAY}' in cluster.do("messages", "-n", "all", "--json")
-    assert "outside the cluster" not in cluster.do("bench", "broadcast", "--seconds", 1)
+    assert "outside the cluster" not in cluster.do("bench", "broadcast", "--in-place", "--seconds", 1)
 
 
 @pytest.mark.parametrize("words", ["kill 2 --power", "remove 2"])

@@ -24,8 +24,11 @@ package struct TemporaryRoot {
 
     package let path: String
 
-    /// Whether the cluster is that of `run`, whose clients are the user's programs.
-    package var isForRun: Bool { isFor("run") }
+    /// Whether the cluster is that of `run`, whose clients are the user's programs, or the like of it for `bench`.
+    package var isForRun: Bool { isFor("run") || isFor("bench") }
+
+    /// Whether the daemon collects all messages, for the page of a failed `run`. That would slow down the nodes of a bench.
+    package var recordsMessages: Bool { isFor("run") }
 
     /// Whether nodes get their stop signal, so that they can write a profile or their coverage. Others are killed.
     package var stopsGracefully: Bool { isForRun || isFor("maelstrom") }

@@ -31,6 +31,8 @@ package final class BroadcastBench {
         package let port: Int
         /// The WebSocket address; nil if the node has none.
         package let address: WebSocketURL?
+        /// The address that the node lists as its own in a handshake.
+        let announced: WebSocketURL?
         let isPublic: Bool
     }
 
@@ -78,11 +80,13 @@ package final class BroadcastBench {
     private let isFullMesh: Bool
     private var isInterrupted = false
 
-    package init(_ load: BroadcastLoad, _ status: ClusterStatus) throws(Failure) {
+    /// - Parameter announcedPorts: by node number, for nodes that may believe they have another port than the status says.
+    package init(_ load: BroadcastLoad, _ status: ClusterStatus, announcedPorts: [Int: Int]) throws(Failure) {
         self.load = load
         targets = status.nodes.filter { $0.state == .ready }.map { node in
+            let announcedPort = announcedPorts[node.number] ?? node.port
             // The firewall of a private program lets clients in.
-            let listens = node.listens?.contains { $0.transport == "tcp" && $0.port == node.port } == true
+            let listens = node.listens?.contains { $0.transport == "tcp" && $0.port == announcedPort } == true
             let text = node.address ?? (listens ? "ws://\(node.host):\(node.port)" : nil)
             let address = text.flatMap { try? WebSocketURL($0) }
             return Target(
@@ -90,6 +94,8 @@ package final class BroadcastBench {
                 host: node.host,
                 port: node.port,
                 address: address?.scheme == .webSocket ? address : nil,
+                announced: announcedPort == node.port
+                    ? address : try? WebSocketURL("ws://\(node.host):\(announcedPort)"),
                 isPublic: node.isPublic
             )
         }

@@ -38,6 +38,11 @@ struct BenchOptions {
         value: "RATE",
         "replace nodes at this rate; 50%/min replaces half of them each minute"
     )
+    static let inPlace = CommandOption(
+        "in-place",
+        "measure your running cluster, with its faults, instead of a temporary one. "
+            + "The values stay in your nodes, and may replace values of your own"
+    )
     static let transactionBytes = 200
     private static let maxBytes = 65_536
     private static let maxChurnPercent = 6_000.0
@@ -46,12 +51,19 @@ struct BenchOptions {
     /// Values per second; nil if the user has given no number.
     let rate: Int?
     let seconds: Int
-    /// Nil for all nodes.
-    let sources: [String]?
+    /// The nodes of `--from`, once ``chooseSources(_:of:)`` has read them; nil for all nodes.
+    private(set) var sources: [String]?
     let minPause: Duration?
     /// The share of the nodes to replace in a minute.
     let churn: Double?
     private let arguments: ParsedArguments
+
+    var isInPlace: Bool { arguments.has(Self.inPlace) }
+    /// The value of `--from`. Which nodes a role stands for depends on the cluster that is measured.
+    var typedSources: String { arguments[Self.from] ?? "all" }
+    /// Whether the bench reads the nodes even if it could join their mesh.
+    var alwaysPolls: Bool { minPause != nil || churn != nil }
+    var replacesNodes: Bool { churn ?? 0 > 0 }
 
     init(_ invocation: Invocation) throws(Failure) {
         let verb = invocation.verb
@@ -70,12 +82,19 @@ struct BenchOptions {
         isUnlimited = arguments[Self.rate] == "max"
         rate = isUnlimited ? nil : try arguments.number(Self.rate, in: 1...1_000_000, of: verb)
         seconds = try arguments.number(Self.seconds, in: 1...3_600, of: verb) ?? (churn == nil ? 10 : 60)
-        sources = try NodeSelection(invocation.expandingRoles(in: [arguments[Self.from] ?? "all"]), of: verb).typedNames
         minPause = try arguments.duration(Self.poll, of: verb)
         if let rate, rate * seconds > BroadcastLoad.maxTransactions {
             let most = BroadcastLoad.maxTransactions
             throw .usage("--rate times --seconds is \(rate * seconds) transactions; the limit is \(most)", of: verb)
         }
+        if isInPlace, churn != nil {
+            throw .usage("--churn would delete your nodes and their data; leave out --in-place", of: verb)
+        }
+    }
+
+    /// - Parameter operands: ``typedSources``, with nodes in place of roles.
+    mutating func chooseSources(_ operands: [String], of verb: Verb) throws(Failure) {
+        sources = try NodeSelection(operands, of: verb).typedNames
     }
 
     static func sharePerMinute(_ text: String) -> Double? {

@@ -10,40 +10,45 @@ import LiveValues
 import Posix
 import Workload
 
-// `bench broadcast` joins the mesh as a peer, with the target BenchLoad. With `--poll` or `--churn`, or if it cannot join,
-// PolledBench writes and reads values instead. With `--churn`, Churn replaces nodes.
-// Either way, a SpreadResult goes onto a SpreadPage.
+// `bench broadcast` measures how fast values spread.
+//
+//     TemporaryBench   starts and deletes the cluster to be measured, unless the running one is meant
+//     BroadcastBench   joins the mesh as a peer; it is in the target BenchLoad
+//     PolledBench      writes and reads values instead: with `--poll` or `--churn`, or if the bench cannot join
+//     Churn            replaces nodes
+//     SpreadPage       prints and saves the SpreadResult
 
 extension Verb {
     package static let bench = Verb(
         name: "bench",
-        summary: "measure how fast values spread through the running cluster",
+        summary: "measure how fast values spread through a cluster",
         operands: "broadcast",
         operandCount: 1...1,
         options: [
             BenchOptions.rate, BenchOptions.seconds, BenchOptions.size, BenchOptions.from, BenchOptions.poll,
-            BenchOptions.churn, TemporaryMesh.copy,
+            BenchOptions.churn, BenchOptions.inPlace, TemporaryMesh.copy,
             SpreadPage.output, SpreadPage.label, SpreadPage.beside,
         ],
         details: """
             Writes values to the nodes, and prints how long a value takes to reach 50 %, 90 % and 100 % of the nodes. It
             also prints the share of nodes that a value never reaches. And it prints the network overhead: how many
-            bytes the nodes send in order to deliver one byte of a value to one node. A page with a chart is saved. The
-            values stay in the nodes afterwards.
+            bytes the nodes send in order to deliver one byte of a value to one node. A page with a chart is saved.
+
+            The command starts a temporary cluster from your cluster.yaml, measures it, and deletes it. Your own cluster
+            does not have to be running. If it is, the temporary cluster gets the same number of nodes, but not their
+            data or their faults. In a command of `supervisor run`, the temporary cluster of that command is measured.
 
             If the nodes accept transactions over WebSocket, each value is sent as a transaction. The command then joins
             the mesh as a peer, to see when each value reaches each node. It then also prints the throughput, the
             messages per transaction and the duplicates. For other programs, it uses `write` and `read` from hunt.yaml,
             and polls each node until the value appears.
 
-            With --churn, nodes are replaced during the measurement. This happens in a temporary copy of the cluster, so
-            your own nodes keep their data and do not have to be running.
-
-            Without --churn, the command exits with code 1 if a value was lost.
+            With --churn, nodes are replaced during the measurement. Without --churn, the command exits with code 1 if a value was lost.
             """,
         examples: [
             ("bench broadcast", "write for 10 seconds, to each node in turn"),
             ("bench broadcast --rate max --seconds 20 --from 1", "write as fast as possible, to node-1 only"),
+            ("bench broadcast --in-place", "measure your running cluster, with its faults"),
             (
                 "bench broadcast --churn 50%/min --beside spread-1.html",
                 "replace nodes during the run, and compare with an earlier run"
@@ -55,35 +60,52 @@ extension Verb {
 
 enum BenchVerb {
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
-        let options = try BenchOptions(invocation)
-        let layout = try invocation.layout()
+        var options = try BenchOptions(invocation)
+        let layout = try invocation.announcedLayout()
         let page = try SpreadPage(invocation, layout)
         invocation.console.noteQuickBuild()
-        if options.churn != nil { return try page.show(measureCopy(of: layout, options, invocation)) }
+        // The cluster of `run` is temporary already, and the test may have set faults for the bench. But churn would
+        // delete the nodes that the test goes on to use.
+        let isOfRun = try reporting(TemporaryRoot(around: layout)) != nil
+        guard options.isInPlace || isOfRun && options.churn == nil else {
+            return try page.show(TemporaryBench(of: layout, options, invocation).run())
+        }
         if invocation.arguments[TemporaryMesh.copy] != nil {
             throw .usage(
-                "--copy needs --churn. It copies files into a temporary cluster, which only --churn creates. "
-                    + "Without --churn, the command measures your running nodes",
+                options.isInPlace
+                    ? "--in-place copies no files; leave out --copy"
+                    : "the temporary cluster of `run` exists already; give --copy to `run` instead",
                 of: invocation.verb
             )
         }
-        // Without a daemon, too, a wrong size is a mistake of usage. Its range depends on what the nodes take.
-        if layout.runningDaemon == nil, try !HuntPlan.exists(in: layout) {
-            _ = try options.transactionLoad(of: invocation.verb)
-        }
-        let client = try ControlClient(invocation)
+        try options.chooseSources(invocation.expandingRoles(in: [options.typedSources]), of: invocation.verb)
+        try page.show(measure(ControlClient(invocation), describedIn: layout, options, invocation))
+    }
+
+    /// Measures the running cluster to which the client is connected.
+    ///
+    /// - Parameters:
+    ///   - project: the directory that has hunt.yaml.
+    ///   - copy: the plan of the cluster if that is a temporary copy of the project, which may have other ports.
+    static func measure(
+        _ client: ControlClient,
+        describedIn project: Layout,
+        copy: ClusterPlan? = nil,
+        _ options: BenchOptions,
+        _ invocation: Invocation
+    ) throws(Failure) -> SpreadResult {
         let status = try client.status()
         try status.refuseJobs(among: options.sources ?? [])
-        let described = try HuntPlan.describing(status, in: layout)
-        if options.minPause == nil, try described == nil ? true : status.prefersTransactions() {
-            let result = try measureAsPeer(options, client, canRead: described != nil, invocation)
-            if let result { return try page.show(result) }
+        let described = try HuntPlan.describing(status, in: project)
+        if !options.alwaysPolls, try described == nil ? true : status.prefersTransactions() {
+            if let result = try measureAsPeer(options, client, canRead: described != nil, invocation) { return result }
             invocation.console.note(
                 "no node takes the bench as a peer, so it uses hunt.yaml; --poll 10ms does so at once"
             )
         }
-        let plan = if let described { described } else { try HuntPlan.load(in: layout) }
-        try page.show(PolledBench(LiveCluster(plan, status, in: layout, invocation), options, invocation).run())
+        var plan = if let described { described } else { try HuntPlan.load(in: project) }
+        if let copy { plan.cluster = copy }
+        return try PolledBench(LiveCluster(plan, status, in: client.layout, invocation), options, invocation).run()
     }
 
     /// Returns nil if the bench cannot join the mesh, but can read the nodes instead.
@@ -107,7 +129,8 @@ enum BenchVerb {
         let report: BroadcastReport
         let meter: ByteMeter
         do {
-            let bench = try BroadcastBench(load, conditions.before)
+            let ports = try announcedPorts(of: conditions.before, in: client.layout)
+            let bench = try BroadcastBench(load, conditions.before, announcedPorts: ports)
             meter = ByteMeter(client, bench.loop)
             let copies = try bench.run { [meter] in
                 line.draw($0)
@@ -132,56 +155,12 @@ enum BenchVerb {
         return result
     }
 
-    /// Measures a copy like that of `run`, whose daemon cleans up if this process is killed.
-    private static func measureCopy(of layout: Layout, _ options: BenchOptions, _ invocation: Invocation)
-        throws(Failure) -> SpreadResult
-    {
-        var plan = try HuntPlan.load(in: layout)
-        // If no single role grows with `up N`, the copy has the nodes of cluster.yaml.
-        let running = layout.runningDaemon == nil ? nil : try ControlClient(invocation).status().nodes
-        let isResized = running.map { plan.cluster.resize(to: max(1, $0.count), among: $0.map(\.role)) } ?? false
-        let names = (0..<plan.cluster.nodes).map { NodeName.name(of: $0 + 1) }
-        let labels = invocation.console.labels
-        let range = plan.cluster.nodes == 1 ? "node-1" : "node-1 to \(NodeName.name(of: plan.cluster.nodes))"
-        let copy = "a temporary cluster with \(labels.isEmpty ? range : labels.few(names)), set up by cluster.yaml"
-        if let missing = options.sources?.first(where: { !names.contains($0) }) {
-            throw Failure(
-                .failed,
-                "with --churn, the command measures \(copy). That cluster has no \(labels.label(of: missing))",
-                advice: "Choose one of the temporary cluster's nodes for --from"
-            )
-        }
-        // A wrong size is refused before any node starts.
-        _ = try PolledBench.valueBytes(for: plan, options, of: invocation.verb)
-        if isResized {
-            invocation.console.note(
-                "measuring \(copy). Only the number of nodes is taken from your running cluster. "
-                    + "The nodes' names, data and faults are not copied, nor are options that you gave to `add`"
-            )
-        }
-        try plan.requireReads(toTell: "how values spread")
-        try Churn.requirePossible(in: plan.cluster, options)
-        if options.churn != 0, plan.cluster.sample(of: plan.cluster.largestRole).worksOutsideItsFolder(in: layout) {
-            invocation.console.note(
-                "a newcomer finds what earlier nodes have written in its `directory`; "
-                    + "for an empty start, write `directory: \"{{name}}\"` in cluster.yaml"
-            )
-        }
-        let signals = try reporting(SignalReceiver([.interrupt, .terminate, .hangUp]))
-        let wholes = try TemporaryMesh.wholePaths(invocation)
-        let mesh = try TemporaryMesh(forCommand: plan.cluster, in: layout, copyingWhole: wholes, onFreePorts: false)
-        for warning in mesh.warnings(invocation.console.labels) { invocation.console.note(warning) }
-        plan.cluster = mesh.plan
-        let result = Result { () throws(Failure) in
-            let status = try mesh.form(invocation, signals) { error, _ in
-                let advice: Sentence =
-                    "Find out why with: supervisor up, or give the whole bench more time with --timeout"
-                return error.prefixed(with: "nothing was measured").advising(advice)
-            }
-            return try PolledBench(LiveCluster(plan, status, in: mesh.layout, invocation), options, invocation)
-                .run()
-        }
-        try mesh.stopAndDelete(invocation.console)
-        return try result.get()
+    /// Returns the ports on which the nodes of a temporary cluster believe they listen, by node number. The status has
+    /// the ports that are really open. Returns none for the user's cluster, in which the two are the same.
+    private static func announcedPorts(of status: ClusterStatus, in layout: Layout) throws(Failure) -> [Int: Int] {
+        guard try reporting(TemporaryRoot(around: layout)) != nil else { return [:] }
+        var plan = try layout.loadPlan()
+        plan.rolesOfNodes = status.roles
+        return status.members.reduce(into: [:]) { $0[$1.number] = plan.node($1.number).port }
     }
 }

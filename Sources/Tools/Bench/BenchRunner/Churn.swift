@@ -39,7 +39,7 @@ final class Churn {
     }
 
     static func requirePossible(in plan: ClusterPlan, _ options: BenchOptions) throws(Failure) {
-        if options.churn == 0 { return }
+        guard options.replacesNodes else { return }
         guard plan.carrier.hasConnections else {
             throw Failure(
                 .configuration,

@@ -211,7 +211,7 @@ final class PolledBench {
             "size": .integer(valueBytes), "sent": .integer(writeCount), "lost": .integer(lost),
         ]
         explain(&result, misses: misses)
-        if lost > 0, options.churn ?? 0 == 0 {
+        if lost > 0, !options.replacesNodes {
             let lacking = cluster.labels.few(nodes.filter(Set(misses.map(\.node)).contains))
             result.failure = Failure(
                 .failed,

@@ -11,11 +11,22 @@ extension Invocation {
     package func expandingRoles(in texts: [String]) throws(Failure) -> [String] {
         let roles = try roles(in: texts)
         if roles.isEmpty { return texts }
-        return texts.map { text in
-            let words = text.split(omittingEmptySubsequences: false, whereSeparator: Self.separators.contains)
-            let ends = text.filter(Self.separators.contains).map(String.init) + [""]
-            return zip(words, ends).map { (roles[String($0)]?.joined(separator: ",") ?? String($0)) + $1 }.joined()
+        return texts.map { text in Self.expanding(text) { roles[$0] } }
+    }
+
+    /// Replaces each role and each label by its nodes in a cluster that has not been started yet.
+    package static func expandingRoles(in text: String, by plan: ClusterPlan, _ labels: NodeLabels) -> String {
+        expanding(text) { word in
+            let members = (1...plan.nodes).filter { plan.role(of: $0)?.name == word }.map(NodeName.name)
+            return members.isEmpty ? labels.node(labelled: word).map { [$0] } : members
         }
+    }
+
+    /// - Parameter nodes: returns the nodes that a word stands for, or nil to keep the word.
+    private static func expanding(_ text: String, nodes: (String) -> [String]?) -> String {
+        let words = text.split(omittingEmptySubsequences: false, whereSeparator: separators.contains).map(String.init)
+        let ends = text.filter(separators.contains).map(String.init) + [""]
+        return zip(words, ends).map { (nodes($0)?.joined(separator: ",") ?? $0) + $1 }.joined()
     }
 
     /// Looks up each role name and node label in the operands, and returns the nodes for each. If the cluster has no

@@ -10,6 +10,16 @@ extension Layout {
             throw Failure(error)
         }
     }
+
+    /// Throws if the directory is the folder of a node that the user has written, and not that of a cluster.
+    package func refuseNodeFolder() throws(Failure) {
+        guard OriginalNode.isNodeFolder(self), let slash = directory.lastIndex(of: "/") else { return }
+        throw Failure(
+            .failed,
+            "\(directory) looks like the folder of a single node",
+            advice: "Rename it to \(directory[..<slash])/node-1, and the other nodes will be copies of it"
+        )
+    }
 }
 
 extension Invocation {

@@ -171,6 +171,8 @@ def test_built_in_nodes_run_undisturbed_and_end_with_the_bench(project, end):
             )
             status, _ = project.finish(project.start("supervisor", "-C", pool.parents[1], "status", "--json"))
             assert json.loads(status).get("wire_pid") is None
+            messages, _ = project.finish(project.start("supervisor", "-C", pool.parents[1], "messages", "-n", "all"))
+            assert "HANDSHAKE" not in messages, "the nodes report no message until somebody asks"
         finally:
             running.send_signal(end)
         output, _ = running.communicate(timeout=60)

@@ -114,13 +114,15 @@ package struct TemporaryMesh {
     /// - Parameters:
     ///   - onFreePorts: whether the user says that the program takes all ports from cluster.yaml.
     ///   - tester: the process whose servers the nodes may reach, with those of its descendants.
+    ///   - isMeasured: whether the cluster is for `bench`; see ``TemporaryRoot/recordsMessages``.
     package init(
         forCommand plan: ClusterPlan,
         in layout: Layout,
         copyingWhole wholes: [String],
         onFreePorts: Bool,
         hasClient: Bool = false,
-        testedBy tester: Int32 = CurrentProcess.pid
+        testedBy tester: Int32 = CurrentProcess.pid,
+        isMeasured: Bool = false
     )
         throws(Failure)
     {
@@ -142,7 +144,8 @@ package struct TemporaryMesh {
             contents,
             onFreePorts: onFreePorts || Self.canMove(plan),
             hasClient: hasClient,
-            testedBy: tester
+            testedBy: tester,
+            isMeasured: isMeasured
         )
     }
 
@@ -175,7 +178,8 @@ package struct TemporaryMesh {
         snapshot: String? = nil,
         onFreePorts: Bool = false,
         hasClient: Bool = false,
-        testedBy tester: Int32 = CurrentProcess.pid
+        testedBy tester: Int32 = CurrentProcess.pid,
+        isMeasured: Bool = false
     ) throws(Failure) {
         self.purpose = purpose
         self.contents = contents
@@ -211,7 +215,7 @@ package struct TemporaryMesh {
         let spare = purpose == .run && moves ? Self.spareNodes : 0
         ports = try moves ? PortClaim(for: own, spare: spare) : PortClaim(offsets: [0])
         let closedPort = hasLoopback ? UInt16(ports.basePort) : nil
-        let root = try reporting(TemporaryRoot(for: purpose.rawValue))
+        let root = try reporting(TemporaryRoot(for: isMeasured ? "bench" : purpose.rawValue))
         self.root = root
         do {
             enclosure = try Enclosure(

@@ -3,16 +3,18 @@ import ClusterConfig
 import ClusterFiles
 import CommandKit
 import ControlAPI
+import JSON
 import Posix
 
 extension Verb {
     static let config = Verb(
         name: "config",
         summary: "check cluster.yaml and print all its settings",
-        options: [Config.schema],
+        options: [Config.showSecrets, Config.schema],
         details: """
             Prints every key with its value from cluster.yaml, or with its default if the file does not set it. The
-            output is itself a valid cluster.yaml.
+            output is itself a valid cluster.yaml. Passwords and other secrets that come from ${NAME} appear as ***,
+            unless you add --show-secrets.
 
             If the file has errors, the command reports each one with its line and column, and exits with code 4.
             """,
@@ -25,11 +27,14 @@ extension Verb {
 }
 
 enum Config {
+    static let showSecrets = CommandOption("show-secrets", "print the values of secrets instead of ***")
     static let schema = CommandOption("schema", "print the JSON Schema of cluster.yaml, for editors")
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         if invocation.arguments.has(schema) { return try invocation.console.print(ClusterPlan.schema.text(.pretty)) }
         let layout = try invocation.announcedLayout()
+        let secrets = invocation.console.secrets
+        if !invocation.arguments.has(showSecrets) { secrets.add(from: layout) }
         let plan = try layout.loadPlan()
         invocation.noteUnused(by: plan, in: layout)
         // There may be no file; any other problem with it was reported above.
@@ -39,8 +44,10 @@ enum Config {
             )
         }
         for warning in plan.warnings + problemsOfTemplates(plan, layout) { invocation.console.note(warning) }
-        if invocation.wantsJSON { return try invocation.console.print(plan.json) }
-        try invocation.console.write(plan.yaml.utf8)
+        let document = secrets.masked(settings: plan.json)
+        if document != plan.json { invocation.console.note("secrets appear as ***; to print them, add --show-secrets") }
+        let text = invocation.wantsJSON ? document.text(.pretty) + "\n" : plan.yaml(after: secrets.masked(settings:))
+        try invocation.console.write(text.utf8)
     }
 
     /// Returns what `up` would refuse in each template. These are only warnings, because a build may yet make the files.

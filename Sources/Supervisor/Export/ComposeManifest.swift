@@ -7,14 +7,40 @@ import Supervision
 struct ComposeManifest {
     private let deployment: Deployment
     private let images: NodeImages
+    private let variableFiles: [VariableFile]
 
     init(_ plan: ClusterPlan, _ files: ProgramFiles, _ images: NodeImages) throws(Failure) {
         let place = Place(engine: .compose, host: { plan.exportedName(of: $0) }, changesAddresses: true)
         deployment = try Deployment(plan, files, at: place)
         self.images = images
+        variableFiles = deployment.variableFiles
     }
 
-    var notes: [String] { deployment.notes + images.notes(on: deployment.nodes) + notesOnPorts }
+    var notes: [String] {
+        deployment.notes + images.notes(on: deployment.nodes) + notesOnPorts
+            + TargetVariables.notes(on: references, commentIn: "at the top")
+    }
+
+    /// Compose fills in all references itself, and does not read a service's `env_file` for that.
+    private var references: [TargetVariables.Reference] {
+        deployment.nodes.flatMap { node in node.references(deployment.variables.deferred).map { named($0, in: node) } }
+    }
+
+    /// Puts the role before the name of a variable to which the files of two roles give different values.
+    private func named(_ reference: TargetVariables.Reference, in node: ExportedNode) -> TargetVariables.Reference {
+        guard let role = node.role?.name, node.variableFiles.sets(reference.name),
+            Set(variableFiles.compactMap { $0.values[reference.name] }).count > 1
+        else { return reference }
+        let name = "\(role.uppercased().replacing("-", with: "_"))_\(reference.name)"
+        return TargetVariables.Reference(name: name, operation: reference.operation, fallback: reference.fallback)
+    }
+
+    private var commentOnVariables: String {
+        let references = references
+        if references.isEmpty { return "" }
+        return "# Set \(TargetVariables.list(references)) in your shell, or in the file .env beside this one. "
+            + "Keep that file out of git."
+    }
 
     private var notesOnPorts: [String] {
         let moved = deployment.nodes.lazy.map { ($0.name, $0.ports.filter { $0.local != $0.number }) }
@@ -34,6 +60,7 @@ struct ComposeManifest {
             # The cluster "\(deployment.plan.name)" from cluster.yaml.
             \(deployment.runsOwnPrograms ? "# If your image has a USER, its folder /data has to belong to that user." : "")
             \(hasBuiltIn ? Self.secretCommands : "")
+            \(commentOnVariables)
             # Start the nodes:
             #   docker compose up --detach
             # That command would restart all changed nodes at once. After a change, start the new nodes, then renew the others in turn:
@@ -99,7 +126,7 @@ struct ComposeManifest {
         if node.isBuiltIn {
             lines.append("<<: *built-in")
         } else {
-            lines.append("entrypoint: \(texts(entrypoint(of: node)))")
+            lines.append("entrypoint: \(texts(entrypoint(of: node), of: node))")
             if let path = node.containerDirectory {
                 lines.append("working_dir: \(path == "/data" ? path : text(path))")
             }
@@ -115,7 +142,7 @@ struct ComposeManifest {
         return lines + [
             "restart: \(Self.restart(node.settings))", "stop_signal: \(node.hasShell ? .terminate : stop.signal)",
             "stop_grace_period: \(stop.timeout.roundedUpToSeconds)s", "environment:",
-        ] + variables.map { "  \($0.name.yamlScalar): \(text($0.value))" }
+        ] + variables.map { "  \($0.name.yamlScalar): \(text($0.value, of: node))" }
     }
 
     /// Compose runs a finished job again at each `up`, so a job with `job: once` has to remember its success itself.
@@ -156,13 +183,21 @@ struct ComposeManifest {
         guard let check = node.containerCheck else { return [] }
         let times =
             "interval: 5s, timeout: 30s, start_period: \((node.settings.startupLimit ?? .day).roundedUpToSeconds)s"
-        return ["healthcheck: {test: \(texts(["CMD"] + check)), \(times)}"]
+        return ["healthcheck: {test: \(texts(["CMD"] + check, of: node)), \(times)}"]
     }
 
-    private func texts(_ texts: [String]) -> String { "[" + texts.map(text).joined(separator: ", ") + "]" }
+    private func texts(_ texts: [String], of node: ExportedNode? = nil) -> String {
+        "[" + texts.map { text($0, of: node) }.joined(separator: ", ") + "]"
+    }
 
-    /// Returns a text in quotes, in which Compose replaces no variables.
-    private func text(_ text: String) -> String { text.doublingDollars.yamlQuoted }
+    /// Returns a text in quotes, in which Compose replaces only the variables that cluster.yaml refers to.
+    private func text(_ text: String, of node: ExportedNode? = nil) -> String {
+        deployment.variables.deferred.replacing(in: text.doublingDollars) { written in
+            let reference = node.map { named(written, in: $0) } ?? written
+            // Without the question mark, Compose would start the nodes with an empty password.
+            return reference.fallback == nil ? "${\(reference.name)?}" : reference.text
+        }.yamlQuoted
+    }
 }
 
 extension ExportedPort {

@@ -6,18 +6,19 @@ import ControlAPI
 import Supervision
 
 /// A cluster as it runs elsewhere: what the manifests of Kubernetes, Compose and systemd have in common.
-struct Deployment: Sendable {
+struct Deployment {
     let plan: ClusterPlan
     let nodes: [ExportedNode]
     /// What the user has to know or to do, one sentence each.
     let notes: [String]
+    let variables: TargetVariables
 
     init(_ plan: ClusterPlan, _ files: ProgramFiles, at place: Place) throws(Failure) {
         var exporter = NodeExporter(plan, files, place)
         var nodes: [ExportedNode] = []
         do throws(TemplateError) {
             for number in 1...plan.nodes { nodes.append(try exporter.node(number)) }
-            nodes = Self.addingDialledNames(to: nodes, in: plan)
+            nodes = Self.addingDialledNames(to: nodes, in: plan, files)
             notes = try exporter.notes.distinct + exporter.omissions(of: nodes)
         } catch {
             throw Failure(
@@ -27,15 +28,17 @@ struct Deployment: Sendable {
         }
         self.plan = plan
         self.nodes = nodes
+        variables = TargetVariables(of: nodes, files.deferred)
     }
 
     /// Finds the names by which commands and variables mention a node, such as `peer2` for the second node of `peer`.
-    private static func addingDialledNames(to nodes: [ExportedNode], in plan: ClusterPlan) -> [ExportedNode] {
+    private static func addingDialledNames(to nodes: [ExportedNode], in plan: ClusterPlan, _ files: ProgramFiles) -> [ExportedNode] {
         guard plan.hosts == .separate, nodes.contains(where: { $0.hostName != nil }) else { return nodes }
         let aliases = Dictionary(
             uniqueKeysWithValues: nodes.map { ($0.number, NodeAliases(role: $0.role, hostName: $0.hostName)) }
         )
-        let texts = Set(nodes.flatMap { $0.texts + $0.variableFiles.flatMap(\.values.values) })
+        let values = files.deferred.all.flatMap { [files.shell[$0.name], $0.fallback] }.compactMap(\.self)
+        let texts = Set(nodes.flatMap { $0.texts + $0.variableFiles.flatMap(\.values.values) } + values)
         let words = texts.flatMap { $0.lowercased().split { !$0.isLetter && !$0.isNumber && !"-_".contains($0) } }
         var result = nodes
         for name in Set(words.filter { $0.last?.isNumber == true && $0.first?.isLetter == true }).sorted().map(
@@ -65,14 +68,14 @@ struct ProgramFiles {
     let directory: String
     /// The variables of the user's shell.
     let shell: [String: String]
+    /// The variables that the plan leaves to the target.
+    let deferred: DeferredVariables
     /// The templates that are folders. Only the variables in `.env` are exported.
     var templates: [TemplatePlan: NodeTemplate] = [:]
     /// The files of the templates that are lists.
     var listings: [TemplatePlan: TemplateListing] = [:]
     /// The files of `env_file`, by their paths in cluster.yaml.
     var variableFiles: [String: VariableFile] = [:]
-    /// The variables that cluster.yaml mentions, as in `${NAME}`.
-    var mentionedVariables: Set<String> = []
 }
 
 /// A node as it runs elsewhere.

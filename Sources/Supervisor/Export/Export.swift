@@ -10,6 +10,7 @@ import YAML
 //
 //     NodeExporter                    fills in each node's command and variables with the hosts and ports of a Place
 //     Deployment                      the resulting nodes, with notes on what the export leaves to the user (Omissions)
+//     TargetVariables                 the `${NAME}` that the target fills in; PodSecrets and SystemdVariables say how
 //     FolderScript                    gives a node the files of a template that is a list
 //     NodeSetting                     says for each setting and Engine whether it is exported, noted or refused
 //     KubernetesManifest              writes a StatefulSet or Jobs for each NodeSet; PodNames keeps their names stable
@@ -28,9 +29,10 @@ extension Verb {
             translated, and anything that you have to add.
 
             If the built-in nodes use secrets, such as a token, these are left out of the output. Comments in the output
-            explain how to create them. The commands and environment variables that you wrote in cluster.yaml are copied
-            into the output, with each ${NAME} replaced by its value. If they contain a password, it appears in the
-            output.
+            explain how to create them.
+
+            The output does not contain the value of a ${NAME} in a command or under `env`. It refers to the variable,
+            and a comment explains how to supply the value on the other system.
             """,
         examples: [
             ("export kubernetes | kubectl apply -f -", "run the cluster in the current Kubernetes namespace"),
@@ -96,23 +98,26 @@ enum Export {
             throw .usage("--\(option.name) has no meaning for \(name)", of: invocation.verb)
         }
         let layout = try invocation.layout()
-        let plan = try layout.loadPlan()
+        let deferred = DeferredVariables()
+        let plan = try layout.loadPlan(deferring: deferred)
         try NodeSetting.requireExportable(plan, to: engine)
         try requireHostNames(ofRolesIn: plan)
-        let files = try readFiles(of: plan, layout)
+        let files = try readFiles(of: plan, layout, deferred)
         let notes: [String]
         switch engine {
         case .kubernetes:
-            let images = try NodeImages(plan, invocation)
+            let images = try NodeImages(plan, deferred, invocation)
             let (namespace, main) = (try namespace(invocation), try main(invocation))
             if main != nil, !plan.roles.isEmpty {
                 throw .usage("--main has no meaning with roles, which name the StatefulSets", of: invocation.verb)
             }
-            let manifest = try KubernetesManifest(plan, files, images, namespace: namespace, main: main)
+            // Only a variable that is demanded with `${NAME:?}` can make this fail, and the export does not need it.
+            let filled = deferred.all.isEmpty ? nil : try? layout.loadPlan()
+            let manifest = try KubernetesManifest(plan, filled: filled, files, images, namespace: namespace, main: main)
             try invocation.console.write(manifest.text.utf8)
             notes = manifest.notes
         case .compose:
-            let manifest = try ComposeManifest(plan, files, try NodeImages(plan, invocation))
+            let manifest = try ComposeManifest(plan, files, try NodeImages(plan, deferred, invocation))
             try invocation.console.write(manifest.text.utf8)
             notes = manifest.notes
         case .systemd:
@@ -120,7 +125,9 @@ enum Export {
             try write(units.files, invocation)
             notes = try units.notes + notesOnEarlierExports(of: units, invocation)
         }
-        for note in try notes + notesOnUnsetVariables(of: plan, layout, files) { invocation.console.note(note) }
+        for note in try notes + notesOnUnsetVariables(of: plan, layout, files) {
+            invocation.console.note(deferred.written(note))
+        }
     }
 
     /// Returns a note for each bare name in `env` that the user's shell has not set. The parser drops such names from
@@ -147,8 +154,8 @@ enum Export {
         }
     }
 
-    private static func readFiles(of plan: ClusterPlan, _ layout: Layout) throws(Failure) -> ProgramFiles {
-        var files = ProgramFiles(directory: layout.directory, shell: CurrentProcess.environment())
+    private static func readFiles(of plan: ClusterPlan, _ layout: Layout, _ deferred: DeferredVariables) throws(Failure) -> ProgramFiles {
+        var files = ProgramFiles(directory: layout.directory, shell: CurrentProcess.environment(), deferred: deferred)
         do {
             for template in plan.templates {
                 if template.folder == nil {
@@ -165,13 +172,6 @@ enum Export {
             let contents = try? File.read(layout.path(of: path), limitInBytes: DotEnv.limitInBytes)
             files.variableFiles[path] = VariableFile(path: path, contents: contents ?? [])
         }
-        if files.variableFiles.isEmpty { return files }
-        let config = try reporting(File.read(layout.configFile, limitInBytes: .max - 1))
-        files.mentionedVariables =
-            Set(
-                ShellLexer.Dialect.anyShell.references(in: String(decoding: TextDecoder.decode(config), as: UTF8.self))
-                    .map(\.name)
-            )
         return files
     }
 
@@ -236,7 +236,8 @@ enum Export {
     /// Writes the files into the folder of `--output`, or prints them one after another.
     private static func write(_ files: [(path: String, text: String)], _ invocation: Invocation) throws(Failure) {
         guard let folder = invocation.arguments[output] else {
-            return try invocation.console.print(files.map { "# \($0.path)\n\($0.text)" }.joined(separator: "\n"))
+            let text = files.map { "# \($0.path)\n\($0.text)" }.joined(separator: "\n") + "\n"
+            return try invocation.console.write(text.utf8)
         }
         if folder.isEmpty { throw .usage("--output takes the path of a folder, not \"\"", of: invocation.verb) }
         for file in files where try reporting(FileInfo.ifExists(at: "\(folder)/\(file.path)")) != nil {
@@ -277,7 +278,7 @@ struct NodeImages: Sendable {
     private let runsOwnPrograms: Bool
 
     /// - Throws: if the nodes run a program whose image only the user knows.
-    init(_ plan: ClusterPlan, _ invocation: Invocation) throws(Failure) {
+    init(_ plan: ClusterPlan, _ deferred: DeferredVariables, _ invocation: Invocation) throws(Failure) {
         named = invocation.arguments[Export.image]
         runsOwnPrograms = plan.runsOwnPrograms
         if let named, named.isEmpty || named.hasPrefix("-") || named.contains(where: \.isWhitespace) {
@@ -285,9 +286,10 @@ struct NodeImages: Sendable {
         }
         let own = (1...plan.nodes).map { plan.node($0).program }.first { !$0.isBuiltIn }
         guard named == nil, let own else { return }
+        let command = deferred.written(own.command.joined(separator: " "))
         throw Failure(
             .usage,
-            "\(own.key) is \"\(own.command.joined(separator: " "))\", which needs a container image of your own",
+            "\(own.key) is \"\(command)\", which needs a container image of your own",
             advice: "Build one, then name it with: supervisor export \(invocation.arguments.operands[0]) --image IMAGE"
         )
     }

@@ -13,10 +13,15 @@ struct KubernetesManifest {
     /// The variables that all nodes have in common.
     private let common: [String: String]
     private let notesOnNames: [String]
+    private let supplied: PodSecrets
 
-    /// - Parameter main: the number of the node whose StatefulSet is called `node`; nil for the default.
+    /// - Parameters:
+    ///   - filled: the plan with the values of its variables. These decide which nodes share a StatefulSet, as they did
+    ///     when exports contained them. Otherwise a pod could get a new name, and lose its volume.
+    ///   - main: the number of the node whose StatefulSet is called `node`; nil for the default.
     init(
         _ plan: ClusterPlan,
+        filled: ClusterPlan?,
         _ files: ProgramFiles,
         _ images: NodeImages,
         namespace: String?,
@@ -30,12 +35,21 @@ struct KubernetesManifest {
             )
         }
         var place = Self.place(of: plan)
-        let pods = try PodNames(plan, files, at: place, main: main)
+        let pods = try PodNames(filled ?? plan, files, at: place, main: main)
         if plan.hosts == .shared {
             place.host = { [names = pods.all, service = plan.name] in "\(names[$0 - 1]).\(service)" }
         }
-        deployment = try Deployment(pods.plan, files, at: place)
-        sets = NodeSet.all(of: deployment.nodes, main: pods.main)
+        var exported = plan
+        exported.mesh.knownPeers = pods.plan.mesh.knownPeers
+        let deployment = try Deployment(exported, files, at: place)
+        self.deployment = deployment
+        let filledNodes = filled == nil ? deployment.nodes : try Deployment(pods.plan, files, at: place).nodes
+        let sets = NodeSet.all(of: filledNodes, main: pods.main).map { set in
+            NodeSet(name: set.name, nodes: set.nodes.map { deployment.nodes[$0.number - 1] })
+        }
+        self.sets = sets
+        let supplied = PodSecrets(deployment)
+        self.supplied = supplied
         var names: Set<String> = []
         if let twice = sets.first(where: { !names.insert($0.name).inserted }) {
             throw Failure(
@@ -49,8 +63,17 @@ struct KubernetesManifest {
         common = deployment.nodes.dropFirst().reduce(deployment.nodes[0].variables) { common, node in
             common.filter { node.variables[$0.key] == $0.value }
         }
-        .filter { !PodVariable.isIn($0.value) }
-        notesOnNames = pods.notes
+        .filter { !PodVariable.isIn($0.value) && files.deferred.references(in: $0.value).isEmpty }
+        .merging(supplied.defaults) { own, _ in own }
+        notesOnNames = pods.notes + sets.compactMap(Self.noteOnEqualValues)
+    }
+
+    private static func noteOnEqualValues(in set: NodeSet) -> String? {
+        let first = set.nodes[0]
+        let others = set.nodes.filter { !$0.hasSameSettings(as: first) }.map(\.name)
+        if others.isEmpty { return nil }
+        return "\(ReadableText.few(others)): exported with the variables of \(first.name), because both have the same "
+            + "values in your shell and so share a StatefulSet. To separate them, export with different values"
     }
 
     var notes: [String] {
@@ -95,7 +118,11 @@ struct KubernetesManifest {
         if nodes.contains(where: { !$0.hasShell && $0.readiness?.contains(where: PodVariable.isIn) == true }) {
             notes.append("health.ready contains the node's name, so the image needs `sh` to fill it in")
         }
-        return notes
+        let deferred = deployment.variables.deferred
+        if nodes.contains(where: { !$0.hasShell && !($0.readiness ?? []).flatMap(deferred.references).isEmpty }) {
+            notes.append("health.ready contains a variable, so the image needs `sh` to fill it in")
+        }
+        return notes + TargetVariables.notes(on: deployment.variables.supplied, commentIn: "at the top")
     }
 
     private var notesOnPorts: [String] {
@@ -183,7 +210,7 @@ struct KubernetesManifest {
         let (byHand, hash) = (Set(setsRenewedByHand.map(\.name)), settingsHash)
         return sets.flatMap { set -> [String] in
             let image = images.image(of: set.nodes[0])
-            let pods = PodTemplate(set: set, cluster: name, image: image, common: common, settingsHash: hash)
+            let pods = PodTemplate(set: set, cluster: name, image: image, common: common, settingsHash: hash, supplied: supplied)
             if set.isJob {
                 return zip(set.nodes, set.pods).map {
                     KubernetesJob(node: $0, name: $1, pods: pods, metadata: metadata($1)).text
@@ -218,7 +245,7 @@ struct KubernetesManifest {
             """
     }
 
-    /// The commands for `env_file`, `job` and `publish`.
+    /// The commands for variables, `env_file`, `job` and `publish`.
     private var serviceCommands: [String] {
         let secrets = deployment.variableFiles.map {
             "kubectl create secret generic \(name)-\($0.name)\(option) --from-env-file \(ReadableText.forShell($0.path))"
@@ -235,7 +262,15 @@ struct KubernetesManifest {
             let ports = node.sortedPublished.map { "\($0.outer):\($0.inner)" }
             return "kubectl port-forward\(option) pod/\(pod) \(ports.joined(separator: " "))"
         }
-        return secrets.commented("Make a Secret of each env_file first. Pods read it only when they start:")
+        let references = deployment.variables.supplied
+        let variables =
+            references.isEmpty
+            ? [] : ["kubectl create secret generic \(supplied.name)\(option) --from-env-file \(TargetVariables.file)"]
+        let names = TargetVariables.list(references)
+        let comment = variables.commented(
+            "Write \(names) into \(TargetVariables.file) as NAME=value, and make a Secret. Pods read it only when they start:"
+        )
+        return comment + secrets.commented("Make a Secret of each env_file first. Pods read it only when they start:")
             + jobs.commented(
                 "Kubernetes refuses to change a Job. Delete it before you apply a change, which runs it again:"
             )

@@ -56,12 +56,10 @@ struct NodeExporter {
         for (name, value) in variables.sorted(on: \.key) {
             variables[name] = placed(value, label: name, use: AddressUse(name: name), of: settings)
         }
-        let options = command.flatMap { $0.split(whereSeparator: \.isWhitespace) }.filter { $0.hasPrefix("-") }
-        // A switch such as REQUIRE_TOKEN=true holds no secret, whatever its name.
-        let names = variables.filter { !["true", "false"].contains($0.value) }.keys.sorted()
-        for name in names + options.map({ String($0.prefix { $0 != "=" }) })
-        where Self.secretWords.contains(where: name.uppercased().replacing("-", with: "_").contains) {
-            note("\(name): the output contains its value; keep the file to yourself if that is a secret")
+        noteLiteralSecrets(in: command, variables)
+        // The node's `env_file` has this variable already.
+        variables = variables.filter { name, value in
+            files.deferred.whole(value)?.name != name || !variableFiles.sets(name)
         }
         let withFiles = variableFiles.reduce(variables) { all, file in all.merging(file.values) { own, _ in own } }
         variables.merge(clientVariables(of: settings, command, withFiles)) { own, _ in own }
@@ -80,22 +78,43 @@ struct NodeExporter {
             )
         if let script { readiness = readiness.map(script.command(checking:)) }
         let defaults = addresses(settings).filter { !variableFiles.sets($0.key) }
+        var all = defaults.merging(variables) { _, own in own }
+            .merging(settings.meshVariables(besides: withFiles)) { _, ofMesh in ofMesh }
+            .merging(settingsOfMesh(settings, variables)) { _, stronger in stronger }
+            .filter { !settings.program.isBuiltIn || Self.defaults[$0.key] != $0.value }
+        // Under `up`, a script inherits these from the user's shell.
+        for name in [command, readiness ?? []].flatMap({ ScriptVariables.expected(by: $0, shell: files.shell) })
+        where files.shell[name] != nil && all[name] == nil && !variableFiles.sets(name) {
+            all[name] = files.deferred.mark(for: DeferredVariables.Reference(name: name))
+        }
         return ExportedNode(
             settings: settings,
             name: plan.exportedName(of: number),
             command: command,
             hasShell: FirstProcess.isShell(command, of: settings, in: files.directory),
             readiness: readiness,
-            variables: defaults.merging(variables) { _, own in own }
-                .merging(settings.meshVariables(besides: withFiles)) { _, ofMesh in ofMesh }
-                .merging(settingsOfMesh(settings, variables)) { _, stronger in stronger }
-                .filter { !settings.program.isBuiltIn || Self.defaults[$0.key] != $0.value },
+            variables: all,
             ports: settings.isJob ? [] : ports(of: settings),
             published: published(by: settings),
             directory: directory(of: settings),
             variableFiles: variableFiles,
             folderScript: script
         )
+    }
+
+    /// Names the variables and options whose secret stands in cluster.yaml or the template itself.
+    private mutating func noteLiteralSecrets(in command: [String], _ variables: [String: String]) {
+        let words = command.flatMap { $0.split(whereSeparator: \.isWhitespace) }
+        let options = zip(words, words.dropFirst() + [""]).filter { $0.0.hasPrefix("-") }.map { word, next in
+            (key: String(word.prefix { $0 != "=" }), value: String(word.cut(at: "=")?.after ?? next))
+        }
+        // A switch such as REQUIRE_TOKEN=true holds no secret, whatever its name.
+        let settings = variables.sorted(on: \.key).filter { !["true", "false"].contains($0.value) }
+        for (name, value) in settings + options.filter({ !$0.value.drop(while: "\"'".contains).hasPrefix("$") })
+        where Self.secretWords.contains(where: name.uppercased().replacing("-", with: "_").contains) {
+            guard files.deferred.references(in: value).isEmpty else { continue }
+            note("\(name): the output contains its value; if that is a secret, write ${NAME} in its place")
+        }
     }
 
     private func ports(of node: NodeSettings) -> [ExportedPort] {

@@ -69,7 +69,7 @@ struct NodeSet: Sendable {
 }
 
 extension ExportedNode {
-    fileprivate func hasSameSettings(as other: ExportedNode) -> Bool {
+    func hasSameSettings(as other: ExportedNode) -> Bool {
         (role?.name, isBuiltIn, isPublic, command, readiness, variables)
             == (other.role?.name, other.isBuiltIn, other.isPublic, other.command, other.readiness, other.variables)
             && directory == other.directory && folderScript == other.folderScript

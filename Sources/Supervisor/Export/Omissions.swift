@@ -88,7 +88,7 @@ extension NodeExporter {
     private func variableFiles(of nodes: [ExportedNode]) -> [String] {
         nodes.flatMap(\.variableFiles).distinct.flatMap { file in
             let readers = nodes.filter { $0.variableFiles.contains(file) }
-            return file.notes(for: readers, at: place, mentioned: files.mentionedVariables)
+            return file.notes(for: readers, at: place)
         }
     }
 
@@ -100,7 +100,7 @@ extension NodeExporter {
         guard let first = names.first else { return [] }
         return [
             "\(ReadableText.list(names.distinct)): used in a shell command, but exported nodes inherit nothing "
-                + "from your shell; to write a value into the output, add env: {\(first): \"${\(first)}\"}"
+                + "from your shell; to supply a value at the target, add env: {\(first): \"${\(first)}\"}"
         ]
     }
 
@@ -194,7 +194,7 @@ extension NodeExporter {
                 role == nil ? !plan.node($0).isJob : plan.role(of: $0)?.name == role
             })
         else { return note }
-        let filled = try self.command(command, of: first, isInside: false).map(ReadableText.forShell)
+        let filled = try self.command(command, of: first, isInside: false).map { files.deferred.forShell($0) }
         let warning = try lacksHosts(command, of: first) ? " (first add each node's host to its port)" : ""
         return "\(note), in \(plan.exportedName(of: first))\(warning): \(filled.joined(separator: " "))"
     }

@@ -23,6 +23,7 @@ struct PodTemplate {
     /// The variables in the ConfigMap.
     let common: [String: String]
     let settingsHash: String
+    let supplied: PodSecrets
 
     var node: ExportedNode { self.set.nodes[0] }
     var selector: String { "\(instance), app.kubernetes.io/component: \(self.set.name.yamlScalar)" }
@@ -103,13 +104,16 @@ struct PodTemplate {
         .compactMap(\.self)
     }
 
+    private var deferred: DeferredVariables { supplied.variables.deferred }
+
     private var environment: [String] {
         let own = node.sortedVariables.filter { name, value in
-            common[name] != value && !PodVariable.fields.contains { $0.name == name }
+            let isFromSecret = deferred.whole(value).map { supplied.name(of: $0, in: node) } == name
+            return common[name] != value && !isFromSecret && !PodVariable.fields.contains { $0.name == name }
         }
         // Kubernetes replaces only variables that were defined before.
         return PodVariable.fields.flatMap { ["- name: \($0)", "  valueFrom: {fieldRef: {fieldPath: \"\($1)\"}}"] }
-            + own.flatMap { ["- name: \($0.name.yamlScalar)", "  value: \(text($0.value))"] }
+            + supplied.entries(of: node) + own.flatMap { ["- name: \($0.name.yamlScalar)", "  value: \(text($0.value))"] }
     }
 
     // MARK: Probes
@@ -147,23 +151,18 @@ struct PodTemplate {
         return "\(kind)Probe: {\(check), periodSeconds: \(period), timeoutSeconds: 30\(threshold)}"
     }
 
-    /// Returns a probe's command in which a shell fills in the node's name and host.
+    /// Returns a probe's command in which a shell fills in the node's name and host, and the variables.
     ///
-    /// In a probe, Kubernetes replaces a variable that comes from a field of the pod by nothing.
+    /// In a probe, Kubernetes replaces a variable that comes from a field of the pod or from a Secret by nothing.
     private func fillingInName(_ command: [String]) -> [String] {
-        guard command.contains(where: PodVariable.isIn) else { return command }
+        guard command.contains(where: { PodVariable.isIn($0) || !deferred.references(in: $0).isEmpty }) else {
+            return command
+        }
         let values = values(index: "$POD_INDEX")
         let words = command.map { word in
-            var (filled, literal) = ("", "")
-            for character in word.unicodeScalars.map(String.init) {
-                guard let value = values[character] else {
-                    literal += character
-                    continue
-                }
-                filled += (literal.isEmpty ? "" : ReadableText.forShell(literal)) + "\"\(value)\""
-                literal = ""
+            deferred.forShell(word) { scalar in
+                values[String(scalar)] ?? deferred.reference(scalar).map { "$" + supplied.name(of: $0, in: node) }
             }
-            return filled + (literal.isEmpty && !word.isEmpty ? "" : ReadableText.forShell(literal))
         }
         return ["sh", "-c", "exec " + words.joined(separator: " ")]
     }
@@ -182,7 +181,8 @@ struct PodTemplate {
 
     /// Quotes a text, and escapes `$` so that Kubernetes expands only the variables that we have added.
     private func text(_ text: String) -> String {
-        values(index: "$(POD_INDEX)").reduce(text.doublingDollars) { $0.replacing($1.key, with: $1.value) }
+        let referring = deferred.replacing(in: text.doublingDollars) { "$(\(supplied.name(of: $0, in: node)))" }
+        return values(index: "$(POD_INDEX)").reduce(referring) { $0.replacing($1.key, with: $1.value) }
             .replacing(PodVariable.address, with: "$(POD_IP)")
             .replacing(PodVariable.namespace, with: "$(POD_NAMESPACE)")
             .yamlQuoted

@@ -41,7 +41,10 @@ struct SystemdUnits {
         self.hosts = hosts
     }
 
-    var notes: [String] { deployment.notes + notesOnHosts + notesOnOrder + notesOnVariables + notesOnPorts }
+    var notes: [String] {
+        deployment.notes + notesOnHosts + notesOnOrder + notesOnVariables + notesOnPorts
+            + TargetVariables.notes(on: deployment.variables.supplied, commentIn: "in the target")
+    }
 
     private var notesOnPorts: [String] {
         guard hosts != nil, deployment.plan.publishesPorts else { return [] }
@@ -97,6 +100,8 @@ struct SystemdUnits {
     /// `network.target`.
     var target: String { "\(name)-nodes.target" }
 
+    private var variablesPath: String { "/etc/\(name)/\(TargetVariables.file)" }
+
     private func files(for nodes: [ExportedNode]) -> [(path: String, text: String)] {
         var files: [(path: String, text: String)] = [(target, text(ofTargetFor: nodes))]
         files += nodes.map { (unit(of: $0), text(of: $0)) }
@@ -123,6 +128,9 @@ struct SystemdUnits {
         let copies = nodes.flatMap(\.variableFiles).distinct.map {
             "install -D --mode 600 \(ReadableText.forShell($0.path)) /etc/\(name)/\($0.name)"
         }
+        let supplied = nodes.flatMap { $0.suppliedReferences(deployment.variables.deferred) }
+        let variables = supplied.isEmpty ? [] : ["install -D --mode 600 \(TargetVariables.file) \(variablesPath)"]
+        let heading = "Write \(TargetVariables.list(supplied)) into \(TargetVariables.file) as NAME='value', and install it:"
         let jobs = nodes.filter(\.isJob).map { job in
             (doneFile(of: job).map { "rm -f \($0) && " } ?? "") + "systemctl restart \(unit(of: job))"
         }
@@ -131,6 +139,7 @@ struct SystemdUnits {
         let comment = """
             \(nodes.contains(where: \.isBuiltIn) ? "# Install node-worker in /usr/local/bin or /usr/bin." : "")
             \(nodes.contains { $0.variables["MESH_SECRET_FILE"] != nil } ? secrets : "")
+            \(variables.commented(heading).indented(0))
             \(copies.commented("Install each env_file:").indented(0))
             # Copy the files to /etc/systemd/system, then start the nodes, now and at each boot:
             #   systemctl daemon-reload
@@ -169,7 +178,7 @@ struct SystemdUnits {
 
     private func text(of node: ExportedNode) -> String {
         let lifecycle = node.lifecycle
-        let variables = node.sortedVariables.filter { EnvironmentName.isValid($0.name) }
+        let variables = SystemdVariables(of: node, deployment.variables)
         let input = node.settings.worker.takesInput ? [unit(of: node, "socket")] : []
         let earlier = ["network-online.target"] + input + localPrerequisites(of: node).map { unit(of: $0) }
         let jobs = localPrerequisites(of: node).filter(\.isJob).map { unit(of: $0) }
@@ -189,11 +198,13 @@ struct SystemdUnits {
         let service = """
             [Service]
             \(node.isJob ? "Type=oneshot\nRemainAfterExit=yes" : "")
-            ExecStart=\(words(command(of: node)))
-            \(waiting(for: node).map { "ExecStartPost=\(words($0))" } ?? "")
+            \(variables.check.map { "ExecStartPre=\(words($0))" } ?? "")
+            ExecStart=\(words(variables.command(command(of: node))))
+            \(waiting(for: node, variables).map { "ExecStartPost=\(words($0))" } ?? "")
             \(doneFile(of: node).map { "ExecStartPost=\(words(["touch", $0]))" } ?? "")
             TimeoutStartSec=\(node.settings.startupLimit.map(span) ?? "infinity")
-            \(variables.map { "Environment=\(quoted("\($0.name)=\($0.value)"))" }.joined(separator: "\n"))
+            \(variables.plain.map { "Environment=\(quoted("\($0.name)=\($0.value)"))" }.joined(separator: "\n"))
+            \(variables.supplied.isEmpty ? "" : "EnvironmentFile=\(variables.needsFile ? "" : "-")\(variablesPath)")
             \(node.variableFiles.map { "EnvironmentFile=/etc/\(name)/\($0.name)" }.joined(separator: "\n"))
             \(credentials(of: node).map { "LoadCredential=\($0):/etc/\(name)/\($0)" }.joined(separator: "\n"))
             \(input.isEmpty ? "" : "StandardInput=socket\nStandardOutput=journal")
@@ -264,8 +275,9 @@ struct SystemdUnits {
         """
 
     /// Returns a command that ends when the node is ready or has exited. Until then, systemd counts it as starting.
-    private func waiting(for node: ExportedNode) -> [String]? {
-        let check = node.isBuiltIn ? ["node-worker", "--ready", folder(of: node)] : node.readiness ?? node.portCheck
+    private func waiting(for node: ExportedNode, _ variables: SystemdVariables) -> [String]? {
+        let own = node.readiness.map(variables.command) ?? node.portCheck
+        let check = node.isBuiltIn ? variables.command(["node-worker", "--ready", folder(of: node)]) : own
         return check.map {
             ["sh", "-c", #"until "$@" || ! kill -0 $MAINPID; do sleep 0.5; done </dev/null >/dev/null 2>&1"#, "sh"] + $0
         }
@@ -298,7 +310,8 @@ struct SystemdUnits {
     private func folder(of node: ExportedNode) -> String { "/var/lib/private/\(name)/\(node.name)" }
 
     private func words(_ command: [String]) -> String {
-        command.map { quoted($0.doublingDollars) }.joined(separator: " ")
+        command.map { quoted(deployment.variables.deferred.replacing(in: $0.doublingDollars, by: \.text)) }
+            .joined(separator: " ")
     }
 
     /// Returns a command whose program is a name in the PATH or an absolute path, as systemd demands.

@@ -21,18 +21,8 @@ struct VariableFile: Hashable, Sendable {
 
     /// Returns what the user has to check before an engine reads the file. No note contains a value.
     ///
-    /// - Parameters:
-    ///   - nodes: the nodes that get the file.
-    ///   - mentioned: the variables that cluster.yaml mentions.
-    func notes(for nodes: [ExportedNode], at place: Place, mentioned: Set<String>) -> [String] {
-        let texts = Set(nodes.flatMap { $0.texts + $0.settings.worker.command + Array($0.settings.environment.values) })
-        let copied = note("cluster.yaml uses the value, so the output contains it; keep the output to yourself") {
-            name,
-            value in
-            guard mentioned.contains(name) else { return false }
-            // Most values are passed on whole, and the lookup saves a search of all texts for each of them.
-            return value.contains("${") || texts.contains(value) || texts.contains { $0.contains(value) }
-        }
+    /// - Parameter nodes: the nodes that get the file.
+    func notes(for nodes: [ExportedNode], at place: Place) -> [String] {
         let misread = note(Self.syntax(of: place.engine)) { name, value in
             let isPlain = lines.contains("\(name)=\(value)") && !value.contains("\\")
             return value.contains("$") || place.engine != .compose && !isPlain
@@ -52,7 +42,7 @@ struct VariableFile: Hashable, Sendable {
         let dropped = note("\(dropper) such a name; use only letters, digits and '_'") { name, _ in
             !EnvironmentName.isValid(name)
         }
-        return [copied, misread, local, overriding, dropped].compactMap(\.self)
+        return [misread, local, overriding, dropped].compactMap(\.self)
     }
 
     private func note(_ text: String, where applies: (String, String) -> Bool) -> String? {

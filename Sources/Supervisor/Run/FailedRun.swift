@@ -71,20 +71,24 @@ struct FailedRun {
             return "No logs were kept: \(error)"
         }
         if names.isEmpty { return "No logs were kept, because no folder of a node was found" }
+        let secrets = invocation.console.secrets
+        // The hook `setup` may have written an `env_file` in the copy.
+        secrets.add(from: mesh.layout)
         let folder: String
         do throws(SystemCallError) {
             folder = try createFolder(for: test)
             let deadline = MonotonicClock.now() + Self.timeout
             for name in names {
                 let copy = "\(folder)/\(name).log"
-                let isWhole = try LogCopy.make(of: mesh.layout.logPath(of: name), at: copy, deadline: deadline)
+                let log = mesh.layout.logPath(of: name)
+                let isWhole = try LogCopy.make(of: log, at: copy, masking: secrets, deadline: deadline)
                 if !isWhole { notes.append("\(copy) may have a gap") }
             }
         } catch {
             return "Cannot keep the logs and the page in \(parent): \(error); name another folder with --output"
         }
         do {
-            _ = try RunFile("\(folder)/run.html", beside: original, replaces: false).write(page.get())
+            _ = try RunFile("\(folder)/run.html", beside: original, replaces: false).write(page.get(), masking: secrets)
             return "The logs and the page run.html are in \(folder)"
         } catch {
             return "The logs are in \(folder), but the page cannot be saved: \(error.message.plain)"

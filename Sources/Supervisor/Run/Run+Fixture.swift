@@ -46,7 +46,7 @@ extension Run {
             do {
                 reply(try answer((try? JSONValue(parsing: line)) ?? nil, copy))
             } catch {
-                reply(["error": .string(error.message.plain)])
+                reply(["error": .string(invocation.console.secrets.masked(error.message.plain))])
             }
         }
     }
@@ -68,7 +68,7 @@ extension Run {
             let lines = findings.logs + network.takeRemarks(hasFailed: hasFailed) + findings.notes + findings.crashes
             let text = (lines + [findings.evidence].compactMap(\.self)).joined(separator: "\n")
             return [
-                "text": .string(ReadableText.harmless(text)), "crashed": .bool(!findings.crashes.isEmpty),
+                "text": .string(ReadableText.harmless(invocation.console.secrets.masked(text))), "crashed": .bool(!findings.crashes.isEmpty),
                 "fails": .bool(findings.fails),
             ]
         default: throw Failure(.usage, "the request is not understood; install the wheel of this version")
@@ -77,6 +77,6 @@ extension Run {
 
     private func reply(_ document: JSONValue) {
         // If Python has gone, the input ends next.
-        try? invocation.console.print(document.text(.compact))
+        try? invocation.console.write(document.bytes() + [UInt8(ascii: "\n")])
     }
 }

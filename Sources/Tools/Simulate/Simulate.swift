@@ -1,5 +1,6 @@
 import Basics
 import ClusterConfig
+import ClusterFiles
 import CommandKit
 import Gossip
 import Inspect
@@ -129,10 +130,10 @@ enum Simulate {
             }
         } catch {
             let failure = Failure(.failed, "seed \(seed): \(error)", advice: "Repeat the run with: \(command)")
-            _ = try file?.write(SimulatedRun(run, failure: failure.message.plain).document(command: command))
+            _ = try file?.write(SimulatedRun(run, failure: failure.message.plain).document(command: command), masking: Secrets())
             throw failure
         }
-        if isLast { _ = try file?.write(SimulatedRun(run, failure: nil).document(command: command)) }
+        if isLast { _ = try file?.write(SimulatedRun(run, failure: nil).document(command: command), masking: Secrets()) }
         return run.report
     }
 }

@@ -164,11 +164,11 @@ class TestDirectory:
 
 class TestVariableFiles:
     @pytest.mark.parametrize(("engine", "key"), list(zip(ENGINES, ["env_file", "secretRef", "EnvironmentFile"], strict=True)))
-    def test_a_value_is_copied_only_with_a_note(self, export, engine, key):
+    def test_no_value_is_copied(self, export, engine, key):
         result = export(engine, SHOP.replace("celery worker", "'celery ${PASSWORD}'"))
         assert key in result.stdout and "hunter2" not in result.stdout + result.stderr and "PASSWORD" not in result.stderr
         result = export(engine, SHOP.replace("celery worker", "[celery, '${PASSWORD}']"))
-        assert "hunter2" in result.stdout and "PASSWORD in .env: cluster.yaml uses the value" in result.stderr
+        assert "hunter2" not in result.stdout + result.stderr and re.search(r"celery.*\$[({]PASSWORD", result.stdout)
 
     def test_a_bare_name_gets_a_note_unless_a_file_of_its_own_role_sets_it(self, export):
         config = SHOP.replace(", env_file: .env", "").replace("hostname: store", "env_file: .env, env: [SHOP_A]")

@@ -20,6 +20,7 @@ extension ClusterPlan {
     ///   - file: the name of the file in error messages.
     ///   - variables: the environment, for values such as `${NAME}`.
     ///   - defaults: the values of the keys that the file omits.
+    ///   - deferred: takes the variables in commands and in `env`, which then stay unfilled; nil to fill in all.
     ///   - read: reads the files of `env_file`; nil to leave them unchecked.
     /// - Throws: the first syntax error, all errors in variables, or all errors in the values.
     package static func parse(
@@ -27,6 +28,7 @@ extension ClusterPlan {
         file: String,
         variables: [String: String],
         defaults: ClusterPlan = ClusterPlan(),
+        deferring deferred: DeferredVariables? = nil,
         read: EnvironmentFile.Reader? = nil
     ) throws(ConfigErrors) -> ClusterPlan {
         let root: YAMLNode
@@ -39,7 +41,7 @@ extension ClusterPlan {
         let problems = ConfigProblems(file: file)
         let expanded = Shorthands(variables: variables, lists: root["lists"], problems: problems).expand(root)
         let files = EnvironmentFiles(root: expanded, shell: variables, read: read, problems: problems)
-        let filled = Variables.replace(in: expanded, problems) { role in
+        let filled = Variables.replace(in: expanded, problems, deferring: deferred) { role in
             variables.merging(files.variables(of: role)) { ofShell, _ in ofShell }
         }
         // Stop after errors in variables, because parsing would report each unfilled value a second time.

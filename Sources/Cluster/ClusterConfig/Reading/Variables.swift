@@ -34,16 +34,23 @@ struct Variables {
     /// The placeholders for the variables that differ from node to node.
     private let ofNode: [String: String]
     private let problems: ConfigProblems
-    private let reader: Reader
+    private var reader: Reader
     /// The variables that `env` gives a fixed value. A program gets them, but `${NAME}` does not.
     private var namesInEnv: Set<String> = []
+    /// Takes the variables of the programs' texts, if these are for an export.
+    private var deferred: DeferredVariables?
+    /// Whether the value is a text of a list, which ends up in a command or a variable.
+    private var isOfList = false
 
     /// Returns the contents of the file with their variables replaced. Keys stay as they are.
     ///
     /// - Parameter values: returns the variables for a role, or for the keys outside of `roles`.
-    static func replace(in root: YAMLNode, _ problems: ConfigProblems, by values: (YAMLNode?) -> [String: String])
-        -> YAMLNode
-    {
+    static func replace(
+        in root: YAMLNode,
+        _ problems: ConfigProblems,
+        deferring deferred: DeferredVariables? = nil,
+        by values: (YAMLNode?) -> [String: String]
+    ) -> YAMLNode {
         let workers = [root["worker"]] + (root["roles"]?.entries ?? []).map(\.value)
         let ports = workers.flatMap {
             $0?["ports"]?.items?.compactMap(\.text) ?? $0?["ports"]?.entries?.map(\.key) ?? []
@@ -57,7 +64,8 @@ struct Variables {
                 ofNode: placeholders(ownID: ownID, ports: ports),
                 problems: problems,
                 reader: .supervisor,
-                namesInEnv: Set(fixedEntries.map(\.key))
+                namesInEnv: Set(fixedEntries.map(\.key)),
+                deferred: deferred
             )
         }
         let shared = variables(of: nil)
@@ -100,7 +108,9 @@ struct Variables {
     }
 
     private func read(by reader: Reader) -> Variables {
-        Variables(values: values, ofNode: ofNode, problems: problems, reader: reader, namesInEnv: namesInEnv)
+        var copy = self
+        copy.reader = reader
+        return copy
     }
 
     private func replaced(in node: YAMLNode) -> YAMLNode {
@@ -109,14 +119,21 @@ struct Variables {
             return YAMLNode(.scalar(replaced(in: scalar, at: node.position)), at: node.position)
         case .sequence(let items):
             let script = reader == .program ? ShellScript.index(in: items.map { $0.text ?? "" }) : nil
-            let filled = items.enumerated().map { read(by: $0 == script ? .shell : reader).replaced(in: $1) }
+            let filled = items.enumerated().map { index, item in
+                var variables = read(by: index == script ? .shell : reader)
+                // An export has to know the program, because it starts and stops a script differently.
+                if index == 0 { variables.deferred = nil }
+                return variables.replaced(in: item)
+            }
             return YAMLNode(.sequence(filled), at: node.position)
         case .mapping: return node.mapValues { replaced(in: $1, under: $0) }
         }
     }
 
     private func replaced(in node: YAMLNode, under key: String) -> YAMLNode {
-        read(by: Self.programKeys.contains(key) ? .program : reader).replaced(in: node)
+        var variables = read(by: Self.programKeys.contains(key) ? .program : reader)
+        variables.isOfList = key == "each"
+        return variables.replaced(in: node)
     }
 
     /// The result is a number or a boolean if it looks like one, quoted or not: inside brackets a variable has to be
@@ -192,7 +209,9 @@ struct Variables {
             throw Problem(message: "'${\((name + reference.operation + reference.argument).abridged)}' \(problem)")
         }
         func expand(_ text: String) throws(Problem) -> String { try replaced(in: text[...], depth: depth + 1) }
-        let found = (reader == .supervisor ? nil : ofNode[name]) ?? values[name]
+        let ownValue = reader == .supervisor ? nil : ofNode[name]
+        let found = ownValue ?? values[name]
+        if ownValue == nil, let mark = try mark(for: reference) { return mark }
         if let value = try reference.value(given: found, expand: expand) { return value }
         if reference.operation.isEmpty, namesInEnv.contains(name) {
             throw Problem(
@@ -210,6 +229,36 @@ struct Variables {
             message: "the variable \(name) is not set" + (reason.isEmpty ? "" : ": \(reason)"),
             isDemanded: true
         )
+    }
+
+    /// Returns the character that stands for a variable in an export; nil if the variable is replaced as usual.
+    ///
+    /// No target can choose between two texts, or fill in a default that has placeholders or addresses of nodes. So the
+    /// user's shell decides in these cases which text applies. The value of a variable is not used even then.
+    private func mark(for reference: VariableReference) throws(Problem) -> String? {
+        guard let deferred, reader != .supervisor || isOfList else { return nil }
+        let (name, argument) = (reference.name, reference.argument)
+        let value = values[name]
+        var target = DeferredVariables.Reference(name: name)
+        switch reference.operation.last {
+        case "+": return nil
+        case "-":
+            let isPlain = !argument.contains(where: "${}\"'`\\\n".contains)
+            let isLocal = ["localhost", "127.0.0.1", "[::1]"].contains { argument.contains($0) }
+            if isPlain, !isLocal {
+                target = DeferredVariables.Reference(name: name, operation: reference.operation, fallback: argument)
+            } else if value == nil || value == "" && reference.operation == ":-" {
+                return nil
+            }
+        case "?": break
+        default:
+            // Such a text is meant for the program, which has the variable itself.
+            if value == nil, reader == .shell || namesInEnv.contains(name) { return nil }
+        }
+        guard let mark = deferred.mark(for: target) else {
+            throw Problem(message: "there are too many variables for an export", isDemanded: true)
+        }
+        return mark
     }
 }
 

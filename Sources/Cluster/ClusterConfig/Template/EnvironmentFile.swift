@@ -1,4 +1,5 @@
 import Basics
+import YAML
 
 /// The variables in a file that `env_file` names.
 ///
@@ -44,6 +45,13 @@ package struct EnvironmentFile {
                 skipped.append((statement.line, "it uses a variable that is not set; write ${NAME:-default}"))
             }
         }
+    }
+
+    /// Returns the paths that `worker` and the roles name in a cluster.yaml, which may have errors.
+    package static func paths(in root: YAMLNode, shell: [String: String]) -> [String] {
+        let sections = [root["worker"]] + (root["roles"]?.entries ?? []).map(\.value)
+        let items = sections.compactMap { $0?["env_file"] }.flatMap { $0.items ?? [$0] }
+        return items.compactMap { item in item.text.flatMap { Variables.replace(in: $0, by: shell) } }.distinct
     }
 
     /// Parses the right-hand side of an assignment and expands its variables. `\$` and `$$` each give a literal

@@ -7,7 +7,12 @@ import Supervision
 /// The parser reads the text back as the same plan.
 extension ClusterPlan {
     /// The plan as the text of a cluster.yaml.
-    package var yaml: String { YAMLText.text(of: json(keepingStrictness: true)) }
+    package var yaml: String { yaml(after: { $0 }) }
+
+    /// Returns that text, after a change to the document that it is made from.
+    package func yaml(after change: (JSONValue) -> JSONValue) -> String {
+        YAMLText.text(of: change(json(keepingStrictness: true)))
+    }
 
     /// The plan with the keys and notations of cluster.yaml.
     package var json: JSONValue { json(keepingStrictness: false) }

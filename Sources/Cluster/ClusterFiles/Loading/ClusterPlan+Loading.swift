@@ -11,21 +11,23 @@ extension ClusterPlan {
     /// If there is none, but a node-1 of the user's own whose program is recognised, the plan is to run that. Otherwise
     /// the defaults hold.
     /// - Throws: ``ControlAPI/APIError/Code/configuration`` with file, line and column of every error.
-    package static func load(_ layout: Layout, variables: [String: String] = CurrentProcess.environment())
-        throws(APIError) -> ClusterPlan
-    {
+    package static func load(
+        _ layout: Layout,
+        variables: [String: String] = CurrentProcess.environment(),
+        deferring deferred: DeferredVariables? = nil
+    ) throws(APIError) -> ClusterPlan {
         guard let bytes = try read(layout) else {
             return OriginalNode(layout).flatMap { $0.command == nil ? nil : $0.plan } ?? ClusterPlan()
         }
         let file = layout.configName
-        let plan = try parse(bytes, layout, variables, ClusterPlan())
+        let plan = try parse(bytes, layout, variables, ClusterPlan(), deferred)
         guard plan.roles.isEmpty, let node = OriginalNode(layout) else { return plan }
         // A file that only sets something else, such as `ui`, does not turn the user's node off.
         let namesNoOther =
             plan.template == .usual && (try? FileInfo(at: layout.path(of: TemplatePlan.usualFolder))) == nil
         guard plan.original != nil || namesNoOther && node.command != nil else { return plan }
         // The keys that the file omits follow from the node.
-        let own = try parse(bytes, layout, variables, node.plan)
+        let own = try parse(bytes, layout, variables, node.plan, deferred)
         try node.check(own, file: file)
         return own
     }
@@ -44,7 +46,8 @@ extension ClusterPlan {
         _ bytes: [UInt8],
         _ layout: Layout,
         _ variables: [String: String],
-        _ defaults: ClusterPlan
+        _ defaults: ClusterPlan,
+        _ deferred: DeferredVariables?
     )
         throws(APIError) -> ClusterPlan
     {
@@ -53,7 +56,8 @@ extension ClusterPlan {
                 bytes.span,
                 file: layout.configName,
                 variables: variables,
-                defaults: defaults
+                defaults: defaults,
+                deferring: deferred
             ) { path in
                 Result { try File.read(layout.path(of: path), limitInBytes: DotEnv.limitInBytes) }
             }

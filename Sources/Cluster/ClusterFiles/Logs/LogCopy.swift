@@ -11,7 +11,9 @@ package enum LogCopy {
     /// - Parameter deadline: ends the wait for a running rotation, because the program may hold the log's lock itself.
     /// - Returns: false if the copy may have a gap: the log was still locked then, or a part could not be read.
     /// - Throws: EEXIST if the target's name is taken.
-    package static func make(of path: String, at target: String, deadline: Instant) throws(SystemCallError) -> Bool {
+    package static func make(of path: String, at target: String, masking secrets: Secrets? = nil, deadline: Instant)
+        throws(SystemCallError) -> Bool
+    {
         guard try FileInfo.ifExists(at: path) != nil else { return true }
         // This lock keeps a ``LogRotation`` from renaming and shortening the files during the copy.
         let live = try File.open(path, .reading)
@@ -22,8 +24,15 @@ package enum LogCopy {
         }
         let copy = try File.open(target, .creating, mode: 0o644)
         var isWhole = hasLock
-        for segment in LogSegment.all(of: path) {
-            if try !append(segment, to: copy) { isWhole = false }
+        do throws(SystemCallError) {
+            for segment in LogSegment.all(of: path) {
+                if try !append(segment, to: copy) { isWhole = false }
+            }
+            try secrets?.mask(fileAt: target)
+        } catch {
+            // An unfinished copy still has its secrets.
+            if secrets != nil { _ = try File.remove(target) }
+            throw error
         }
         _ = consume live
         return isWhole

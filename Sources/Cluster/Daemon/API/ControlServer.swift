@@ -32,7 +32,7 @@ final class ControlServer: ConnectionDelegate {
         feedStreams = FeedStreams(parts.loop)
         memory = MemoryTrimmer(parts.loop)
         status = StatusReport(parts, cluster.platform, cluster.hooks, cluster.changeReporter)
-        page = PageListener(directory: parts.layout.directory)
+        page = PageListener(parts.layout)
         page.moved = { [unowned cluster] address, note in
             cluster.page = address
             parts.events.record(

@@ -40,11 +40,12 @@ final class PageListener {
     private var borrowed: BorrowedPort?
     /// The configured access, with the origins that lead to the current port.
     private var access = PageAccess()
-    private let directory: String
+    private let layout: Layout
+    private var directory: String { layout.directory }
     private var pass: PagePass?
 
-    init(directory: String) {
-        self.directory = directory
+    init(_ layout: Layout) {
+        self.layout = layout
     }
 
     /// Listens on the configured port, or on another one that is free and no node's.
@@ -195,6 +196,13 @@ final class PageListener {
             reply.respond(200, Self.plainText, Array((pass?.grant ?? "").utf8))
         case .proof:
             reply.respond(200, Self.plainText, Array((pass?.proof(for: request.body) ?? "").utf8))
+        case .mask:
+            let secrets = Secrets()
+            secrets.add(fromRunning: layout)
+            guard let masked = try? secrets.masked(json: request.body) else {
+                throw RequestRefusal(.badRequest, "the body is not JSON")
+            }
+            reply.respond(200, Self.plainText, masked)
         case .session(let cookie):
             reply.respond(204, [("Set-Cookie", cookie)], [])
         case .file(SavedPage.name):

@@ -24,6 +24,8 @@ struct PageRules {
         case pass
         /// A waiting page asks whether this is its daemon.
         case proof
+        /// A page with a session sends a part of a recording, and gets it back without secrets.
+        case mask
     }
 
     /// The header fields of files: they may load each other, talk to the daemon, and do nothing else.
@@ -65,9 +67,9 @@ struct PageRules {
             guard values.contains(where: { Self.matches($0.utf8, key) }) else {
                 throw RequestRefusal(.noSession, Self.adviceOnKey, fields: [("WWW-Authenticate", "Cookie")])
             }
-            guard path == "/v1/pass" else { return .api }
+            guard path == "/v1/pass" || path == "/v1/mask" else { return .api }
             try Self.require(["POST"], request, path)
-            return .pass
+            return path == "/v1/pass" ? .pass : .mask
         }
         try Self.require(["POST"], request, path)
         if path == "/proof" { return .proof }

@@ -3,9 +3,9 @@ import ClusterFiles
 
 extension Layout {
     /// Reads cluster.yaml, and reports its errors as a command's failure.
-    package func loadPlan() throws(Failure) -> ClusterPlan {
+    package func loadPlan(deferring deferred: DeferredVariables? = nil) throws(Failure) -> ClusterPlan {
         do {
-            return try ClusterPlan.load(self)
+            return try ClusterPlan.load(self, deferring: deferred)
         } catch {
             throw Failure(error)
         }
@@ -14,9 +14,14 @@ extension Layout {
 
 extension Invocation {
     /// Reads cluster.yaml and runs its hook `build`, for a verb that makes copies of the cluster. The copies do not build.
+    ///
+    /// From now on the console masks the cluster's secrets, because CI keeps the output of such a verb.
     package func builtPlan(in layout: Layout) throws(Failure) -> ClusterPlan {
+        console.secrets.add(from: layout)
         var plan = try layout.loadPlan()
         try Build(plan)?.run(in: layout, console, until: deadline)
+        // The build may have written an `env_file`.
+        if plan.hooks.build != nil { console.secrets.add(from: layout) }
         plan.hooks.build = nil
         return plan
     }

@@ -19,6 +19,8 @@ package struct Console {
     package let isScreen: Bool
     /// The source of ``labels``; nil unless the command is about one cluster.
     package var recordedLabels: RecordedLabels?
+    /// The secrets that are masked in texts and documents; none until the command adds some.
+    package let secrets = Secrets()
 
     package init(environment: [String: String], arguments: ParsedArguments) {
         let isPlain = environment["TERM"] == "dumb"
@@ -47,17 +49,17 @@ package struct Console {
     /// This may read the state file, which takes time in a large cluster. Use it only if the sentence names a node.
     package var labels: NodeLabels { recordedLabels?.read() ?? NodeLabels() }
 
-    /// Writes bytes to standard output.
+    /// Writes bytes to standard output, without masking them.
     package func write(_ bytes: some Sequence<UInt8>) throws(Failure) {
         try reporting(StandardStream.standardOutput.write(Array(bytes)))
     }
 
     package func print(_ text: String) throws(Failure) {
-        try write((text + "\n").utf8)
+        try write((secrets.masked(text) + "\n").utf8)
     }
 
     package func print(_ document: JSONValue) throws(Failure) {
-        try write(document.bytes(.pretty) + [UInt8(ascii: "\n")])
+        try write(secrets.masked(document: document).bytes(.pretty) + [UInt8(ascii: "\n")])
     }
 
     /// Writes a line for people to standard error, unless the command is quiet. Take the names of nodes from ``labels``.
@@ -85,10 +87,10 @@ package struct Console {
         say(noteStyle(.bad, "supervisor:") + " " + ReadableText.harmless(shown) + "\n")
     }
 
-    /// Writes to standard error as it is.
+    /// Writes to standard error, and changes nothing but the secrets.
     package func say(_ text: String) {
         // Without standard error there is nowhere to report the failure.
-        try? StandardStream.standardError.write(Array(text.utf8))
+        try? StandardStream.standardError.write(Array(secrets.masked(text).utf8))
     }
 }
 

@@ -19,16 +19,16 @@ struct CandidateFolders {
         let mesh = life.cluster.mesh
         let folders = KeptFolders(path: "\(mesh.layout.stateFolder)/kept-\(place)")
         copies[place] = Result { () throws(SystemCallError) in
-            _ = try folders.save(from: mesh, story: life.story.text(comments: evidence.plainSentences))
+            _ = try folders.save(from: mesh, story: life.story.text(comments: evidence.comments))
             return (folders, mesh)
         }
     }
 
     /// Gives a finding the folders of a candidate, or none. Returns why they are missing; nil if they are there.
-    func install(_ place: Int, as target: KeptFolders) throws(SystemCallError) -> String? {
+    func install(_ place: Int, as target: KeptFolders, masking secrets: Secrets) throws(SystemCallError) -> String? {
         guard try target.delete() else { return "\(target.path) is not the hunt's" }
         guard let (folders, mesh) = try copies[place]?.get() else { return "many other stories had seemed better" }
-        _ = try target.save(from: folders, in: mesh)
+        _ = try target.save(from: folders, in: mesh, masking: secrets)
         return nil
     }
 

@@ -1,4 +1,5 @@
 import Basics
+import ClusterFiles
 import CommandKit
 import ControlAPI
 import HuntModel
@@ -29,13 +30,20 @@ struct Evidence {
     let clientErrors: [String]
     /// The document of the page.
     let run: [UInt8]
+    /// What has to be masked when any of this is saved.
+    let secrets: Secrets
 
     /// The ``sentences`` for files, in which each node is called `node-N`.
     var plainSentences: [String] { sentences.map(\.plain) }
+    /// The same without secrets, for the top of a story. The story's steps are never masked, so that it still runs.
+    var comments: [String] { plainSentences.map { secrets.masked($0) } }
 
     /// Call this before the life's cluster is reset.
     init(of breach: Breach, in life: Life, _ setup: HuntSetup) throws(Failure) {
         let (plan, layout) = (setup.plan, life.cluster.mesh.layout)
+        secrets = setup.invocation.console.secrets
+        // The hook `setup` may have written an `env_file` in the copy.
+        if setup.cluster.hooks.commands[.setup] != nil { secrets.add(from: layout) }
         self.breach = plan.dialect.qualified(breach, in: life.history)
         headline = life.history.namingRoles(in: self.breach.text)
         likeness = life.likeness(of: breach)

@@ -159,7 +159,7 @@ final class Hunt {
                     advice: "Choose another file for --junit"
                 )
             }
-            return try JUnitFile(path, beside: try invocation.layout())
+            return try JUnitFile(path, beside: try invocation.layout(), masking: invocation.console.secrets)
         }
         var cases: [JUnitFile.Case]?
         let result = Result { () throws(Failure) in
@@ -242,7 +242,7 @@ final class Hunt {
     func keepFolders(_ place: Int, of candidates: CandidateFolders, beside file: StoryFile) {
         let subject = "the nodes' folders were not kept"
         do {
-            let obstacle = try candidates.install(place, as: file.folders)
+            let obstacle = try candidates.install(place, as: file.folders, masking: invocation.console.secrets)
             report.missingFolders[file.path] = obstacle.map { "\(subject), because \($0)" }
         } catch {
             report.missingFolders[file.path] = "\(subject): \(error)"

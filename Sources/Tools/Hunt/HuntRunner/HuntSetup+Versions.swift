@@ -30,7 +30,7 @@ extension HuntSetup {
         }
         let version = OldVersion(
             command,
-            typed: typed ?? "",
+            typed: invocation.console.secrets.withReferences(inCommand: typed ?? ""),
             exceptions: Set(cluster.overrides.filter { $0.value.command != nil }.keys),
             roles: cluster.roles.isEmpty ? nil : Set(name.map { [$0] } ?? inheriting.compactMap(\.name))
         )

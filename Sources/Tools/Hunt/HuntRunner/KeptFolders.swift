@@ -28,11 +28,13 @@ struct KeptFolders {
         try replace { () throws(SystemCallError) in try fill(from: mesh, story: story) }
     }
 
-    /// Does the same with folders that were saved inside a temporary cluster.
-    func save(from other: KeptFolders, in mesh: TemporaryMesh) throws(SystemCallError) -> Bool {
+    /// Does the same with folders that were saved inside a temporary cluster. Their secrets are masked there, so that
+    /// they never reach the user's project.
+    func save(from other: KeptFolders, in mesh: TemporaryMesh, masking secrets: Secrets) throws(SystemCallError) -> Bool {
         try replace { () throws(SystemCallError) in
             for (source, _) in mesh.files(in: other.path) {
                 let name = String(source.dropFirst(other.path.count + 1))
+                if name != Self.readme { try secrets.mask(fileAt: source) }
                 _ = try File.remove("\(path)/\(name)")
                 _ = try copy(source, as: name, within: .max)
             }
@@ -85,6 +87,7 @@ struct KeptFolders {
         var legend = [
             "`hunt again` replaces this whole folder if the story breaks the promise again, so work on a copy.",
             "The hunt has copied only regular files. It has skipped symbolic links, sockets and empty folders.",
+            "Secrets in the files are overwritten with asterisks, so a checksum over them no longer matches.",
         ]
         if written.contains(where: { $0.name.hasPrefix(Self.besideNodes) }) {
             legend.append(

@@ -88,7 +88,7 @@ struct StoryFile {
     }
 
     func save(_ story: Story, _ evidence: Evidence) throws(Failure) {
-        try reporting(File.replace(path, with: Array(story.text(comments: evidence.plainSentences).utf8)))
+        try reporting(File.replace(path, with: Array(story.text(comments: evidence.comments).utf8)))
         try save(evidence)
     }
 
@@ -102,7 +102,8 @@ struct StoryFile {
 
     func save(_ evidence: Evidence) throws(Failure) {
         try reporting(Directory.createParents(of: historyPath))
-        try reporting(File.replace(historyPath, with: evidence.history.bytes(.pretty)))
-        try RunFile.replace(pagePath, withFinding: evidence.run)
+        let history = evidence.secrets.masked(document: evidence.history)
+        try reporting(File.replace(historyPath, with: history.bytes(.pretty)))
+        try RunFile.replace(pagePath, withFinding: evidence.run, masking: evidence.secrets)
     }
 }

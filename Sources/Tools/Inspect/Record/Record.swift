@@ -25,7 +25,8 @@ extension Verb {
             faults. You can open the file in a browser without a server, and choose the speed of the replay.
 
             The file also contains the nodes' logs and a copy of cluster.yaml. The comments and the `env` keys are
-            removed from that copy. Check the logs and the rest of cluster.yaml for passwords before you share the file.
+            removed from that copy. Secrets that come from ${NAME}, from an `env_file` or from the headers in hunt.yaml
+            appear as *** everywhere in the file.
 
             The file can be up to 20 MB. If the run is too long for that, the page has the newest part, and says what is
             missing.
@@ -59,6 +60,8 @@ package enum Record {
         }
         // Read the configuration now, because the cluster's directory may be gone when the file is written.
         let configuration = PublicConfiguration.text(in: layout)
+        let secrets = invocation.console.secrets
+        secrets.add(fromRunning: layout)
         // Each log takes several descriptors.
         CurrentProcess.raiseDescriptorLimit()
         let run: SavedRun
@@ -70,10 +73,12 @@ package enum Record {
             invocation.console.note("recording to \(file.path); press Ctrl-C to stop")
             try watch.follow(until: invocation.endOfFollowing, or: signals)
             (run, status) = (watch.run, watch.status)
+            // An update during the recording may have brought new secrets.
+            secrets.add(fromRunning: layout)
         } else {
             (run, status) = try recorded(since: start, layout, invocation)
         }
-        let size = try file.write(run.document(status, configuration: configuration, savedAt: .now()))
+        let size = try file.write(run.document(status, configuration: configuration, savedAt: .now()), masking: secrets)
         try run.report(file.path, bytes: size, invocation)
     }
 

@@ -26,14 +26,23 @@ package struct RunFile {
     /// Writes the page with the run; if the disk is full, what was there before stays.
     ///
     /// - Returns: the size of the file.
-    package func write(_ run: [UInt8]) throws(Failure) -> Int {
-        let page = SavedPage.mesh.html(of: run)
+    package func write(_ run: [UInt8], masking secrets: Secrets) throws(Failure) -> Int {
+        let page = SavedPage.mesh.html(of: try Self.masked(run, secrets))
         try file.write(page, mode: Self.mode)
         return page.count
     }
 
     /// Writes the page of a finding at a path that the hunt has chosen. A link there is replaced, not followed.
-    package static func replace(_ path: String, withFinding run: [UInt8]) throws(Failure) {
-        try reporting(File.replace(path, with: SavedPage.finding.html(of: run), mode: mode))
+    package static func replace(_ path: String, withFinding run: [UInt8], masking secrets: Secrets) throws(Failure) {
+        let page = SavedPage.finding.html(of: try masked(run, secrets))
+        try reporting(File.replace(path, with: page, mode: mode))
+    }
+
+    private static func masked(_ run: [UInt8], _ secrets: Secrets) throws(Failure) -> [UInt8] {
+        do {
+            return try secrets.masked(json: run)
+        } catch {
+            throw Failure(.failed, "the page was not saved, because its secrets cannot be masked: \(String(describing: error))")
+        }
     }
 }

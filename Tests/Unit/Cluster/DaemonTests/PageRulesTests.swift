@@ -36,6 +36,10 @@ import Testing
         }
     }
 
+    @Test func maskingNeedsASession() {
+        #expect(refusal("/v1/mask", "POST") == .noSession)
+    }
+
     @Test mutating func aPassNeedsASessionAndItsTicketOpensOne() throws {
         #expect(refusal("/v1/pass", "POST") == .noSession)
         #expect(try decide("/proof", "POST") == .proof)

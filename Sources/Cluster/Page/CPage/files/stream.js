@@ -14,6 +14,7 @@ const PATIENCE_MS = 10_000;       // with the status and a session, which the da
 const NO_ANSWER = 'The supervisor does not answer';
 const NO_KEY = 'Open the address that “supervisor ui” prints';
 const LOG_LINES = 60;
+const MASKED_AT_ONCE = 200_000;   // characters of a recording; in UTF-8 they fit into the body of a request
 const MOST_PER_TURN = 4_000;      // messages that are read one by one in `TURN_MS`; the others are counted
 const TURN_MS = 1_000;
 const PEOPLE = ['ada', 'ben', 'cleo', 'dan', 'eve', 'finn', 'gus', 'hana'];
@@ -109,7 +110,24 @@ class Stream {
       notes: [this.silence].filter(Boolean),
       events: await this.#past('events'), messages: await this.#past('messages'), logs: readLines(logs),
     };
+    [run.status] = await this.#masked([{ ...status, nodes: [] }]);
+    run.status.nodes = await this.#masked(status.nodes);
+    for (const kind of ['events', 'messages', 'logs']) run[kind] = await this.#masked(run[kind]);
     return this.pageWith(run);
+  }
+
+  // Returns the documents without secrets. Only the daemon knows the secrets.
+  async #masked(documents) {
+    const parts = [[]];
+    let length = 0;
+    for (const text of documents.map((entry) => JSON.stringify(entry))) {
+      if (length + text.length > MASKED_AT_ONCE) { parts.push([]); length = 0; }
+      parts.at(-1).push(text);
+      length += text.length;
+    }
+    const masked = [];
+    for (const part of parts) masked.push(JSON.parse(await this.#ask('POST', '/v1/mask', `[${part.join(',')}]`)));
+    return masked.flat();
   }
 
   async pageWith(run) {

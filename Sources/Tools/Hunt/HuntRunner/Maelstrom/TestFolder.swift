@@ -50,7 +50,7 @@ struct TestFolder {
             saved.history = "\(shown)/\(Self.history)"
             guard let breach = result.breach else { return saved }
             let page = try TestPage(result, breach, setup, logs).document(cluster)
-            try RunFile.replace("\(folder)/\(Self.page)", withFinding: page)
+            try RunFile.replace("\(folder)/\(Self.page)", withFinding: page, masking: setup.invocation.console.secrets)
             saved.page = "\(shown)/\(Self.page)"
         } catch {
             setup.invocation.console.note(sentence: "cannot save the test's files: \(error.message)")

@@ -32,7 +32,9 @@ struct Deployment {
     }
 
     /// Finds the names by which commands and variables mention a node, such as `peer2` for the second node of `peer`.
-    private static func addingDialledNames(to nodes: [ExportedNode], in plan: ClusterPlan, _ files: ProgramFiles) -> [ExportedNode] {
+    private static func addingDialledNames(to nodes: [ExportedNode], in plan: ClusterPlan, _ files: ProgramFiles)
+        -> [ExportedNode]
+    {
         guard plan.hosts == .separate, nodes.contains(where: { $0.hostName != nil }) else { return nodes }
         let aliases = Dictionary(
             uniqueKeysWithValues: nodes.map { ($0.number, NodeAliases(role: $0.role, hostName: $0.hostName)) }

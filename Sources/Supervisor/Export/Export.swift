@@ -154,7 +154,9 @@ enum Export {
         }
     }
 
-    private static func readFiles(of plan: ClusterPlan, _ layout: Layout, _ deferred: DeferredVariables) throws(Failure) -> ProgramFiles {
+    private static func readFiles(of plan: ClusterPlan, _ layout: Layout, _ deferred: DeferredVariables) throws(Failure)
+        -> ProgramFiles
+    {
         var files = ProgramFiles(directory: layout.directory, shell: CurrentProcess.environment(), deferred: deferred)
         do {
             for template in plan.templates {

@@ -210,7 +210,14 @@ struct KubernetesManifest {
         let (byHand, hash) = (Set(setsRenewedByHand.map(\.name)), settingsHash)
         return sets.flatMap { set -> [String] in
             let image = images.image(of: set.nodes[0])
-            let pods = PodTemplate(set: set, cluster: name, image: image, common: common, settingsHash: hash, supplied: supplied)
+            let pods = PodTemplate(
+                set: set,
+                cluster: name,
+                image: image,
+                common: common,
+                settingsHash: hash,
+                supplied: supplied
+            )
             if set.isJob {
                 return zip(set.nodes, set.pods).map {
                     KubernetesJob(node: $0, name: $1, pods: pods, metadata: metadata($1)).text

@@ -113,7 +113,8 @@ struct PodTemplate {
         }
         // Kubernetes replaces only variables that were defined before.
         return PodVariable.fields.flatMap { ["- name: \($0)", "  valueFrom: {fieldRef: {fieldPath: \"\($1)\"}}"] }
-            + supplied.entries(of: node) + own.flatMap { ["- name: \($0.name.yamlScalar)", "  value: \(text($0.value))"] }
+            + supplied.entries(of: node)
+            + own.flatMap { ["- name: \($0.name.yamlScalar)", "  value: \(text($0.value))"] }
     }
 
     // MARK: Probes

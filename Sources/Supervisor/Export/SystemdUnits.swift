@@ -130,7 +130,8 @@ struct SystemdUnits {
         }
         let supplied = nodes.flatMap { $0.suppliedReferences(deployment.variables.deferred) }
         let variables = supplied.isEmpty ? [] : ["install -D --mode 600 \(TargetVariables.file) \(variablesPath)"]
-        let heading = "Write \(TargetVariables.list(supplied)) into \(TargetVariables.file) as NAME='value', and install it:"
+        let heading =
+            "Write \(TargetVariables.list(supplied)) into \(TargetVariables.file) as NAME='value', and install it:"
         let jobs = nodes.filter(\.isJob).map { job in
             (doneFile(of: job).map { "rm -f \($0) && " } ?? "") + "systemctl restart \(unit(of: job))"
         }

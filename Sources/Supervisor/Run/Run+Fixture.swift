@@ -68,7 +68,8 @@ extension Run {
             let lines = findings.logs + network.takeRemarks(hasFailed: hasFailed) + findings.notes + findings.crashes
             let text = (lines + [findings.evidence].compactMap(\.self)).joined(separator: "\n")
             return [
-                "text": .string(ReadableText.harmless(invocation.console.secrets.masked(text))), "crashed": .bool(!findings.crashes.isEmpty),
+                "text": .string(ReadableText.harmless(invocation.console.secrets.masked(text))),
+                "crashed": .bool(!findings.crashes.isEmpty),
                 "fails": .bool(findings.fails),
             ]
         default: throw Failure(.usage, "the request is not understood; install the wheel of this version")

@@ -130,10 +130,15 @@ enum Simulate {
             }
         } catch {
             let failure = Failure(.failed, "seed \(seed): \(error)", advice: "Repeat the run with: \(command)")
-            _ = try file?.write(SimulatedRun(run, failure: failure.message.plain).document(command: command), masking: Secrets())
+            _ = try file?.write(
+                SimulatedRun(run, failure: failure.message.plain).document(command: command),
+                masking: Secrets()
+            )
             throw failure
         }
-        if isLast { _ = try file?.write(SimulatedRun(run, failure: nil).document(command: command), masking: Secrets()) }
+        if isLast {
+            _ = try file?.write(SimulatedRun(run, failure: nil).document(command: command), masking: Secrets())
+        }
         return run.report
     }
 }

@@ -35,10 +35,18 @@ struct SecretPattern {
             let text = Base64.encode([UInt8](repeating: 0, count: offset) + bytes)
             return String(text.prefix((offset + bytes.count) * 4 / 3).dropFirst((offset * 4 + 2) / 3))
         }
-        let encoded = ([hex.joined(), hex.joined(separator: " ") + " "] + base64).filter { $0.count >= minEncodedLength }
+        let encoded = ([hex.joined(), hex.joined(separator: " ") + " "] + base64).filter {
+            $0.count >= minEncodedLength
+        }
         // The start of a value such as `https://example.org/…` is no secret, and may stand in other texts.
         let hasOrdinaryStart = SecretRule.isOrdinary(String(secret.prefix(tellingLength)))
-        return [SecretPattern(secret, minCutLength: SecretRule.minLength, minLength: hasOrdinaryStart ? .max : tellingLength)]
+        return [
+            SecretPattern(
+                secret,
+                minCutLength: SecretRule.minLength,
+                minLength: hasOrdinaryStart ? .max : tellingLength
+            )
+        ]
             + encoded.map { SecretPattern($0, minCutLength: minEncodedLength, minLength: .max) }
     }
 

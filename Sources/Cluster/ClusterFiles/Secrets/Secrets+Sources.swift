@@ -12,10 +12,14 @@ extension Secrets {
     ///
     /// - Parameter shell: the variables with which the nodes are started.
     package func add(from layout: Layout, shell: [String: String] = CurrentProcess.environment()) {
-        let roots = [layout.configFile, layout.path(of: "hunt.yaml")].compactMap { Self.text(at: $0).flatMap(Self.parse) }
+        let roots = [layout.configFile, layout.path(of: "hunt.yaml")].compactMap {
+            Self.text(at: $0).flatMap(Self.parse)
+        }
         var known = shell
         for path in roots.first.map({ EnvironmentFile.paths(in: $0, shell: shell) }) ?? [] {
-            guard let contents = try? File.read(layout.path(of: path), limitInBytes: DotEnv.limitInBytes) else { continue }
+            guard let contents = try? File.read(layout.path(of: path), limitInBytes: DotEnv.limitInBytes) else {
+                continue
+            }
             let file = EnvironmentFile(contents, variables: known)
             for (name, value) in file.values { add(value, named: name) }
             for (name, written) in DotEnv(contents).values { addVariables(in: written, under: name, known) }
@@ -50,10 +54,12 @@ extension Secrets {
         }
         for shell in inherited.distinct { add(from: layout, shell: shell) }
         // The processes may be gone. A text that a node was started with, and that cluster.yaml lacks, is from a variable.
+        var texts = [written]
+        if let root = Self.parse(written) { Self.visitTexts(in: root) { text, _, _ in texts.append(text) } }
         for root in record.nodes.compactMap(\.configuration).distinct.compactMap(Self.parse) {
             Self.visitTexts(in: root) { text, label, keys in
                 let isOfProgram = keys.contains(where: ["command", "env", "hooks", "ready"].contains)
-                if isOfProgram, !written[...].has(text) { add(text, named: label) }
+                if isOfProgram, !texts.contains(where: { $0[...].has(text) }) { add(text, named: label) }
             }
         }
     }
@@ -76,7 +82,9 @@ extension Secrets {
             let ownLabel = token.source.count == text.count ? label : option ?? ""
             if let value = known[reference.name] {
                 add(value, named: "\(reference.name) \(ownLabel)")
-                if SecretRule.secrets(in: value, named: reference.name).contains(value) { variables[reference.name] = value }
+                if SecretRule.secrets(in: value, named: reference.name).contains(value) {
+                    variables[reference.name] = value
+                }
             }
             addVariables(in: reference.argument, under: ownLabel, known)
         }
@@ -111,7 +119,9 @@ extension Secrets {
     }
 
     private static func text(at path: String) -> String? {
-        (try? File.read(path, limitInBytes: limitInBytes)).map { String(decoding: TextDecoder.decode($0), as: UTF8.self) }
+        (try? File.read(path, limitInBytes: limitInBytes)).map {
+            String(decoding: TextDecoder.decode($0), as: UTF8.self)
+        }
     }
 
     private static func parse(_ text: String) -> YAMLNode? {

@@ -118,7 +118,8 @@ package final class Secrets {
     package func withReferences(inCommand command: String) -> String {
         variables.sorted { ($1.value.count, $0.key) < ($0.value.count, $1.key) }.reduce(command) { command, variable in
             // A password such as `postgres` may also be a part of a path or the name of a role.
-            SecretRule.isOrdinary(variable.value) ? command : command.replacing(variable.value, with: "${\(variable.key)}")
+            SecretRule.isOrdinary(variable.value)
+                ? command : command.replacing(variable.value, with: "${\(variable.key)}")
         }
     }
 }

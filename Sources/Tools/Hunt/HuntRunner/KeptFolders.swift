@@ -30,7 +30,8 @@ struct KeptFolders {
 
     /// Does the same with folders that were saved inside a temporary cluster. Their secrets are masked there, so that
     /// they never reach the user's project.
-    func save(from other: KeptFolders, in mesh: TemporaryMesh, masking secrets: Secrets) throws(SystemCallError) -> Bool {
+    func save(from other: KeptFolders, in mesh: TemporaryMesh, masking secrets: Secrets) throws(SystemCallError) -> Bool
+    {
         try replace { () throws(SystemCallError) in
             for (source, _) in mesh.files(in: other.path) {
                 let name = String(source.dropFirst(other.path.count + 1))

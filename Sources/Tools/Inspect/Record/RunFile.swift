@@ -42,7 +42,10 @@ package struct RunFile {
         do {
             return try secrets.masked(json: run)
         } catch {
-            throw Failure(.failed, "the page was not saved, because its secrets cannot be masked: \(String(describing: error))")
+            throw Failure(
+                .failed,
+                "the page was not saved, because its secrets cannot be masked: \(String(describing: error))"
+            )
         }
     }
 }

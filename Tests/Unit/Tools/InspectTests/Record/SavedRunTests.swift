@@ -147,7 +147,10 @@ import Testing
     @Test func nothingIsReplacedUnasked() throws {
         try withTemporaryFolder { folder in
             let path = "\(folder)/run.html"
-            _ = try RunFile(path, beside: Layout(directory: folder), replaces: false).write(Array("{}".utf8), masking: Secrets())
+            _ = try RunFile(path, beside: Layout(directory: folder), replaces: false).write(
+                Array("{}".utf8),
+                masking: Secrets()
+            )
             #expect(throws: Failure.self) { try RunFile(path, beside: Layout(directory: folder), replaces: false) }
             _ = try RunFile(path, beside: Layout(directory: folder), replaces: true)
             for wrong in [folder, "\(folder)/none/run.html", "/dev/null"] {

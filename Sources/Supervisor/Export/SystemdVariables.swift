@@ -17,16 +17,16 @@ struct SystemdVariables {
     init(of node: ExportedNode, _ all: TargetVariables) {
         deferred = all.deferred
         supplied = node.suppliedReferences(all.deferred)
-        let references = node.references(all.deferred)
+        let references = Dictionary(grouping: node.references(all.deferred), by: \.name)
+        let namesInFile = Set(supplied.isEmpty ? [] : all.supplied.map(\.name))
         for (name, value) in node.sortedVariables where EnvironmentName.isValid(name) {
             let whole = deferred.whole(value)
-            if let whole, whole.name == name, references.count(where: { $0.name == name }) == 1 {
+            if let whole, whole.name == name, references[name]?.count == 1 {
                 // The file overrides `Environment=`.
                 if let fallback = whole.fallback { plain.append((name, fallback)) }
                 continue
             }
-            let isInFile = !supplied.isEmpty && all.supplied.contains { $0.name == name }
-            if isInFile || !deferred.references(in: value).isEmpty {
+            if namesInFile.contains(name) || !deferred.references(in: value).isEmpty {
                 computed.append((name, value))
             } else {
                 plain.append((name, value))

@@ -7,6 +7,8 @@ import YAML
 /// A file that cannot be read or parsed is skipped, since it gives no value to a node either.
 extension Secrets {
     private static let limitInBytes = 1 << 20
+    /// How far before a variable we look for its option.
+    private static let maxOptionLength = 64
 
     /// Adds the values of `${NAME}`, of each `env_file`, and of the headers in hunt.yaml.
     ///
@@ -77,9 +79,11 @@ extension Secrets {
         let dialect = ShellLexer.Dialect.anyShell
         for token in dialect.tokens(in: text) {
             guard let reference = token.reference else { continue }
-            let before = text[..<token.source.startIndex].split(whereSeparator: \.isWhitespace).last
-            let option = before.flatMap { $0.hasPrefix("-") || $0.hasSuffix("=") ? String($0) : nil }
-            let ownLabel = token.source.count == text.count ? label : option ?? ""
+            let before = text[..<token.source.startIndex].suffix(Self.maxOptionLength).split(
+                whereSeparator: \.isWhitespace
+            )
+            let option = before.last.flatMap { $0.hasPrefix("-") || $0.hasSuffix("=") ? String($0) : nil }
+            let ownLabel = token.source.utf8.count == text.utf8.count ? label : option ?? ""
             if let value = known[reference.name] {
                 add(value, named: "\(reference.name) \(ownLabel)")
                 if SecretRule.secrets(in: value, named: reference.name).contains(value) {

@@ -56,7 +56,7 @@ def leaks(folder):
 
 def logs(page):
     run = json.loads(re.search(r'id="run">(.*?)</script>', page.read_text())[1])
-    return [line["text"] for line in run["logs"]]
+    return [line["line"] for line in run["logs"]]
 
 
 @pytest.fixture(autouse=True)
@@ -100,7 +100,7 @@ def test_a_finding_has_none_and_is_found_again(forgetful):
     result = forgetful.run(*AGAIN, "--junit", "hunt/result.xml", code=BROKEN)
     hunt = forgetful.folder / "hunt"
     assert CORE not in result.stdout + result.stderr and leaks(hunt) == []
-    assert LOGGED in logs(hunt / "1.html") and "token ['***']" in logs(hunt / "1.html")
+    assert LOGGED in logs(hunt / "1.html") and "token ['******']" in next(hunt.rglob("node.log")).read_text()
     [settings] = hunt.rglob("settings")
     assert settings.read_bytes() == b"\0\xff" + b"*" * len(PASSWORD) + b"\0"
 
@@ -134,6 +134,6 @@ def test_the_recording_that_the_page_saves_has_none(app, tmp_path):
     (tmp_path / "saved").mkdir()
     with tab(tmp_path / "profile") as page:
         page.open(app.do("ui").strip())
-        page.wait("document.title === 'mesh'")
+        page.wait("document.querySelector('#counts').textContent.includes('1')")
         file = save(page, tmp_path / "saved")
     assert LOGGED in logs(file) and CORE not in file.read_text()

@@ -19,6 +19,7 @@ pytestmark = [pytest.mark.long, pytest.mark.skipif(not (PROGRAMS / "kube-apiserv
 CLUSTERS = {
     "plain": "nodes: 3",
     "mixed": "nodes: 5\noverrides: {node-3: {env: {A: 'no'}}, node-4: {websocket: false}, node-5: {public: false}}",
+    "variables": 'worker: {command: [server, "${PW}", "${LEVEL:-info}"], env: {PW: "${PW}", URL: "pg://a:${PW}@db"}}',
     "partial": "nodes: 20\nmesh: {topology: partial, degree: 4}",
     **{
         name: (REPOSITORY / "Examples" / name / "cluster.yaml").read_text()

@@ -111,6 +111,15 @@ def test_a_search_prints_and_saves_none(forgetful):
     assert CORE not in result.stdout + result.stderr and leaks(forgetful.folder / "hunt") == []
 
 
+def test_a_story_refers_to_a_secret_in_the_old_command(forgetful):
+    forgetful.environment["DB_PASSWORD"] = f"pw{CORE}"
+    old = f"{sys.executable} ../app.py pw{CORE} old"
+    forgetful.run("hunt", "--faults", "upgrade", "--from", old, "--clusters", 1, "--seconds", 10, code=BROKEN)
+    assert leaks(forgetful.folder / "hunt") == []
+    assert "../app.py ${DB_PASSWORD} old" in (forgetful.folder / "hunt/1.story").read_text()
+    assert CORE not in forgetful.run(*AGAIN, code=BROKEN).stdout
+
+
 def test_a_failed_run_has_none(forgetful):
     result = forgetful.run("run", "--", "false", code=1)
     kept = forgetful.folder / "failed-runs"

@@ -27,7 +27,7 @@ struct SecretsTests {
         ("STRIPE", "sk_4eC39HqLyjWD", "***"), ("X", "/Ab3dE5gH7jK9mN1pQ3sT5vW7yZ=", "***"),
         ("URL", "postgres://app:p%40ss@db/shop", "postgres://app:***@db/shop"),
         ("URLS", "redis://:first@a,redis://:second@b", "redis://:***@a,redis://:***@b"),
-        ("Authorization", "Bearer abcd", "Bearer ***"), ("DSN", "host=db password=word", "host=db password=***"),
+        ("Authorization", "Bearer abcd", "Bearer ***"), ("DSN", "host=db password=hush", "host=db password=***"),
     ])
     func aSecretIsMasked(name: String, value: String, shown: String) {
         #expect(secrets(value, named: name).masked("with \(value).") == "with \(shown).")

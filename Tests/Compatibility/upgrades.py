@@ -189,7 +189,7 @@ class TestMixedMesh:
             return {}
         (tmp_path / "secret").write_text("s" * 32)
         (tmp_path / "token").write_text(self.TOKEN)
-        # Without REQUIRE_TOKEN, a node does not ask a peer on its own machine for the secret.
+        # Without REQUIRE_TOKEN, a node of 0.29.0 does not ask a peer on its own machine for the secret.
         return {"MESH_SECRET_FILE": tmp_path / "secret", "CLIENT_TOKEN_FILE": tmp_path / "token", "REQUIRE_TOKEN": "true"}
 
     @pytest.fixture

@@ -36,6 +36,14 @@ int linux_accept_nonblocking(int listener) {
     return accept4(listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
 }
 
+int linux_actual_own_address(int socket, struct sockaddr *address, socklen_t *length) {
+    return (int)syscall(SYS_getsockname, socket, address, length, LINUX_UNTRANSLATED);
+}
+
+int linux_actual_peer_address(int socket, struct sockaddr *address, socklen_t *length) {
+    return (int)syscall(SYS_getpeername, socket, address, length, LINUX_UNTRANSLATED);
+}
+
 int linux_peer_credentials(int socket, pid_t *pid, uid_t *uid) {
     struct ucred credentials;
     socklen_t length = sizeof credentials;

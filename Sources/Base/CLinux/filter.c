@@ -58,8 +58,9 @@ enum condition {
     IF_ANY_HANDLER = 36,
     IF_OWN_HANDLER = 43,
     IF_NEW_HANDLER = 49,
-    ALWAYS = 51,
-    NEVER = 52,
+    IF_TRANSLATED = 51,
+    ALWAYS = 53,
+    NEVER = 54,
 };
 
 static const struct rule {
@@ -84,8 +85,8 @@ static const struct rule {
     {__NR_connect, LINUX_CALL_CONNECT, ALWAYS},
     {__NR_bind, LINUX_CALL_BIND, ALWAYS},
     {__NR_listen, LINUX_CALL_LISTEN, ALWAYS},
-    {__NR_getsockname, LINUX_CALL_OWN_ADDRESS, ALWAYS},
-    {__NR_getpeername, LINUX_CALL_PEER_ADDRESS, ALWAYS},
+    {__NR_getsockname, LINUX_CALL_OWN_ADDRESS, IF_TRANSLATED},
+    {__NR_getpeername, LINUX_CALL_PEER_ADDRESS, IF_TRANSLATED},
     {__NR_fsync, LINUX_CALL_SYNC, ALWAYS},
     {__NR_fdatasync, LINUX_CALL_SYNC, ALWAYS},
     {__NR_sync, LINUX_CALL_SYNC, ALWAYS},
@@ -212,6 +213,9 @@ static const struct sock_filter conditions[] = {
 
     [IF_NEW_HANDLER] = LOAD(args[1]),
     BRANCH(50, BPF_JEQ, 0, NEVER, ALWAYS),
+
+    [IF_TRANSLATED] = LOAD(args[3]),
+    BRANCH(52, BPF_JEQ, LINUX_UNTRANSLATED, NEVER, ALWAYS),
 
     [ALWAYS] = BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_USER_NOTIF),
     [NEVER] = BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),

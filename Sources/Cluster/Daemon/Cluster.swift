@@ -338,6 +338,8 @@ final class Cluster {
             parts.network.stop()
             // Faults do not outlive the mesh: users would not expect them in the next one.
             faults.restore(Faults())
+            // While the cluster is down, another user can take the page's port, and learn the key from a browser.
+            page?.key = PageRecord.makeKey()
             if keepsState { DaemonLog.noting(saver.saveNow) } else { saver.cancel() }
             ended(keepsState)
         }

@@ -70,6 +70,7 @@ struct RunningDaemon {
                 DaemonLog.write("\(signal): stopping all nodes, keeping their data")
                 server.goDown(keepingData: true) { _ in }
             }
+            DaemonLog.noting { () throws(SystemCallError) in try FolderAccess.closeOpenFolders(in: layout) }
             if setup.canStart { server.page.open(plan, last: record?.page, on: transport) }
             if let record, !setup.canStart { cluster.compatibility = record.compatibility }
             cluster.page = server.page.address ?? record?.page

@@ -108,15 +108,18 @@ package final class Network {
         if node.place != book.places[node.number] ?? NetworkPlace() {
             book.record(.placed(node: node.number, node.place))
         }
-        guard aliases != book.aliases.byNode[node.number] ?? NodeAliases() else { return }
-        book.record(.aliased(node: node.number, aliases))
-        publishPorts()
+        let hasNewAliases = aliases != book.aliases.byNode[node.number] ?? NodeAliases()
+        if hasNewAliases { book.record(.aliased(node: node.number, aliases)) }
+        // A node that keeps its ports may have another program now.
+        if hasNewAliases || !aliases.published.isEmpty { publishPorts() }
     }
 
     /// Tells the wire process on which ports to listen.
     func publishPorts() {
         guard opensPublishedPorts, wire.sharesBook else { return }
-        wire.process.send(.publish(ports: book.aliases.published.keys.map(Int.init)))
+        let published = book.aliases.published
+        let privatePorts = published.filter { endpoints[NodeName.name(of: $0.value.node)]?.settings.isBuiltIn == true }
+        wire.process.send(.publish(ports: published.keys.map(Int.init), privatePorts: privatePorts.keys.map(Int.init)))
     }
 
     /// The wire process, which holds the published ports.

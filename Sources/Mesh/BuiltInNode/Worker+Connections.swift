@@ -38,9 +38,9 @@ extension Worker: ConnectionDelegate {
 
     /// Returns what the other side may do. In a mesh with a secret, that depends on its proof in the opening handshake.
     private func privilege(of connection: Connection) -> LinkTable.Privilege {
-        guard accessPolicy != nil else { return .member(name: nil) }
-        if let name = connection.provenName { return .member(name: name) }
-        return connection.isLocal ? .local : .client
+        guard settings.secret != nil else { return .member(name: nil) }
+        if let name = connection.provenName { return name == MeshSecret.guestName ? .local : .member(name: name) }
+        return connection.isTrusted ? .local : .client
     }
 
     /// Tells the state machine that a dial has opened a link.

@@ -29,7 +29,7 @@ extension Worker {
         if faults != nil, failIfCut(dial, to: address) { return }
         // Greet early only without faults and without a secret: a fault may apply to the message, and with a secret the
         // peer has to prove itself first.
-        let greeting = faults == nil && accessPolicy == nil ? node.earlyGreeting(to: address) : nil
+        let greeting = faults == nil && settings.secret == nil ? node.earlyGreeting(to: address) : nil
         guard let connection = dialledConnection(to: address, greeting: greeting) else { return refuse(dial) }
         dials[connection.id] = PendingDial(dial: dial, address: address, greeting: greeting)
         dialConnections[dial] = connection

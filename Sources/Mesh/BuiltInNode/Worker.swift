@@ -16,7 +16,7 @@ import WebSocket
 //     HTTPServer/       answers HTTP requests, among them those for health and metrics
 //     HTTPLinks/        carries links over HTTP instead of WebSocket
 //     KnownPeers/       finds the nodes that share a name, and warns of peers that cannot be reached
-//     AccessControl/    refuses web pages, other clusters, and strangers in a mesh with a secret
+//     AccessControl/    refuses web pages, other clusters, other users, and clients without the token
 //     SupervisorLink/   reports to the daemon, and receives its requests
 //     Faults/           cuts links, and delays or drops their messages
 
@@ -31,8 +31,7 @@ final class Worker {
     let transport: Transport
     let log: Log
     let requestGuard: RequestGuard
-    /// Decides who from other machines may use the node; nil if the mesh has no secret.
-    var accessPolicy: AccessPolicy?
+    var accessPolicy: AccessPolicy
     let started: Instant
     var node: GossipNode
     let folder: PoolFolder
@@ -112,7 +111,7 @@ final class Worker {
         accessPolicy = AccessPolicy(settings, requestGuard)
         transport = Transport(loop: loop, limits: Self.transportLimits)
         transport.secret = settings.secret
-        transport.trustsLoopback = !settings.requiresToken
+        transport.localTrust = accessPolicy.localTrust
         started = loop.now
         awaitsFaults = settings.awaitsFaults
         cluster = settings.cluster
@@ -166,6 +165,10 @@ final class Worker {
                     : Self.holder(of: settings.port)
                 throw .port("cannot listen on \(address): \(error)\(cause)")
             }
+        }
+        if transport.localTrust == .ownUser, !transport.canTellUsers {
+            transport.localTrust = .everybody
+            log.write(.warn, "this machine hides the owners of sockets, so only a token can keep its other users out")
         }
         try listenForChecks()
         if let path = settings.supervisorSocket {

@@ -33,25 +33,36 @@ package final class TransactionClient: ConnectionOwner {
     }
 
     private let host: String
+    private let token: String?
     private let report: (Event, TransactionClient) -> Void
     private var mayPost = false
     /// The transport keeps the connection until it has ended, and the connection keeps this client.
     package private(set) weak var connection: Connection?
 
-    /// - Parameter addresses: where the node really listens, if not at the host of `url`.
+    /// - Parameters:
+    ///   - addresses: where the node really listens, if not at the host of `url`.
+    ///   - token: the node's token, if it has one.
     @discardableResult
     package init(
         _ url: WebSocketURL,
         via addresses: [SocketAddress]? = nil,
+        token: String? = nil,
         over transport: Transport,
         report: @escaping (Event, TransactionClient) -> Void
     ) {
         host = url.hostField
+        self.token = token
         self.report = report
         connection =
             url.scheme == .webSocket
-            ? transport.dial(url, via: addresses) : transport.dial(requestsTo: url, via: addresses)
+            ? transport.dial(url, via: addresses, fields: Self.fields(presenting: token))
+            : transport.dial(requestsTo: url, via: addresses)
         connection?.owner = self
+    }
+
+    /// Returns the header fields with which a client presents a node's token; none without a token.
+    package static func fields(presenting token: String?) -> [(String, String)] {
+        token.map { [("Authorization", "Bearer \($0)")] } ?? []
     }
 
     /// Returns a TRANSACTION message. Copying the text keeps all digits of its numbers.
@@ -63,7 +74,12 @@ package final class TransactionClient: ConnectionOwner {
         guard let connection else { return }
         guard exchange(&mayPost, with: false) else { return connection.send(text: message) }
         let fields = [("Host", host), ("Content-Type", "application/json"), ("Connection", "close")]
-        connection.request("POST", "/broadcast", fields: HTTPFields(fields), body: message)
+        connection.request(
+            "POST",
+            "/broadcast",
+            fields: HTTPFields(fields + Self.fields(presenting: token)),
+            body: message
+        )
     }
 
     package func close() { connection?.hangUp() }

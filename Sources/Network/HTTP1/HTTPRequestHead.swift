@@ -182,21 +182,3 @@ enum HTTPVersion {
         return Int(text[7] - UInt8(ascii: "0"))
     }
 }
-
-extension HTTPRequestHead {
-    /// The lower-case names of the header fields that reveal a proxy. The first three are standard (RFC 7239, RFC 9110
-    /// and RFC 8586); the others are conventions of common proxies and CDNs.
-    private static let proxyFields: Set = [
-        "forwarded", "via", "cdn-loop", "forwarded-for", "x-original-forwarded-for", "x-real-ip", "client-ip",
-        "x-client-ip", "x-cluster-client-ip", "true-client-ip", "cf-connecting-ip", "fastly-client-ip", "fly-client-ip",
-        "x-envoy-external-address",
-    ]
-
-    /// Whether a proxy has marked the request. A proxy need not do so, and any client can.
-    package var isForwarded: Bool {
-        fields.contains { field in
-            let name = field.name.lowercased()
-            return name.hasPrefix("x-forwarded") || Self.proxyFields.contains(name)
-        }
-    }
-}

@@ -14,14 +14,22 @@ import WebSocket
 /// All connections of a process, on one event loop: HTTP and WebSocket over TCP and Unix sockets, listening and
 /// dialling.
 package final class Transport {
+    package enum LocalTrust {
+        case everybody
+        /// This user and root. The transport sends nothing to the server of another user, except an offer to prove the
+        /// secret.
+        case ownUser
+        case nobody
+    }
+
     package let loop: EventLoop
     package let limits: TransportLimits
     /// Receives the events of all connections.
     package weak var delegate: (any ConnectionDelegate)?
     /// The mesh's secret, if it has one. Servers on other machines then have to prove that they know it.
     package var secret: MeshSecret?
-    /// Whether a connection over the loopback can count as local (``Connection/isLocal``).
-    package var trustsLoopback = true
+    /// The processes of this machine that need no credentials (``Connection/isTrusted``).
+    package var localTrust = LocalTrust.everybody
     /// Called at the end of each turn, before the connections write: the last chance to queue output for this turn.
     package var turnEnds: (() -> Void)?
     /// Logs errors that belong to no connection.
@@ -113,6 +121,9 @@ package final class Transport {
         let socket = try StreamSocket.listenPrivately(at: path)
         acceptors.append(try Acceptor(socket, isTCP: false, listener: mainListener, transport: self))
     }
+
+    /// Whether the kernel tells which user is at the other end of a connection. Ask after listening.
+    package var canTellUsers: Bool { acceptors.first(where: \.isTCP)?.revealsUser ?? AcceptQueue.isSupported }
 
     /// Stops accepting connections, at one listener or everywhere. Open ones stay.
     package func stopListening(at listener: Listener? = nil) {

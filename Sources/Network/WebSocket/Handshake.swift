@@ -253,7 +253,7 @@ extension HandshakeResponseError: CustomStringConvertible {
         case .unrequestedSubprotocol(let name): "subprotocol \(name) was not asked for"
         case .forbidden:
             "answered 403 Forbidden; dial the address in its ADVERTISE, or add this one to its ALLOWED_HOSTS"
-                + " (for a proxy, with the port)"
+                + " (for a proxy, with the port). Without a secret, a node also refuses the nodes of other users"
         case .asksForSecret: "its mesh has a secret, and this node has none (MESH_SECRET_FILE)"
         case .otherSecret: "its mesh has another secret (MESH_SECRET_FILE)"
         case .unproved:

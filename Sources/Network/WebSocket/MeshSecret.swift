@@ -21,6 +21,10 @@ package struct MeshSecret: Sendable {
     /// The fewest bytes of a secret. Whoever a node dials can try to guess the secret from the proof, offline.
     package static let minBytes = 32
 
+    /// The name under which the commands `bench` and `check` prove the secret. They then act as naive peers. No node can
+    /// have this name, because it has a control character.
+    package static let guestName = "\u{1}guest"
+
     private enum Prover: String {
         case dialler, accepter
     }
@@ -100,6 +104,11 @@ extension MeshSecret {
             answer: "proof=\"\(self.proof(of: .accepter, for: opening))\""
         )
     }
+}
+
+extension HTTPRequestHead {
+    /// Whether the sender offers to prove that it knows the mesh's secret.
+    package var offersProof: Bool { fields["Authorization"]?.lowercased().hasPrefix("mesh ") ?? false }
 }
 
 /// The dialling node.

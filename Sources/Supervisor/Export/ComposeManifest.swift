@@ -74,6 +74,7 @@ struct ComposeManifest {
         # User 65532 has to be able to read both files:
         #   openssl rand -hex 32 > mesh-secret
         #   openssl rand -hex 32 > client-token
+        #   printf '%s\\n' mesh-secret client-token >> .gitignore
         # The nodes read them only when they start. For new secrets: docker compose up --detach --force-recreate
         """
 

@@ -248,6 +248,7 @@ struct KubernetesManifest {
             # Make the secrets first. The nodes prove to each other that they know the one, clients send the other:
             #   openssl rand -hex 32 > mesh-secret
             #   openssl rand -hex 32 > client-token
+            #   printf '%s\\n' mesh-secret client-token >> .gitignore
             #   kubectl create secret generic \(name)\(option) --from-file=mesh-secret --from-file=client-token
             # The nodes read them only when they start. After a change, restart all nodes together:
             #   kubectl delete pods\(option) --selector \(label)

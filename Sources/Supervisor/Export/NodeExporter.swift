@@ -50,14 +50,14 @@ struct NodeExporter {
         let variableFiles = paths.compactMap { files.variableFiles[$0] }
         var variables = dotEnv(in: rendered, of: own).filter { !variableFiles.sets($0.key) }.merging(filled.environment)
         { _, stronger in stronger }
-        if settings.program.isBuiltIn, variables.removeValue(forKey: "INSECURE") != nil {
+        if settings.program.isBuiltIn, place.host != nil, variables.removeValue(forKey: "INSECURE") != nil {
             note("INSECURE: not exported, because the nodes get a secret")
         }
         for (name, value) in variables.sorted(on: \.key) {
             variables[name] = placed(value, label: name, use: AddressUse(name: name), of: settings)
         }
         let options = command.flatMap { $0.split(whereSeparator: \.isWhitespace) }.filter { $0.hasPrefix("-") }
-        // A switch such as REQUIRE_TOKEN=true holds no secret, whatever its name.
+        // A switch such as USE_TOKEN=true holds no secret, whatever its name.
         let names = variables.filter { !["true", "false"].contains($0.value) }.keys.sorted()
         for name in names + options.map({ String($0.prefix { $0 != "=" }) })
         where Self.secretWords.contains(where: name.uppercased().replacing("-", with: "_").contains) {

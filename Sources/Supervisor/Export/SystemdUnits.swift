@@ -28,7 +28,7 @@ struct SystemdUnits {
         var place = Place(
             engine: .systemd,
             noteOnFolder:
-                "/var/lib/private/\(plan.name)/\(plan.roles.isEmpty ? "node" : "ROLE")-N as a user of its own, "
+                "/var/lib/private/\(plan.name)/\(plan.roles.isEmpty ? "node" : "ROLE")-N as a user that systemd creates, "
                 + "and can keep data only there, since its /tmp is emptied at each stop. "
                 + "systemd does not use your PATH, so install commands in /usr/local/bin or /usr/bin",
             noteOnParent: "/opt/\(plan.name); copy the program's files there, readable for all",
@@ -117,6 +117,7 @@ struct SystemdUnits {
             # The nodes prove to each other that they know one secret, clients send the other. Make both once:
             #   openssl rand -hex 32 > mesh-secret
             #   openssl rand -hex 32 > client-token
+            #   printf '%s\\n' mesh-secret client-token >> .gitignore
             # Put them on every host:
             #   install -D --mode 600 --target-directory /etc/\(name) mesh-secret client-token
             """
@@ -198,6 +199,7 @@ struct SystemdUnits {
             \(credentials(of: node).map { "LoadCredential=\($0):/etc/\(name)/\($0)" }.joined(separator: "\n"))
             \(input.isEmpty ? "" : "StandardInput=socket\nStandardOutput=journal")
             DynamicUser=yes
+            \(sharedUser.map { "User=\($0)" } ?? "")
             StateDirectory=\(name)/\(node.name)
             WorkingDirectory=\(workingDirectory(of: node).replacing("%", with: "%%"))
             Restart=\(restart(lifecycle))
@@ -207,6 +209,13 @@ struct SystemdUnits {
             \(node.isBuiltIn ? Self.settingsOfBuiltInNode : settings(ofProgramIn: node))
             """
         return head.withoutBlankLines + "\n" + service.withoutBlankLines
+    }
+
+    /// The user of all units; nil if each has its own. Built-in nodes without a secret serve only their own user and root.
+    private var sharedUser: String? {
+        let isNeeded = nodes.contains { $0.isBuiltIn && $0.variables["MESH_SECRET_FILE"] == nil }
+        // systemd takes names of up to 31 characters.
+        return isNeeded ? String("mesh-\(name)".prefix(31)) : nil
     }
 
     private func command(of node: ExportedNode) -> [String] {

@@ -23,6 +23,7 @@ struct Foreground {
     private var muted: Set<String> = []
     /// What was last said about nodes that cannot start.
     private var blocked: [Sentence] = []
+    private var hasNotedOpenPorts = false
 
     private static let maxHold: Duration = .seconds(3)
     private static let exitTimeout: Duration = .seconds(10)
@@ -176,5 +177,9 @@ struct Foreground {
         muted = []
         try release()
         cluster.tell(invocation)
+        if !hasNotedOpenPorts, let note = try OpenPorts.note(on: cluster.status.nodes) {
+            hasNotedOpenPorts = true
+            invocation.console.note(note)
+        }
     }
 }

@@ -76,6 +76,7 @@ struct Up {
         var comparison: Comparison?
         /// A time just before the hook `build` ran. Files that are newer may be its output.
         let timeBeforeBuild: Timestamp
+        var runsOwnPrograms = false
     }
 
     /// The nodes that the daemon has begun to start.
@@ -154,6 +155,7 @@ struct Up {
             try build { (watchMode == nil ? plan : try? layout.loadPlan()).flatMap(Build.init) }
         }
         var daemon = Daemon(client: client, isNew: running == nil, hadNodes: hadNodes, timeBeforeBuild: timeBeforeBuild)
+        daemon.runsOwnPrograms = plan?.runsOwnPrograms == true
         if let running {
             daemon.comparison = try RepeatedUp(up: self, daemon: daemon).compareSettingsThenRunBuild(running, plan)
         } else if let plan {
@@ -233,7 +235,14 @@ struct Up {
     /// Returns when all nodes are ready and linked. Throws if a node fails, or when the time is up.
     func waitForMesh(of starting: StartingNodes, _ daemon: Daemon) throws(Failure) -> FormedCluster {
         let progress = try initialProgress(of: starting, daemon)
-        return try starting.formation.wait(from: progress, until: invocation.deadlineForNodes())
+        let cluster = try starting.formation.wait(from: progress, until: invocation.deadlineForNodes())
+        if daemon.runsOwnPrograms {
+            let names = Set(starting.answer.names)
+            if let note = try OpenPorts.note(on: cluster.status.nodes.filter { names.contains($0.name) }) {
+                console.note(note)
+            }
+        }
+        return cluster
     }
 
     /// Returns what to wait for. Paused nodes never get ready, and neither do stopped nodes whose role is gone.

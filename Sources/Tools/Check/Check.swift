@@ -27,7 +27,8 @@ extension Verb {
             client and as a peer. Your own nodes and files are not changed.
 
             With --address, the command checks a node that is already running instead. It sends that node a few test
-            transactions, which stay in the node and spread to its peers.
+            transactions, which stay in the node and spread to its peers. If the node has a token, set CLIENT_TOKEN_FILE
+            and MESH_SECRET_FILE in your shell.
 
             For each rule that the program breaks, the command prints what it sent, what it expected, what it received,
             and the usual cause. It exits with code 1 if a rule is broken.
@@ -130,8 +131,15 @@ enum Check {
         guard let url = try? WebSocketURL(text), url.scheme == .webSocket else {
             throw .usage("--address takes an address such as ws://localhost:4001, not \"\(text)\"", of: invocation.verb)
         }
+        let shell = NodeSurroundings(directory: ".", variables: CurrentProcess.environment())
+        let credentials = try reporting(NodeCredentials(shell))
         do {
-            let check = try NodeCheck([CheckedNode(name: text, address: url)], nil, until: invocation.deadline)
+            let check = try NodeCheck(
+                [CheckedNode(name: text, address: url)],
+                nil,
+                until: invocation.deadline,
+                credentials: credentials
+            )
             var verdicts: [RuleVerdict] = []
             for rule in rules {
                 report(rule)

@@ -92,8 +92,9 @@ struct MeshCheck {
             return
                 "\(crashing.name) keeps exiting: \(summary.replacing(mesh.workingPath(of: mesh.node(crashing.number)), with: "."))"
         }
+        let credentials = try client.credentials(of: names[0])
         do {
-            let check = try NodeCheck(try nodes(count), control, until: deadline)
+            let check = try NodeCheck(try nodes(count), control, until: deadline, credentials: credentials)
             check.loopback = mesh.loopback
             if count == 1 { try check.watchStart(playing: Array(try nodes(TemporaryMesh.nodeCount).dropFirst())) }
             for rule in rules {

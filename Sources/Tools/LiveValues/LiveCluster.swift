@@ -62,6 +62,7 @@ package final class LiveCluster {
         loop = try HuntLoop(until: nil)
         control = try ControlClient(layout, DaemonWaiter(invocation, layout, loop.signals))
         client = WorkloadClient(plan, nodes: [], in: layout, loop.transport, enclosure: enclosure, loopback: loopback)
+        client.findToken = { [control] node throws(Failure) in try control.credentials(of: node)?.token }
         loop.watch(client, of: plan)
         client.processes.replacesAfterFailure = true
         client.countsRepeats = false

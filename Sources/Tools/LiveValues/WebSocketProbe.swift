@@ -1,6 +1,8 @@
+import ClusterFiles
 import CommandKit
 import ControlAPI
 import EventLoop
+import Submitting
 import Transport
 import WebSocket
 
@@ -11,10 +13,10 @@ private final class WebSocketProbe: ConnectionOwner {
     private var hasOpened = false
     private var hasEnded = false
 
-    static func succeeds(at url: WebSocketURL) throws(Failure) -> Bool {
+    static func succeeds(at url: WebSocketURL, token: String?) throws(Failure) -> Bool {
         let transport = Transport(loop: try reporting(EventLoop()))
         let probe = WebSocketProbe()
-        let connection = transport.dial(url)
+        let connection = transport.dial(url, fields: TransactionClient.fields(presenting: token))
         defer { connection.drop() }
         connection.owner = probe
         transport.loop.schedule(after: timeout) { probe.hasEnded = true }
@@ -37,11 +39,12 @@ extension ClusterStatus {
     ///
     /// Pools alone do not tell, because the default template gives one to any program. Their contents must not decide
     /// either, or a verb would change its way after the first value.
-    package func prefersTransactions() throws(Failure) -> Bool {
+    package func prefersTransactions(_ control: ControlClient) throws(Failure) -> Bool {
         guard takesTransactions, hasPools else { return false }
-        let address = nodes.first { $0.state == .ready && $0.address != nil }?.address
-        guard let url = address.flatMap({ try? WebSocketURL($0) }), url.scheme == .webSocket else { return true }
-        return try WebSocketProbe.succeeds(at: url)
+        guard let node = nodes.first(where: { $0.state == .ready && $0.address != nil }),
+            let url = node.address.flatMap({ try? WebSocketURL($0) }), url.scheme == .webSocket
+        else { return true }
+        return try WebSocketProbe.succeeds(at: url, token: try control.credentials(of: node.name)?.token)
     }
 
     package var holdsTransactions: Bool { nodes.contains { $0.transactions ?? 0 > 0 } }

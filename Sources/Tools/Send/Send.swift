@@ -92,12 +92,13 @@ enum Send {
         let layout = try invocation.layout()
         let tracesSample = isTraced && text == nil
         guard try HuntPlan.exists(in: layout) || tracesSample, !(isTraced && text == "-") else { return nil }
-        let status = try ControlClient(invocation).status()
+        let client = try ControlClient(invocation)
+        let status = try client.status()
         guard status.takesTransactions || tracesSample, let plan = try HuntPlan.describing(status, in: layout) else {
             return nil
         }
         let mayBeTransaction = text == nil || text == "-" || text?.first { !$0.isWhitespace } == "{"
-        guard mayBeTransaction, try status.prefersTransactions() else { return (plan, status) }
+        guard mayBeTransaction, try status.prefersTransactions(client) else { return (plan, status) }
         if text == nil, !status.holdsTransactions {
             invocation.console.note(
                 "sending a TRANSACTION, because the nodes have a transactions.json; to use hunt.yaml, give a value such as v1"

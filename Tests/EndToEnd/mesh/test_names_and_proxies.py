@@ -111,18 +111,8 @@ def site(tmp_path: Path) -> Iterator[Site]:
 
 
 class TestClients:
-    def test_a_forwarded_request_needs_the_token(self, site: Site) -> None:
+    def test_every_client_needs_the_token(self, site: Site) -> None:
         site.node(1)
-        assert ask("/status", {}).status == 200
-        for name in ["Forwarded", "via", "X-Forwarded-For", "X-FORWARDED-PROTO", "X-Real-IP", "CF-Connecting-IP"]:
-            mark = {name: "127.0.0.1"}
-            assert ask("/healthz", mark).status == 200
-            assert ask("/status", mark).status == 401
-            assert ask("/", mark | UPGRADE).status == 401
-            assert ask("/status", mark | BEARER).status == 200
-
-    def test_the_operator_can_require_the_token_of_everybody(self, site: Site) -> None:
-        site.node(1, REQUIRE_TOKEN="true")
         assert ask("/healthz", {}).status == 200
         assert ask("/readyz", {}).status == 200
         assert ask("/status", {}).status == 401
@@ -132,19 +122,18 @@ class TestClients:
         assert ask("/", UPGRADE).status == 401
         assert ask("/status", BEARER).status == 200
 
-    @pytest.mark.parametrize(("required", "mark"), [("true", {}), ("false", {"Via": "1.1 proxy"})])
-    def test_the_token_does_not_make_a_peer(self, site: Site, required: str, mark: dict[str, str]) -> None:
-        site.node(1, REQUIRE_TOKEN=required)
+    def test_the_token_does_not_make_a_peer(self, site: Site) -> None:
+        site.node(1)
         for path in ["/handshake", "/gossip", "/broadcast"]:
-            assert ask(path, mark | BEARER | {"Gossip-Link": "x"}, "POST").status == 403
-        with connect("ws://127.0.0.1:4001", additional_headers=mark | BEARER, proxy=None) as client:
+            assert ask(path, BEARER | {"Gossip-Link": "x"}, "POST").status == 403
+        with connect("ws://127.0.0.1:4001", additional_headers=BEARER, proxy=None) as client:
             client.send('{"type":"HANDSHAKE","data":[]}')
             with pytest.raises(ConnectionClosed, match="only nodes that know"):
                 client.recv(20)
 
-    def test_a_node_that_requires_the_token_trusts_no_local_server(self, site: Site) -> None:
+    def test_a_node_with_a_token_trusts_no_local_server(self, site: Site) -> None:
         site.node(1, INSECURE="true")
-        site.node(2, REQUIRE_TOKEN="true", KNOWN_PEERS="ws://127.0.0.1:4001")
+        site.node(2, KNOWN_PEERS="ws://127.0.0.1:4001")
         site.logs(2, "it has no secret")
 
 
@@ -204,8 +193,8 @@ class TestPeersBehindProxies:
         # A proxy that serves several names has to be told in the handshake which one is meant.
         others = "server { listen 443 ssl default_server; ssl_reject_handshake on; }"
         site.nginx(others + inbound.replace("127.0.0.1", "127.0.0.9") + outbound)
-        site.node(1, REQUIRE_TOKEN="true", BIND="127.0.0.9", ADVERTISE="ws://localhost:4001")
-        site.node(2, REQUIRE_TOKEN="true", ADVERTISE="none", KNOWN_PEERS="ws://localhost:4001")
+        site.node(1, BIND="127.0.0.9", ADVERTISE="ws://localhost:4001")
+        site.node(2, ADVERTISE="none", KNOWN_PEERS="ws://localhost:4001")
         site.converge(1, 2)
         context = ssl.create_default_context(cafile=site.folder / "a.example.crt")
         context.check_hostname = False

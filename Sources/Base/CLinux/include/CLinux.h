@@ -37,6 +37,13 @@ int linux_wait_for_process(int process, siginfo_t *info, int options);
 /// accept4(2) with SOCK_NONBLOCK and SOCK_CLOEXEC.
 int linux_accept_nonblocking(int listener);
 
+/// The fourth argument with which `getsockname` and `getpeername` pass the wire's filter. Linux ignores that argument.
+#define LINUX_UNTRANSLATED 0x756e7472
+
+/// getsockname(2) and getpeername(2) with the addresses that the kernel has, even where the wire translates them.
+int linux_actual_own_address(int socket, struct sockaddr *address, socklen_t *length);
+int linux_actual_peer_address(int socket, struct sockaddr *address, socklen_t *length);
+
 /// SO_PEERCRED of a connected Unix socket: 0, or -1 and errno.
 int linux_peer_credentials(int socket, pid_t *pid, uid_t *uid);
 

@@ -171,6 +171,13 @@ extension File {
         if isDurable { try file.synchronise() }
     }
 
+    /// Returns the password in a file, without the white space at its end.
+    package static func readPassword(_ path: String) throws(SystemCallError) -> [UInt8] {
+        var password = try read(path, limitInBytes: 4096)
+        while let last = password.last, last <= 0x20 { password.removeLast() }
+        return password
+    }
+
     /// Returns an absolute path and each folder above it, up to the root.
     package static func ancestry(of path: String) -> [String] {
         Array(sequence(first: path) { $0.count > 1 ? split($0).folder : nil })

@@ -299,7 +299,7 @@ extension FileDescriptor {
         try address("getpeername", getpeername)
     }
 
-    private func address(
+    func address(
         _ name: StaticString,
         _ call: (Int32, UnsafeMutablePointer<sockaddr>, UnsafeMutablePointer<socklen_t>) -> Int32
     ) throws(SystemCallError) -> SocketAddress {

@@ -311,36 +311,3 @@ package struct PortHolder: Equatable, Sendable {
         return answers
     }
 }
-
-/// Who holds the sockets of this machine.
-extension FileDescriptor {
-    /// Returns the user whose process is at the other end of this TCP connection within the machine; nil if that
-    /// process has closed it.
-    package func peerUser() throws(SystemCallError) -> UInt32? {
-        try Self.user(ofSocket: try peerAddress(), connectedTo: try localAddress())
-    }
-
-    /// Returns the user who listens at this address; nil if nobody does, or if the kernel cannot tell whose a socket is.
-    package static func user(listeningOn address: SocketAddress) throws(SystemCallError) -> UInt32? {
-        let nowhere: SocketAddress =
-            if case .ipv6 = address { .ipv6(high: 0, low: 0, port: 0) } else { .ipv4(0, port: 0) }
-        return try user(ofSocket: address, connectedTo: nowhere)
-    }
-
-    private static func user(
-        ofSocket own: SocketAddress,
-        connectedTo other: SocketAddress
-    ) throws(SystemCallError) -> UInt32? {
-        try own.withSystemAddress { own, _ throws(SystemCallError) in
-            try other.withSystemAddress { other, _ throws(SystemCallError) -> UInt32? in
-                var user: uid_t = 0
-                do throws(SystemCallError) {
-                    _ = try systemCall("sock_diag", "TCP socket") { linux_tcp_user(own, other, &user) }
-                } catch let error where error.code == ENOENT {
-                    return nil
-                }
-                return user
-            }
-        }
-    }
-}

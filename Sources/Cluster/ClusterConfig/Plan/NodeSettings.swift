@@ -386,7 +386,7 @@ extension NodeSettings {
     package static let uninheritedVariables = [
         "PORT", "BIND", "ADVERTISE", "KNOWN_PEERS", "PUBLIC", "WEBSOCKET", "TOPOLOGY", "DEGREE", "DURABILITY",
         "NODE_ID",
-        "MY_PUBLIC_KEY", "LOG_LEVEL", "ALLOWED_ORIGINS", "ALLOWED_HOSTS",
+        "MY_PUBLIC_KEY", "LOG_LEVEL", "ALLOWED_ORIGINS", "ALLOWED_HOSTS", "INSECURE",
     ]
 
     /// Returns the variables that stand for the keys of `mesh`.

@@ -20,7 +20,7 @@ package enum LogCopy {
             _ = try Readable.wait(for: [], until: MonotonicClock.now() + pause)
             hasLock = try live.tryLocking()
         }
-        let copy = try File.open(target, .creating, mode: 0o644)
+        let copy = try File.open(target, .creating, mode: LogFile.mode)
         var isWhole = hasLock
         for segment in LogSegment.all(of: path) {
             if try !append(segment, to: copy) { isWhole = false }

@@ -14,6 +14,9 @@ import Posix
 
 /// Reads a node's log from a point in its history and follows it through rotation, replacement and truncation.
 package final class LogFile {
+    /// The permissions of a new log. Other users cannot read it, even in a folder that the user has made.
+    package static let mode: UInt32 = 0o600
+
     /// The size of one read, which bounds the memory for each log.
     private static let portion = 64 << 10
     package let node: String

@@ -11,8 +11,6 @@ import Posix
 /// If the rotation is killed, some bytes may exist in two files. Readers detect that from the files' notes and show
 /// nothing twice.
 package struct LogRotation {
-    private static let mode: UInt32 = 0o644
-
     /// The hidden verb that performs a rotation in a process of its own, so that a slow disk does not delay the daemon.
     package static let verb = "rotate-log"
 
@@ -79,7 +77,7 @@ package struct LogRotation {
             rest += buffer[..<count]
         }
         try file.truncate(toBytes: 0)
-        if keep > 0 { try File.open("\(path).1", .appending).writeAll(rest) }
+        if keep > 0 { try File.open("\(path).1", .appending, mode: LogFile.mode).writeAll(rest) }
         try LogStart(position: start + saved + Int64(rest.count)).note(on: file)
     }
 
@@ -122,7 +120,7 @@ package struct LogRotation {
         let unfinished = "\(path).part"
         try File.remove(unfinished)
         do {
-            let part = try File.open(unfinished, .creating, mode: mode)
+            let part = try File.open(unfinished, .creating, mode: LogFile.mode)
             try fill(part)
             try LogStart(position: position).note(on: part)
             for number in stride(from: keep - 1, to: 0, by: -1) { try shift(number, of: path) }

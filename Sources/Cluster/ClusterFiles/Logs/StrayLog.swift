@@ -72,7 +72,7 @@ package final class StrayLog {
         let range = copied..<min(size, copied + Self.portionBytes)
         if range.isEmpty { return false }
         try prepareTarget()
-        try File.open(path, .appending).writeAll(file.read(range))
+        try File.open(path, .appending, mode: LogFile.mode).writeAll(file.read(range))
         copied = range.upperBound
         try releaseCopied()
         return true
@@ -85,7 +85,7 @@ package final class StrayLog {
         // Followers must find the note as soon as they find the file.
         let unfinished = "\(path).part"
         try File.remove(unfinished)
-        let new = try File.open(unfinished, .creating, mode: found?.mode ?? 0o644)
+        let new = try File.open(unfinished, .creating, mode: found?.mode ?? LogFile.mode)
         try LogStart(position: start).note(on: file)
         try LogStart(position: start + copied).note(on: new)
         try File.rename(unfinished, to: path)

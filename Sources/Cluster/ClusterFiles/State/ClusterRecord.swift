@@ -108,6 +108,8 @@ package struct PageRecord: Equatable, Sendable {
         self.port = port
         self.key = key
     }
+
+    package static func makeKey() -> String { String(UInt128.random(in: .min ... .max), radix: 36) }
 }
 
 /// How far a node has joined the cluster, according to the hooks of cluster.yaml.

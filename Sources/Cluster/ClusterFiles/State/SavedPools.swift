@@ -32,7 +32,7 @@ package struct SavedPools {
         let (saved, pool) = (path(node, Self.savedSuffix), layout.poolPath(of: node))
         let present = try FileInfo.ifExists(at: pool, followingLinks: true)
         if present != nil { try copy(pool, to: path(node, Self.replacedSuffix), mode: 0o600) }
-        try copy(saved, to: Directory.resolved(pool), mode: present?.mode ?? 0o644)
+        try copy(saved, to: Directory.resolved(pool), mode: present?.mode ?? 0o600)
         try File.remove(saved)
     }
 

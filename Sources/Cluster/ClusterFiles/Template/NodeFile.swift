@@ -32,17 +32,26 @@ package struct NodeFile: Equatable, Sendable {
         record != nil && (NameHint(path).isProgram || mode & 0o111 != 0 && !path.hasSuffix(".json"))
     }
 
+    /// Whether other users must not read the file, even where they can pass through the node's folder.
+    package static func isPrivate(_ path: String) -> Bool {
+        path == NodeTemplate.settingsFile || NodeTemplate.isWrittenByNodes(path)
+    }
+
+    /// The permissions of the copy in a node's folder.
+    package var installedMode: UInt32 { Self.isPrivate(path) ? mode & 0o700 : mode }
+
     /// - Throws: EEXIST if anything has its name.
     package func create(in folder: String) throws(SystemCallError) {
         let place = "\(folder)/\(path)"
         if path.contains("/") { try Directory.createParents(of: place) }
         switch kind {
-        case .regular: try File.create(place, with: contents, mode: mode)
+        case .regular: try File.create(place, with: contents, mode: installedMode)
         case .folder: try Directory.create(place, mode: mode)
         case .link(let target): return try Directory.createLink(place, to: target)
         }
-        // The umask may have cleared bits. This fails only where files have no modes.
-        if mode != Self.ordinaryMode { _ = chmod(place, mode) }
+        // The umask may have cleared bits, and so may the default ACL in a folder of root. This fails only where files
+        // have no modes.
+        if mode != Self.ordinaryMode || CurrentProcess.uid == 0 { _ = chmod(place, installedMode) }
     }
 }
 

@@ -106,7 +106,7 @@ package final class NodeOutput {
     /// Opens the copier's file, which may have left the log's path; see ``LogRescue``.
     private func openLog() throws(SystemCallError) -> FileDescriptor {
         if let writer, let log = try? File.open("/proc/\(writer)/fd/1", .writingThrough) { return log }
-        return try File.open(logPath(), .appending)
+        return try File.open(logPath(), .appending, mode: LogFile.mode)
     }
 
     private func startCopier(of channel: OutputChannel) throws(SpawnError) {

@@ -32,7 +32,7 @@ final class ProgramLog {
             return try output.open(asTerminal: node.driver.usesTerminal, isLarge: node.number <= Self.maxLargePipes)
         }
         do {
-            return try File.open(node.logPath, .appending)
+            return try File.open(node.logPath, .appending, mode: LogFile.mode)
         } catch {
             throw .system(error)
         }

@@ -14,6 +14,8 @@ struct ProgramTraits {
     var discoversPeers = false
     /// It stands still from ``Signal/stopIsComing`` until the next signal.
     var canBeHeld = false
+    /// It never switches to another user.
+    var keepsUser = false
 
     fileprivate static let builtIn = ProgramTraits(
         comesWithSupervisor: true,
@@ -21,7 +23,8 @@ struct ProgramTraits {
         keepsOwnLog: true,
         isSilentOnlyIfHung: true,
         discoversPeers: true,
-        canBeHeld: true
+        canBeHeld: true,
+        keepsUser: true
     )
 }
 

@@ -1,5 +1,6 @@
 import Basics
 import ClusterConfig
+import ClusterFiles
 import ControlAPI
 import DaemonNetwork
 import Posix
@@ -33,7 +34,9 @@ final class ObservedNode: NodeDriver {
         node.name,
         at: node.settings.address,
         via: node.addresses(of: node.settings.port),
-        drivers.transport
+        drivers.transport,
+        // Without a readable token the submission goes ahead, and the program's refusal is reported.
+        token: { [weak node] in (try? node?.spawner.surroundings()).flatMap { try? NodeCredentials($0) }?.token }
     )
     private(set) var probe: (any Probe)?
     private(set) var pool: ProgramPool?

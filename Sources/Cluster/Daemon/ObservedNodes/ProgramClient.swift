@@ -42,6 +42,7 @@ final class ProgramClient {
     private let url: WebSocketURL
     private let addresses: [SocketAddress]
     private let transport: Transport
+    private let token: () -> String?
     private var client: TransactionClient?
     private var answerStyle = AnswerStyle.unknown
     /// Submissions that are not yet sent, and those that are sent and not settled, each in order.
@@ -51,8 +52,16 @@ final class ProgramClient {
     /// When a program that has not answered yet counts as silent; nil until it has received a transaction.
     private var silenceAt: Instant?
 
-    /// - Parameter addresses: where the program actually listens.
-    init(_ name: String, at address: String, via addresses: [SocketAddress], _ transport: Transport) {
+    /// - Parameters:
+    ///   - addresses: where the program actually listens.
+    ///   - token: returns the node's token, if it has one. The program may be a script around the built-in node.
+    init(
+        _ name: String,
+        at address: String,
+        via addresses: [SocketAddress],
+        _ transport: Transport,
+        token: @escaping () -> String?
+    ) {
         guard let url = try? WebSocketURL(address) else {
             preconditionFailure("the plan has made the address \(address)")
         }
@@ -60,6 +69,7 @@ final class ProgramClient {
         self.url = url
         self.addresses = addresses
         self.transport = transport
+        self.token = token
     }
 
     /// Submits a TRANSACTION message, and answers when the program has received it and has not refused it.
@@ -86,7 +96,9 @@ final class ProgramClient {
         guard let client else {
             answerStyle = .unknown
             silenceAt = nil
-            self.client = TransactionClient(url, via: addresses, over: transport) { [self] event, _ in handle(event) }
+            self.client = TransactionClient(url, via: addresses, token: token(), over: transport) { [self] event, _ in
+                handle(event)
+            }
             return
         }
         guard client.canSubmit else { return }

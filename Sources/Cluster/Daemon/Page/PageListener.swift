@@ -60,7 +60,7 @@ final class PageListener {
         }
         note = nil
         let ports = Self.ports(wanted, last: last.map { Int($0.port) }, nodes: plan.nodePorts)
-        open(onOneOf: ports, key: last?.key ?? Self.makeKey(), plan, transport)
+        open(onOneOf: ports, key: last?.key ?? PageRecord.makeKey(), plan, transport)
         // A port that the user has chosen for the page stays the page's.
         if let port = address?.port, wanted == plan.basePort || port != wanted { borrow(port, plan, transport) }
     }
@@ -92,7 +92,7 @@ final class PageListener {
                 (address, note) = (nil, reason)
                 // The ports below are that cluster's, too, so the system picks one. An open page sends its key to
                 // whoever has the old port next, so the key changes.
-                open(onOneOf: Array(repeating: 0, count: Self.maxPorts), key: Self.makeKey(), plan, transport)
+                open(onOneOf: Array(repeating: 0, count: Self.maxPorts), key: PageRecord.makeKey(), plan, transport)
                 moved(address, reason)
             }
         }
@@ -118,9 +118,6 @@ final class PageListener {
             do throws(SystemCallError) {
                 let address = try transport.listen(on: host(port), at: listener)
                 port = address.port ?? port
-                // Some sandboxes hide the owner of a socket. There the key alone protects the page.
-                let user = try? FileDescriptor.user(listeningOn: address)
-                if user == CurrentProcess.uid { listener.refusal = { [unowned self] in refusal(of: $0) } }
                 count += 1
             } catch let error where [EADDRNOTAVAIL, EAFNOSUPPORT].contains(error.code) {
                 // The machine lacks IPv4 or IPv6.
@@ -128,21 +125,16 @@ final class PageListener {
             }
         }
         if count == 0, let missing { throw missing }
+        // Some sandboxes hide the owner of a socket. There the key alone protects the page.
+        if transport.canTellUsers { listener.refusal = { [unowned self] in refusal(of: $0) } }
         return port
     }
 
     /// Keeps other users out of a local page. A proxy or another machine hides the user, so there the key alone counts.
     private func refusal(of client: borrowing FileDescriptor) -> String? {
-        guard access.isLocal, !Self.isOurs(client) else { return nil }
+        guard access.isLocal, !client.hasOwnClient else { return nil }
         return "this connection comes from another user than the cluster's, perhaps from a proxy. "
             + PageRules.advice("SCHEME://HOST:PORT")
-    }
-
-    /// Whether the client is a process of this user or of root, as at the control socket.
-    private static func isOurs(_ client: borrowing FileDescriptor) -> Bool {
-        // The kernel knows no user if the client has disconnected.
-        guard let user = try? client.peerUser() else { return false }
-        return user == CurrentProcess.uid || user == 0
     }
 
     private func readPass() {
@@ -153,10 +145,6 @@ final class PageListener {
             guard let address, let secret = try PageSecret.read() else { return }
             pass = PagePass(secret: secret, directory: directory, address: address)
         }
-    }
-
-    private static func makeKey() -> String {
-        String(UInt128.random(in: .min ... .max), radix: 36)
     }
 
     /// The answer to `GET /v1/ui`.

@@ -175,6 +175,14 @@ final class Launcher {
     private func request(for node: Node) throws(TemplateError) -> SpawnRequest {
         try prepareLinks(of: node)
         let settings = try filled(node)
+        if CurrentProcess.uid == 0, !settings.traits.keepsUser, node.folder != .original {
+            // If this fails, the folder stays closed, which only some servers notice.
+            DaemonLog.noting { () throws(SystemCallError) in
+                if try NodeFolders(layout: layout).isOurs(node.name, node.folder) {
+                    try FolderAccess.admitOtherUsers(to: node.folderPath)
+                }
+            }
+        }
         let inherited = node.environment
         let program = WorkerProgram.asConfigured(settings, in: templates, environment: inherited)
         var request = SpawnRequest(

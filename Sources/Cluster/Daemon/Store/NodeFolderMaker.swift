@@ -87,7 +87,7 @@ struct NodeFolderMaker {
         let path = layout.unfinishedNodePath(name)
         try folders.deleteLeftover(path)
         do {
-            try Directory.create(path)
+            try Directory.create(path, mode: FolderAccess.closedMode)
             let identity = try FolderIdentity.mark(path, role: role, hostName: hostName)
             try fill(path, with: files)
             return identity

@@ -129,7 +129,7 @@ struct NodeFolders {
                 continue
             }
             try Directory.createParents(of: path)
-            try File.replace(path, with: file.contents, mode: file.mode, isDurable: false)
+            try File.replace(path, with: file.contents, mode: file.installedMode, isDurable: false)
             try PythonCache.removeStaleCode(of: path)
         }
         try record(files, forgetting: paths + spared, in: name)

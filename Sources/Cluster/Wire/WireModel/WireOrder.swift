@@ -37,8 +37,9 @@ package enum WireOrder: Equatable, Sendable {
     case reportTraffic
     /// The node was removed.
     case forgetTraffic(node: String)
-    /// Listen on these ports of `publish`, and on no others. The address book says where each leads.
-    case publish(ports: [Int])
+    /// Listen on these ports of `publish`, and on no others. The address book says where each leads. The
+    /// `privatePorts` among them serve only this user and root.
+    case publish(ports: [Int], privatePorts: [Int])
     /// Exit. All nodes have stopped.
     case end
 
@@ -79,7 +80,8 @@ package enum WireOrder: Equatable, Sendable {
         case "sync": self = .sync(request: try fields.integer("request"))
         case "report-traffic": self = .reportTraffic
         case "forget-traffic": self = .forgetTraffic(node: try fields.string("node"))
-        case "publish": self = .publish(ports: try fields.integers("ports"))
+        case "publish":
+            self = .publish(ports: try fields.integers("ports"), privatePorts: try fields.integers("private"))
         case "end": self = .end
         default: throw fields.bad("type", "an order that this release knows")
         }
@@ -109,7 +111,11 @@ package enum WireOrder: Equatable, Sendable {
         case .sync(let request): document = ["type": "sync", "request": .integer(request)]
         case .reportTraffic: document = ["type": "report-traffic"]
         case .forgetTraffic(let node): document = ["type": "forget-traffic", "node": .string(node)]
-        case .publish(let ports): document = ["type": "publish", "ports": .array(ports.map(JSONValue.integer))]
+        case .publish(let ports, let privatePorts):
+            document = [
+                "type": "publish", "ports": .array(ports.map(JSONValue.integer)),
+                "private": .array(privatePorts.map(JSONValue.integer)),
+            ]
         case .end: document = ["type": "end"]
         }
         return document.bytes(.compact)

@@ -181,7 +181,8 @@ package final class WireProcess: EventSource {
                 let back = RelayEnd(.accepter, accepter, link(from: to, to: from), self)
                 try add(RelayedConnection(id, self, dialler: forth, accepter: back))
             case .pipes(let order): try takePipes(order, &descriptors)
-            case .publish(let ports): publish(Set(ports.map(UInt16.init(clamping:))))
+            case .publish(let ports, let privatePorts):
+                publish(Set(ports.map(UInt16.init(clamping:))), privatePorts: Set(privatePorts))
             case .forgetPipes: pipes.take()?.close()
             case .faults(let faults): apply(faults)
             case .trap(let trap): traps.arm(trap)
@@ -266,12 +267,15 @@ package final class WireProcess: EventSource {
         return connections.values.flatMap(\.ends).filter { $0.link.isSlow && $0.link.from == name }
     }
 
-    private func publish(_ ports: Set<UInt16>) {
+    private func publish(_ ports: Set<UInt16>, privatePorts: Set<Int>) {
         for port in forwarders.keys where !ports.contains(port) {
             for forwarder in forwarders.removeValue(forKey: port) ?? [] { forwarder.close() }
         }
         for port in ports where forwarders[port] == nil {
             forwarders[port] = SocketAddress.loopbacks(port: port).map { PortForwarder(at: $0, self) }
+        }
+        for (port, all) in forwarders {
+            for forwarder in all { forwarder.isPrivate = privatePorts.contains(Int(port)) }
         }
     }
 

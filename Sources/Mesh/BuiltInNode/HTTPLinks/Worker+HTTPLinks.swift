@@ -20,13 +20,13 @@ extension Worker {
         if address.scheme == .webSocket && settings.usesWebSocket {
             return transport.dial(address, fields: clusterFields(for: address), firstMessage: greeting)
         }
-        let isLocal = address.isLoopback && transport.trustsLoopback
-        guard settings.address != nil, accessPolicy == nil || isLocal else { return nil }
+        let isLocal = address.isLoopback && transport.localTrust != .nobody
+        guard settings.address != nil, settings.secret == nil || isLocal else { return nil }
         return transport.dial(requestsTo: address)
     }
 
     /// What the sender of an HTTP request may do. In a mesh with a secret, only processes on this machine get this far.
-    private var privilegeOverHTTP: LinkTable.Privilege { accessPolicy == nil ? .member(name: nil) : .local }
+    private var privilegeOverHTTP: LinkTable.Privilege { settings.secret == nil ? .member(name: nil) : .local }
 
     /// Creates the link for a dial that has connected over HTTP. The state machine then sends HANDSHAKE.
     func openedHTTPLink(_ dial: DialID, to address: NodeAddress, over connection: Connection) {

@@ -10,12 +10,12 @@ extension Worker {
     /// Refuses web pages, strangers, other clusters, and clients beyond the limit on connections.
     func refusal(of request: HTTPRequestHead, on connection: Connection) -> HTTPResponse? {
         // A proxy may write any Host into a peer's request. The proof covers the address that the peer has dialled.
-        if let reason = requestGuard.refusal(of: request, checksHost: accessPolicy?.hasProof(request) != true) {
+        if let reason = requestGuard.refusal(of: request, checksHost: !accessPolicy.hasProof(request)) {
             return .refusal(status: 403, code: "forbidden", reason)
         }
         // Let a preflight request pass, because browsers send no token with it.
         if CrossOrigin.preflightFields(for: request) != nil { return nil }
-        if let (status, reason) = accessPolicy?.refusal(of: request, on: connection) {
+        if let (status, reason) = accessPolicy.refusal(of: request, on: connection) {
             return .refusal(status: status, code: "unauthorized", reason)
         }
         if let refusal = refusal(ofOtherCluster: request) { return refusal }
@@ -30,7 +30,7 @@ extension Worker {
 
     /// Returns whether a request may use a reserved connection. Those of peers and health checks may.
     private func mayUseReservedConnection(_ request: HTTPRequestHead) -> Bool {
-        if request.isUpgrade { return accessPolicy?.hasProof(request) ?? false }
+        if request.isUpgrade { return accessPolicy.hasProof(request) }
         return request.fields[HTTPLink.field] != nil || request.isHealthCheck
     }
 
@@ -84,11 +84,11 @@ extension Worker {
         }
         // `opened` is called during the upgrade, when the connection no longer has its request.
         hostOfUpgrade = request.fields["Host"]
-        switch accessPolicy?.checkProof(in: request, now: loop.now) {
+        switch accessPolicy.checkProof(in: request, now: loop.now) {
         case .accepted(let member): connection.upgrade(to: member)
         case .refused(let status, let fields, let reason):
             connection.respondError(status: status, code: "unauthorized", reason, fields: fields)
-        case nil: connection.upgrade()
+        case nil: connection.upgrade(subprotocol: AccessPolicy.subprotocol(for: request))
         }
     }
 

@@ -26,10 +26,10 @@ struct WorkerSettings {
     var allowedHosts: [String]
     /// What the nodes of the mesh prove to each other; nil if it has no secret.
     var secret: MeshSecret?
-    /// The hash of the token with which clients on other machines may use the node.
+    /// The hash of the token that every client has to send.
     var clientToken: Digest256?
-    /// Whether processes on this machine need the token or the secret, too, because one of them may be a proxy.
-    var requiresToken: Bool
+    /// Whether everybody who reaches the node may use it.
+    var isInsecure: Bool
     var logLevel: LogLevel
     /// The supervisor's control socket; nil when the node runs on its own.
     var supervisorSocket: String?
@@ -52,10 +52,11 @@ struct WorkerSettings {
         let name = try values.name(port: port)
         let listen = isPublic ? try values.listenAddresses(port: port) : []
         let address = isPublic ? try values.ownAddress(port: port, usesWebSocket: usesWebSocket) : nil
-        let secret = try values.meshSecret(of: name, isOpen: listen.contains { !$0.isLoopback })
+        let isInsecure = try values.bool("INSECURE", default: false)
+        let secret = try values.meshSecret(of: name, isOpen: listen.contains { !$0.isLoopback }, isInsecure: isInsecure)
         let knownPeers = try knownPeers(in: folder, values)
-        let requiresToken = try values.requiresToken()
-        let provingPeers = knownPeers.filter { secret != nil && (requiresToken || !$0.isLoopback) }
+        let clientToken = try values.clientToken()
+        let provingPeers = knownPeers.filter { secret != nil && (clientToken != nil || !$0.isLoopback) }
         if let peer = provingPeers.first(where: { $0.scheme == .http }) {
             throw .settings(
                 "KNOWN_PEERS holds \(peer), but only ws:// addresses can prove the secret of MESH_SECRET_FILE"
@@ -74,8 +75,8 @@ struct WorkerSettings {
             allowedOrigins: values.list("ALLOWED_ORIGINS"),
             allowedHosts: values.list("ALLOWED_HOSTS").map { $0.lowercased() },
             secret: secret,
-            clientToken: try values.clientToken(),
-            requiresToken: requiresToken,
+            clientToken: clientToken,
+            isInsecure: isInsecure,
             logLevel: try values.logLevel(),
             supervisorSocket: values["SUPERVISOR_SOCKET"],
             awaitsFaults: values["SUPERVISOR_SOCKET"] != nil && environment["SUPERVISOR_FAULTS"] == "wait",
@@ -232,8 +233,7 @@ struct SettingValues {
     /// Reads the file that MESH_SECRET_FILE names.
     ///
     /// - Parameter isOpen: whether other machines can reach the node. Without a secret, it then has to be INSECURE.
-    func meshSecret(of name: String, isOpen: Bool) throws(WorkerFailure) -> MeshSecret? {
-        let isInsecure = try bool("INSECURE", default: false)
+    func meshSecret(of name: String, isOpen: Bool, isInsecure: Bool) throws(WorkerFailure) -> MeshSecret? {
         guard let secret = try secretFile("MESH_SECRET_FILE") else {
             guard isInsecure || !isOpen else {
                 throw .settings(
@@ -264,26 +264,17 @@ struct SettingValues {
         return SHA256.hash(token)
     }
 
-    func requiresToken() throws(WorkerFailure) -> Bool {
-        guard try bool("REQUIRE_TOKEN", default: false) else { return false }
-        guard self["CLIENT_TOKEN_FILE"] != nil else {
-            throw .settings("REQUIRE_TOKEN is true, but there is no token; set CLIENT_TOKEN_FILE and MESH_SECRET_FILE")
-        }
-        return true
-    }
-
     /// Returns the contents of the file that a setting names, without white space at the end; nil if it is not set. In
     /// `.env`, the path starts in the node's folder.
     private func secretFile(_ setting: String) throws(WorkerFailure) -> [UInt8]? {
         guard var path = self[setting] else { return nil }
         if environment[setting] == nil, !path.hasPrefix("/") { path = "\(folder)/\(path)" }
-        var secret: [UInt8]
+        let secret: [UInt8]
         do {
-            secret = try File.read(path, limitInBytes: 4096)
+            secret = try File.readPassword(path)
         } catch {
             throw .settings("\(setting): \(error)")
         }
-        while let last = secret.last, last <= 0x20 { secret.removeLast() }
         guard secret.count >= MeshSecret.minBytes else {
             throw .settings(
                 "\(setting): \(path) has \(secret.count) bytes; expected at least \(MeshSecret.minBytes), as from "

@@ -23,10 +23,9 @@ package struct LinkTable: Sendable {
     package enum Privilege: Equatable, Sendable {
         /// Everything. Either the mesh has no secret, or the peer has proved that it knows the secret and has this name.
         case member(name: String?)
-        /// A client or a naive node on this machine that has not proved the secret. It can exchange only loopback
-        /// addresses with this node.
+        /// A trusted client or naive node on this machine. It can exchange only loopback addresses with this node.
         case local
-        /// A client on another machine, which may only submit transactions.
+        /// A client with the token, which may only submit transactions.
         case client
     }
 

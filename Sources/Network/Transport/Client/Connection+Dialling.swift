@@ -142,12 +142,22 @@ extension Connection {
         cancelTimer()
         rearmTimer()
         if case .unix = dial?.candidates.first {} else { setNoDelay() }
+        if leadsToOtherUser { return finish(.dialFailed("another user of this machine listens there")) }
         guard let request = dial?.handshake?.request else {
             beginExchanging()
             return
         }
         phase = .opening
         queue { request.serialize(into: &$0) }
+    }
+
+    /// Whether another user has the dialled port of this machine, and is not going to be asked for the secret.
+    private var leadsToOtherUser: Bool {
+        let asksForSecret = transport.secret != nil && dial?.handshake != nil
+        guard transport.localTrust == .ownUser, !asksForSecret, dial?.candidates.first?.isLoopback == true else {
+            return false
+        }
+        return !isTrusted
     }
 
     /// Sends small writes at once. Output is already collected until the end of the turn.
@@ -174,7 +184,7 @@ extension Connection {
                     continue
                 }
                 provenName = try dial?.handshake?.check(head)
-                if transport.secret != nil, provenName == nil, !isLocal {
+                if transport.secret != nil, provenName == nil, !isTrusted {
                     throw HandshakeResponseError.unproved
                 }
                 let isRead = head.fields[FirstMessage.field] == FirstMessage.acknowledgement

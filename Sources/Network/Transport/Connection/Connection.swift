@@ -86,8 +86,8 @@ package final class Connection: EventSource {
 
     /// The name of the node at the other end, if it has proved that it knows the mesh's secret.
     package internal(set) var provenName: String?
-    /// Whether a request has shown that the other side is a proxy. Only a transport with a secret checks this.
-    var isFromProxy = false
+    /// The answer of ``isTrusted``, once it is known.
+    private var knownTrust: Bool?
 
     /// Receives this connection's events in place of the transport's delegate, which only learns of its end. The
     /// connection keeps its owner until then.
@@ -156,19 +156,26 @@ package final class Connection: EventSource {
         try socket?.peerCredentials()
     }
 
-    /// Whether the other side counts as a process of this machine: it uses the loopback, and is no known proxy.
+    /// Whether the other side is a process of this machine that needs no credentials; see ``Transport/localTrust``.
     ///
-    /// Connections from the machine's other addresses may come from anywhere, because some container engines forward
+    /// Connections from other addresses than the loopback may come from anywhere, because some container engines forward
     /// them.
-    package var isLocal: Bool {
-        do {
-            guard !isFromProxy, let address = try socket?.peerAddress() else { return false }
-            // Only our own user can use our Unix sockets, such as the supervisor's.
-            if case .unix = address { return true }
-            return transport.trustsLoopback && address.isLoopback
-        } catch {
-            // The other side has gone already.
-            return false
+    package var isTrusted: Bool {
+        let isTrusted = knownTrust ?? findTrust()
+        knownTrust = isTrusted
+        return isTrusted
+    }
+
+    private func findTrust() -> Bool {
+        // Without an address, the other side has gone already.
+        guard let address = try? socket?.actualPeerAddress() else { return false }
+        // Only our own user can use our Unix sockets, such as the supervisor's.
+        if case .unix = address { return true }
+        guard address.isLoopback else { return false }
+        switch transport.localTrust {
+        case .everybody: return true
+        case .ownUser: return (isDialled ? socket?.hasOwnServer : socket?.hasOwnClient) == true
+        case .nobody: return false
         }
     }
 

@@ -5,7 +5,7 @@ import Posix
 final class Acceptor: EventSource {
     private let socket: FileDescriptor
     private unowned let transport: Transport
-    private let isTCP: Bool
+    let isTCP: Bool
     let listener: Listener
     private var isStopped = false
     /// Whether an error was reported since the last connection was accepted; further ones are not.
@@ -46,6 +46,8 @@ final class Acceptor: EventSource {
             pauseAccepting()
         }
     }
+
+    var revealsUser: Bool { socket.revealsUser }
 
     func localAddress() throws(SystemCallError) -> SocketAddress {
         try socket.localAddress()

@@ -81,7 +81,6 @@ extension Connection {
     }
 
     private func receivedHead(_ head: HTTPRequestHead) {
-        if transport.secret != nil, head.isForwarded { isFromProxy = true }
         if let refusal = delegate?.refusal(of: head, on: self) {
             queue { refusal.serialize(into: &$0, dateLine: dateLine, omittingBody: head.method == "HEAD") }
             linger(after: .closed)
@@ -147,11 +146,14 @@ extension Connection {
     /// Upgrades the connection to a WebSocket session, or answers with an error if the request does not ask for that.
     /// A message in the request is the session's first.
     ///
-    /// - Parameter member: the node that has proved in this request that it knows the mesh's secret.
-    package func upgrade(to member: MeshSecret.Member? = nil) {
+    /// - Parameters:
+    ///   - member: the node that has proved in this request that it knows the mesh's secret.
+    ///   - subprotocol: one that the request has offered.
+    package func upgrade(to member: MeshSecret.Member? = nil, subprotocol: String? = nil) {
         guard phase == .answering, let head = exchange?.request?.head else { return }
         do {
             var response = try ServerHandshake.accept(head)
+            if let subprotocol { response.fields.add("Sec-WebSocket-Protocol", subprotocol) }
             if let member {
                 response.fields.add("Authentication-Info", member.answer)
                 provenName = member.name

@@ -30,8 +30,10 @@ extension BroadcastBench: ConnectionDelegate {
     }
 
     package func received(_ request: IncomingRequest, on connection: Connection) {
+        guard case .admitted(let member) = guest.admit(request.head, on: connection, at: ownAddress, now: loop.now)
+        else { return }
         purposes[connection.id] = .watching(nil)
-        connection.upgrade()
+        connection.upgrade(to: member)
     }
 
     package func opened(_ connection: Connection) {
@@ -142,7 +144,8 @@ extension BroadcastBench {
         defer { connection.drop() }
         let receiver = ResponseReceiver()
         connection.owner = receiver
-        connection.request("GET", path, fields: HTTPFields([("Host", host), ("Connection", "close")]), body: [])
+        let fields = [("Host", host), ("Connection", "close")] + TransactionClient.fields(presenting: target.token)
+        connection.request("GET", path, fields: HTTPFields(fields), body: [])
         while !receiver.hasEnded, (try? loop.turn()) != nil {}
         return receiver.response?.head.status == 200 ? receiver.response?.body : nil
     }

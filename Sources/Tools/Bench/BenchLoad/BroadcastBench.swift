@@ -1,4 +1,5 @@
 import Basics
+import ClusterFiles
 import CommandKit
 import ControlAPI
 import EventLoop
@@ -32,6 +33,7 @@ package final class BroadcastBench {
         /// The WebSocket address; nil if the node has none.
         package let address: WebSocketURL?
         let isPublic: Bool
+        let token: String?
     }
 
     /// How long to wait for nodes to dial.
@@ -46,6 +48,7 @@ package final class BroadcastBench {
     package let load: BroadcastLoad
     package let loop: EventLoop
     package let transport: Transport
+    let guest: MeshGuest
     package let targets: [Target]
     /// The indices of the targets that transactions are submitted to.
     package let sources: [Int]
@@ -78,9 +81,11 @@ package final class BroadcastBench {
     private let isFullMesh: Bool
     private var isInterrupted = false
 
-    package init(_ load: BroadcastLoad, _ status: ClusterStatus) throws(Failure) {
+    package init(_ load: BroadcastLoad, _ status: ClusterStatus, _ control: ControlClient) throws(Failure) {
         self.load = load
-        targets = status.nodes.filter { $0.state == .ready }.map { node in
+        let ready = status.nodes.filter { $0.state == .ready }
+        let credentials = try ready.map { node throws(Failure) in try control.credentials(of: node.name) }
+        targets = zip(ready, credentials).map { node, credentials in
             // The firewall of a private program lets clients in.
             let listens = node.listens?.contains { $0.transport == "tcp" && $0.port == node.port } == true
             let text = node.address ?? (listens ? "ws://\(node.host):\(node.port)" : nil)
@@ -90,7 +95,8 @@ package final class BroadcastBench {
                 host: node.host,
                 port: node.port,
                 address: address?.scheme == .webSocket ? address : nil,
-                isPublic: node.isPublic
+                isPublic: node.isPublic,
+                token: credentials?.token
             )
         }
         isFullMesh = status.mesh.degree == nil
@@ -102,6 +108,7 @@ package final class BroadcastBench {
         transactions = BenchTransactions(run: random.next(), size: load.size, at: .now())
         loop = try reporting(EventLoop())
         transport = Transport(loop: loop)
+        guest = MeshGuest(secret: credentials.compactMap { $0?.secret }.first, on: transport)
         transport.delegate = self
         transport.turnEnds = { [unowned self] in pump() }
     }

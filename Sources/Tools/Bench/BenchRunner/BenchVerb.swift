@@ -75,7 +75,7 @@ enum BenchVerb {
         let status = try client.status()
         try status.refuseJobs(among: options.sources ?? [])
         let described = try HuntPlan.describing(status, in: layout)
-        if options.minPause == nil, try described == nil ? true : status.prefersTransactions() {
+        if options.minPause == nil, try described == nil ? true : status.prefersTransactions(client) {
             let result = try measureAsPeer(options, client, canRead: described != nil, invocation)
             if let result { return try page.show(result) }
             invocation.console.note(
@@ -107,7 +107,7 @@ enum BenchVerb {
         let report: BroadcastReport
         let meter: ByteMeter
         do {
-            let bench = try BroadcastBench(load, conditions.before)
+            let bench = try BroadcastBench(load, conditions.before, client)
             meter = ByteMeter(client, bench.loop)
             let copies = try bench.run { [meter] in
                 line.draw($0)

@@ -1,10 +1,12 @@
 import Basics
 import BenchLoad
+import ClusterFiles
 import CommandKit
 import Copies
 import EventLoop
 import JSON
 import Posix
+import Submitting
 import Supervision
 import Transport
 import WebSocket
@@ -127,12 +129,20 @@ package final class NodeCheck {
     private(set) var earlierCrashCount = 0
     private let finalDeadline: Instant
     private var isInterrupted = false
+    let guest: MeshGuest
+    let token: String?
     private var signals: SignalSource?
 
     /// - Parameters:
     ///   - control: nil for a node that somebody else has started.
     ///   - end: when to give up; nil for never.
-    package init(_ nodes: [CheckedNode], _ control: NodeControl?, until end: Instant?) throws(CheckError) {
+    ///   - credentials: nil if the nodes have no token.
+    package init(
+        _ nodes: [CheckedNode],
+        _ control: NodeControl?,
+        until end: Instant?,
+        credentials: NodeCredentials? = nil
+    ) throws(CheckError) {
         precondition(!nodes.isEmpty, "there is a node to check")
         self.nodes = nodes
         self.control = control
@@ -141,6 +151,9 @@ package final class NodeCheck {
         transactions = BenchTransactions(run: random.next(), size: BenchTransactions.smallest, at: .now())
         loop = try checking(EventLoop())
         transport = Transport(loop: loop)
+        guest = MeshGuest(secret: credentials?.secret, on: transport)
+        // A request has room either for the proof of the secret or for the token.
+        token = credentials?.secret == nil ? credentials?.token : nil
         transport.delegate = self
         signals = try checking(
             SignalSource([.interrupt, .terminate, .hangUp], loop: loop) { [unowned self] _ in isInterrupted = true }

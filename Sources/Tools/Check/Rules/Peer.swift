@@ -1,6 +1,7 @@
 import Glibc
 import JSON
 import Posix
+import Submitting
 import Transport
 import WebSocket
 import WireCalls
@@ -38,6 +39,8 @@ final class Peer {
 /// A connection that was dialled to a ``Peer``.
 final class IncomingConnection {
     let connection: Connection
+    /// The node, if it has proved that it knows the mesh's secret.
+    var member: MeshSecret.Member?
     /// Whether the opening handshake was answered, and the connection has not ended.
     var isOpen = false
     var hasEnded = false
@@ -125,7 +128,7 @@ extension NodeCheck {
     /// Answers the opening handshakes that a stalling peer has left open.
     func answerHandshakes(of peer: Peer) {
         peer.stallsHandshake = false
-        for call in peer.incoming where !call.isOpen && !call.hasEnded { call.connection.upgrade() }
+        for call in peer.incoming where !call.isOpen && !call.hasEnded { call.connection.upgrade(to: call.member) }
     }
 
     // MARK: Talking to the node
@@ -146,7 +149,11 @@ extension NodeCheck {
     }
 
     func dial(_ node: CheckedNode) -> Client {
-        let connection = transport.dial(node.address, via: node.actualAddresses)
+        let connection = transport.dial(
+            node.address,
+            via: node.actualAddresses,
+            fields: TransactionClient.fields(presenting: token)
+        )
         let client = Client(connection)
         clients[connection.id] = client
         return client
@@ -217,10 +224,13 @@ extension NodeCheck {
 extension NodeCheck: ConnectionDelegate {
     package func received(_ request: IncomingRequest, on connection: Connection) {
         guard let peer = peer(of: connection), peer.incoming.count < Self.maxIncoming else { return connection.drop() }
+        guard case .admitted(let member) = guest.admit(request.head, on: connection, at: peer.address, now: loop.now)
+        else { return }
         let call = IncomingConnection(connection)
+        call.member = member
         peer.incoming.append(call)
         if peer.isSubject { transcript.received.append("a connection to \(peer.address)") }
-        if !peer.stallsHandshake { connection.upgrade() }
+        if !peer.stallsHandshake { connection.upgrade(to: member) }
     }
 
     package func opened(_ connection: Connection) {

@@ -122,6 +122,12 @@ package final class ControlClient {
         return try Self.read(Faults(parsing: bytes))
     }
 
+    /// Returns nil if the node has no token.
+    package func credentials(of node: String) throws(Failure) -> NodeCredentials? {
+        let surroundings = try surroundings(of: node)
+        return try reporting(NodeCredentials(surroundings))
+    }
+
     /// Returns the folder and the variables of a node's program.
     package func surroundings(of node: String) throws(Failure) -> NodeSurroundings {
         let bytes = try request(APICall(.environment, on: node))

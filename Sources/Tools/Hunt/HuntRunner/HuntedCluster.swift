@@ -99,6 +99,9 @@ final class HuntedCluster {
             enclosure: mesh.enclosure,
             loopback: mesh.loopback
         )
+        client.findToken = { [layout = mesh.layout, waiter] node throws(Failure) in
+            try ControlClient(layout, waiter).credentials(of: node)?.token
+        }
         huntLoop.watch(client, of: plan)
         // Neither Ctrl-C nor --timeout may separate us from a daemon that is just starting or stopping.
         daemon = DaemonStart(mesh.layout, console, DaemonWaiter(mesh.layout, console, until: nil))

@@ -1,6 +1,7 @@
 import Basics
 import ClusterConfig
 import ClusterFiles
+import CommandKit
 import ControlAPI
 import EventLoop
 import HuntModel
@@ -48,6 +49,9 @@ package final class WorkloadClient {
     /// Receives the path of each file that a client command opens for writing. Without an observer, the supervisor does
     /// not intercept the command's `open` system calls.
     package var openObserver: ((String) -> Void)?
+    /// Finds the token of a node, by the node's name. It is called once for each node.
+    package var findToken: (String) throws(Failure) -> String? = { _ in nil }
+    private var tokens: [String: String?] = [:]
     package let processes: ClientPool
     private var exchanges: [UInt64: Exchange] = [:]
 
@@ -73,6 +77,14 @@ package final class WorkloadClient {
     }
 
     var loopback: Loopback { book.loopback }
+
+    /// Returns nil if the node has no token.
+    func token(of node: NodeSettings) throws(Failure) -> String? {
+        if let known = tokens[node.name] { return known }
+        let token = try findToken(node.name)
+        tokens[node.name] = .some(token)
+        return token
+    }
 
     /// What the commands have met outside the copy.
     package var remarks: [Sentence] { book.remarks.map(\.sentence) }

@@ -50,9 +50,8 @@ import Testing
         #expect(settings.listen.count == 2)
     }
 
-    @Test func onlyANodeWithATokenCanRequireIt() throws {
-        let error = try #require(throws: WorkerFailure.self) { try read(["PORT": "1", "REQUIRE_TOKEN": "true"]) }
-        #expect(error.description.contains("CLIENT_TOKEN_FILE"))
+    @Test func aLeftOverRequireTokenIsIgnored() throws {
+        #expect(try read(["PORT": "1", "REQUIRE_TOKEN": "true"]).clientToken == nil)
     }
 
     @Test func aSecretLetsOtherMachinesIn() throws {

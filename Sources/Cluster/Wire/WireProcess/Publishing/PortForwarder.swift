@@ -12,9 +12,13 @@ final class PortForwarder: EventSource {
     private static let failuresBeforeRemark = 50
     private static let maxEnds = CurrentProcess.maxDescriptors / 2
 
+    /// Whether to refuse other users. A built-in node cannot do that itself, because it sees only this process.
+    var isPrivate = false
+
     private let address: SocketAddress
     private unowned let wire: WireProcess
     private var listener: FileDescriptor?
+    private var canTellUsers = true
     private var failures = 0
     private lazy var retry = DeadlineTimer(wire.loop) { [unowned self] in listen() }
 
@@ -34,7 +38,10 @@ final class PortForwarder: EventSource {
 
     private func listen() {
         do throws(SystemCallError) {
-            if listener == nil { listener = try StreamSocket.listen(on: address) }
+            if listener == nil {
+                listener = try StreamSocket.listen(on: address)
+                canTellUsers = listener?.revealsUser == true
+            }
             if let number = listener?.rawValue { try wire.loop.register(number, source: self, interest: .readable) }
         } catch {
             pause(after: error)
@@ -59,6 +66,7 @@ final class PortForwarder: EventSource {
         }
         do throws(SystemCallError) {
             guard let client = try listener?.accept() else { return }
+            if isPrivate, canTellUsers, !client.hasOwnClient { return }
             guard let target = wire.book.target(ofPublishedPort: address.port ?? 0) else { return }
             ForwardedEnd.join(client, try StreamSocket.make(for: target), dialling: target, wire)
             failures = 0

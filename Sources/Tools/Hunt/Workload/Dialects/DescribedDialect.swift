@@ -1,5 +1,6 @@
 import Basics
 import ClusterConfig
+import CommandKit
 import ControlAPI
 import HuntModel
 
@@ -32,7 +33,10 @@ struct DescribedDialect: Dialect {
     func send(_ asked: NodeRequest, from client: WorkloadClient, for exchange: Exchange) {
         let (operation, key, node) = (asked.operation, asked.key, asked.node)
         guard var request = request(for: operation) else { return exchange.fail("hunt.yaml has no \(operation.name)") }
-        let port = NodePort(node.port(named: request.port), of: node, client.loopback)
+        var port = NodePort(node.port(named: request.port), of: node, client.loopback)
+        if node.isBuiltIn {
+            do { port.token = try client.token(of: node) } catch { return exchange.fail(error.message.plain) }
+        }
         let values = RequestText.values(of: operation, key: key, node: node, port: port.number)
         // Repeated values count only in a set. A register holds one value, even if an answer repeats it.
         if client.countsRepeats, client.plan.keep.needs.writes == .add, operation == .read {

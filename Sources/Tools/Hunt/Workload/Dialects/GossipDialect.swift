@@ -1,6 +1,7 @@
 import Basics
 import ClusterConfig
 import ClusterFiles
+import CommandKit
 import ControlAPI
 import Glibc
 import HuntModel
@@ -59,7 +60,8 @@ final class GossipDialect: Dialect {
             return exchange.fail("\(node: node.name) is private and takes no connections")
         }
         exchange.limit(to: WorkloadLimits.requestTime + client.extraTime)
-        let port = NodePort(node.port, of: node, client.loopback)
+        var port = NodePort(node.port, of: node, client.loopback)
+        do { port.token = try client.token(of: node) } catch { return exchange.fail(error.message.plain) }
         let message = TransactionClient.message(data: transaction(value))
         if node.usesWebSocket {
             WebSocketCall(message, port: port, path: "/", over: client.transport, for: exchange) {
@@ -99,7 +101,8 @@ final class GossipDialect: Dialect {
     ) {
         let url: WebSocketURL
         do { url = try WebSocketURL("http://\(port.authority)") } catch { return exchange.fail("\(error)") }
-        let submitter = TransactionClient(url, via: port.addresses, over: transport) { [self] event, submitter in
+        let submitter = TransactionClient(url, via: port.addresses, token: port.token, over: transport) {
+            [self] event, submitter in
             switch event {
             case .opened:
                 if exchange.beginSending(on: submitter.connection) { submitter.submit(Array(message.utf8)) }

@@ -1,6 +1,7 @@
 import ClusterConfig
 import HTTP1
 import Posix
+import Submitting
 import WireCalls
 
 /// An HTTP request to a node.
@@ -16,7 +17,7 @@ struct HTTPCall {
     static func fitsInHeader(_ text: String) -> Bool { text.utf8.allSatisfy { $0 >= 0x20 && $0 != 0x7F || $0 == 0x09 } }
 
     var bytes: [UInt8] {
-        var fields = HTTPFields([("Host", port.authority)])
+        var fields = HTTPFields([("Host", port.authority)] + TransactionClient.fields(presenting: port.token))
         if method != "GET" || !body.isEmpty { fields.add("Content-Length", String(body.utf8.count)) }
         if let first = body.first {
             let other = body.contains("=") ? "application/x-www-form-urlencoded" : "text/plain"

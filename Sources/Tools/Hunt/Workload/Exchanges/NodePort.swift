@@ -10,6 +10,8 @@ struct NodePort {
     let authority: String
     /// Where to connect, in order.
     let addresses: [SocketAddress]
+    /// The token that the node asks of its clients.
+    var token: String?
 
     init(_ number: Int, of node: NodeSettings, _ loopback: Loopback) {
         (self.node, self.number) = (node.number, number)

@@ -1,4 +1,5 @@
 import HuntModel
+import Submitting
 import Transport
 import WebSocket
 
@@ -31,7 +32,8 @@ final class WebSocketCall: ConnectionOwner {
         self.reader = reader
         do {
             let idle = kept?.take(webSocketTo: url)
-            let connection = try idle ?? transport.dial(try WebSocketURL(url), via: port.addresses)
+            let fields = TransactionClient.fields(presenting: port.token)
+            let connection = try idle ?? transport.dial(try WebSocketURL(url), via: port.addresses, fields: fields)
             connection.owner = self
             isReused = idle != nil
             exchange.atEnd { [self] in

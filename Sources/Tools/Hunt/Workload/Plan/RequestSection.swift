@@ -13,7 +13,7 @@ struct RequestSection {
         ("websocket", "A message to send over WebSocket."),
         ("command", "A client and its arguments."),
         ("body", "The body of the HTTP request."),
-        ("headers", "Further headers of the HTTP request, such as a token."),
+        ("headers", "Further headers of the HTTP request."),
         ("path", "The path of the WebSocket."),
         ("port", "A name from worker.ports, instead of the node's first port."),
         ("role", "The role whose nodes take the request; by default that of write."),
@@ -178,7 +178,7 @@ struct RequestSection {
     }
 
     private func headers() -> [(String, RequestText)] {
-        let entries = section.mapping("headers", keys: "[A-Za-z0-9._-]+", example: "{X-Token: secret}") ?? []
+        let entries = section.mapping("headers", keys: "[A-Za-z0-9._-]+", example: "{X-Tenant: shop}") ?? []
         return entries.compactMap { entry in
             let name = entry.key
             let path = "\(section.path(of: "headers")).\(name.abridged)"

@@ -81,11 +81,8 @@ final class StoreServer: ConnectionDelegate {
                 advice: "Name another port with --port, or any free one with --port 0"
             )
         }
-        if (try? FileDescriptor.user(listeningOn: .loopbackIPv4(port: port))) == CurrentProcess.uid {
-            listener.refusal = { client in
-                let user = try? client.peerUser()
-                return user == CurrentProcess.uid || user == 0 ? nil : "these tests belong to another user"
-            }
+        if transport.canTellUsers {
+            listener.refusal = { $0.hasOwnClient ? nil : "these tests belong to another user" }
         } else {
             invocation.console.note("this machine hides the owners of sockets, so its other users can read the tests")
         }

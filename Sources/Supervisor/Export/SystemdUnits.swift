@@ -213,7 +213,7 @@ struct SystemdUnits {
 
     /// The user of all units; nil if each has its own. Built-in nodes without a secret serve only their own user and root.
     private var sharedUser: String? {
-        let isNeeded = nodes.contains { $0.isBuiltIn && $0.variables["MESH_SECRET_FILE"] == nil }
+        let isNeeded = deployment.nodes.contains { $0.isBuiltIn && $0.variables["MESH_SECRET_FILE"] == nil }
         // systemd takes names of up to 31 characters.
         return isNeeded ? String("mesh-\(name)".prefix(31)) : nil
     }

@@ -58,7 +58,7 @@ class Node:
     def sees(self, count: int) -> None:
         def is_linked() -> bool:
             try:
-                return len(json.loads(self.ask("/status"))["peers"]) == count
+                return len(json.loads(self.ask("/status", Authorization=f"Bearer {TOKEN}"))["peers"]) == count
             except OSError as error:
                 raise AssertionError(str(error)) from None
 

@@ -137,9 +137,9 @@ class TestWithToken:
         cluster.do("send", '{"text":"private"}')
         cluster.wait_until_converged()
         assert "private" in cluster.do("transactions")
-        cluster.do("bench", "--duration", "1s")
+        cluster.do("bench", "broadcast", "--seconds", 1)
 
-    @pytest.mark.parametrize("command", [["check"], ["hunt", "--runs", "2"]])
+    @pytest.mark.parametrize("command", [["check"], ["hunt", "--seconds", "3", "--clusters", "1"]])
     def test_temporary_clusters_need_none_either(self, shared: MakeCluster, command: list[str]) -> None:
         shared(WITH_TOKEN).do(*command, timeout=120)
 

@@ -35,7 +35,7 @@ struct DescribedDialect: Dialect {
         guard var request = request(for: operation) else { return exchange.fail("hunt.yaml has no \(operation.name)") }
         var port = NodePort(node.port(named: request.port), of: node, client.loopback)
         if node.isBuiltIn {
-            do { port.token = try client.token(of: node) } catch { return exchange.fail(error.message.plain) }
+            do { port.token = try client.token(of: node) } catch { return exchange.fail(error.message) }
         }
         let values = RequestText.values(of: operation, key: key, node: node, port: port.number)
         // Repeated values count only in a set. A register holds one value, even if an answer repeats it.

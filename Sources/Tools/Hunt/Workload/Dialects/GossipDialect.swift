@@ -61,7 +61,7 @@ final class GossipDialect: Dialect {
         }
         exchange.limit(to: WorkloadLimits.requestTime + client.extraTime)
         var port = NodePort(node.port, of: node, client.loopback)
-        do { port.token = try client.token(of: node) } catch { return exchange.fail(error.message.plain) }
+        do { port.token = try client.token(of: node) } catch { return exchange.fail(error.message) }
         let message = TransactionClient.message(data: transaction(value))
         if node.usesWebSocket {
             WebSocketCall(message, port: port, path: "/", over: client.transport, for: exchange) {

@@ -14,9 +14,9 @@ worker:
   ports: {client: 2379}
   env:
     ETCD_NAME: "{{name}}"
-    ETCD_LISTEN_PEER_URLS: http://{{host}}:2380
+    ETCD_LISTEN_PEER_URLS: http://127.0.0.1:2380
     ETCD_INITIAL_ADVERTISE_PEER_URLS: http://{{name}}:2380
-    ETCD_LISTEN_CLIENT_URLS: http://{{host}}:2379
+    ETCD_LISTEN_CLIENT_URLS: http://127.0.0.1:2379
     ETCD_ADVERTISE_CLIENT_URLS: http://{{host}}:2379   # where clients that discover the members go
     ETCD_INITIAL_CLUSTER: "{{list.members}}"
     ETCD_STRICT_RECONFIG_CHECK: "false"   # otherwise members cannot be added in the first seconds

@@ -180,7 +180,7 @@ class TestPeersBehindProxies:
         node, nonce = re.findall('"(.*?)"', ask("/", fields).headers["WWW-Authenticate"])
         lines = "\n".join(["dialler", "eA==", node, fields["Host"], "1", nonce])
         proof = hmac.new(SECRET.encode(), lines.encode(), "sha256").hexdigest()
-        fields["Authorization"] += f', nonce="1", proof="{proof}"'
+        fields["Authorization"] += f', host="10.77.0.1:4001", nonce="1", proof="{proof}"'
         assert [ask("/", fields).status for _ in range(2)] == [101, 401]
 
     def test_tls_as_in_the_guide(self, site: Site) -> None:

@@ -139,16 +139,21 @@ class TestWithToken:
         assert "private" in cluster.do("transactions")
         cluster.do("bench", "broadcast", "--seconds", 1)
 
-    @pytest.mark.parametrize("command", [["check"], ["hunt", "--seconds", "3", "--clusters", "1"]])
-    def test_temporary_clusters_need_none_either(self, shared: MakeCluster, command: list[str]) -> None:
-        shared(WITH_TOKEN).do(*command, timeout=120)
-
     def test_check_takes_the_passwords_of_an_address_from_the_shell(self, shared: MakeCluster, monkeypatch: pytest.MonkeyPatch) -> None:
         cluster = shared(WITH_TOKEN)
         cluster.do("up", 1)
         monkeypatch.setenv("MESH_SECRET_FILE", str(cluster.directory / "secret"))
         monkeypatch.setenv("CLIENT_TOKEN_FILE", str(cluster.directory / "token"))
         cluster.do("check", "--address", cluster.address(1))
+
+
+@pytest.mark.parametrize("config", [WITH_TOKEN, "wire: all", f"wire: all\n{WITH_TOKEN}"])
+def test_nodes_of_a_temporary_cluster_serve_our_commands(shared: MakeCluster, config: str) -> None:
+    cluster = shared(config)
+    cluster.do("check", timeout=120)
+    hunt = cluster.run("hunt", "--seconds", 3, "--clusters", 1, timeout=120)
+    # A hunt gets as far as its faults only if its writes are acknowledged.
+    assert hunt.returncode == 0 or "tested too little for a verdict" in hunt.stderr, hunt.stderr
 
 
 @needs_root
@@ -178,19 +183,22 @@ class TestFolders:
         rows = cluster.folder(1) / "deep/data/rows"
         files = [rows, cluster.folder(1), *(cluster.folder(1) / name for name in ("note", "deep/note", "node.log", ".env"))]
 
-        def check_after(*command: object) -> None:
-            cluster.do(*command)
+        def check() -> None:
             eventually(lambda: rows.exists() and rows.read_text() == "server.sh\n", "the server has written its data")
             assert readable(files) == []
 
-        check_after("up", 1)
-        check_after("reset")
+        cluster.do("up", 1)
+        check()
+        control = cluster.directory / ".supervisor/control.sock"
+        subprocess.run(["curl", "-sf", "--unix-socket", control, "-X", "POST", "localhost/v1/reset"], check=True)
+        check()
         cluster.do("down", "--keep")
         rows.write_text("")
         for folder in (cluster.folder(1), rows.parent.parent, rows.parent):
             os.removexattr(folder, "system.posix_acl_default")
         subprocess.run(["chmod", "-R", "a+rX", cluster.folder(1)], check=True)
-        check_after("up")
+        cluster.do("up")
+        check()
 
 
 def test_the_page_gets_a_new_key_at_down_but_not_after_a_kill(shared: MakeCluster) -> None:

@@ -89,7 +89,7 @@ static int find(const struct sockaddr *local, const struct sockaddr *remote, str
 int linux_find_tcp_socket(const struct sockaddr *local, const struct sockaddr *remote, struct linux_tcp_socket *found) {
     struct inet_diag_msg message = {0};
     if (find(local, remote, &message) < 0) return -1;
-    *found = (struct linux_tcp_socket){.inode = message.idiag_inode, .waiting = message.idiag_rqueue};
+    *found = (struct linux_tcp_socket){.inode = message.idiag_inode, .waiting = message.idiag_rqueue, .device = message.id.idiag_if};
     return 0;
 }
 

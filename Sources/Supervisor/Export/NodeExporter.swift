@@ -50,7 +50,7 @@ struct NodeExporter {
         let variableFiles = paths.compactMap { files.variableFiles[$0] }
         var variables = dotEnv(in: rendered, of: own).filter { !variableFiles.sets($0.key) }.merging(filled.environment)
         { _, stronger in stronger }
-        if settings.program.isBuiltIn, variables.removeValue(forKey: "INSECURE") != nil {
+        if settings.program.isBuiltIn, place.host != nil, variables.removeValue(forKey: "INSECURE") != nil {
             note("INSECURE: not exported, because the nodes get a secret")
         }
         for (name, value) in variables.sorted(on: \.key) {
@@ -108,7 +108,7 @@ struct NodeExporter {
         let options = zip(words, words.dropFirst() + [""]).filter { $0.0.hasPrefix("-") }.map { word, next in
             (key: String(word.prefix { $0 != "=" }), value: String(word.cut(at: "=")?.after ?? next))
         }
-        // A switch such as REQUIRE_TOKEN=true holds no secret, whatever its name.
+        // A switch such as USE_TOKEN=true holds no secret, whatever its name.
         let settings = variables.sorted(on: \.key).filter { !["true", "false"].contains($0.value) }
         for (name, value) in settings + options.filter({ !$0.value.drop(while: "\"'".contains).hasPrefix("$") })
         where Self.secretWords.contains(where: name.uppercased().replacing("-", with: "_").contains) {

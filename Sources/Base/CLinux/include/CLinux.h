@@ -37,6 +37,13 @@ int linux_wait_for_process(int process, siginfo_t *info, int options);
 /// accept4(2) with SOCK_NONBLOCK and SOCK_CLOEXEC.
 int linux_accept_nonblocking(int listener);
 
+/// The fourth argument with which `getsockname` and `getpeername` pass the wire's filter. Linux ignores that argument.
+#define LINUX_UNTRANSLATED 0x756e7472
+
+/// getsockname(2) and getpeername(2) with the addresses that the kernel has, even where the wire translates them.
+int linux_actual_own_address(int socket, struct sockaddr *address, socklen_t *length);
+int linux_actual_peer_address(int socket, struct sockaddr *address, socklen_t *length);
+
 /// SO_PEERCRED of a connected Unix socket: 0, or -1 and errno.
 int linux_peer_credentials(int socket, pid_t *pid, uid_t *uid);
 
@@ -412,6 +419,8 @@ struct linux_tcp_socket {
     uint32_t inode;
     /// Unread bytes; for a listener, the number of connections that wait to be accepted.
     uint32_t waiting;
+    /// The index of the device to which the socket is tied; 0 for none.
+    uint32_t device;
 };
 
 /// Finds a TCP socket by its addresses (sock_diag(7)), which are of the same family; a listener if `remote` is NULL. 0, or

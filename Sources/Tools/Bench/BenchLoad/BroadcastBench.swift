@@ -1,4 +1,5 @@
 import Basics
+import ClusterFiles
 import CommandKit
 import ControlAPI
 import EventLoop
@@ -34,6 +35,7 @@ package final class BroadcastBench {
         /// The address that the node lists as its own in a handshake.
         let announced: WebSocketURL?
         let isPublic: Bool
+        let token: String?
     }
 
     /// How long to wait for nodes to dial.
@@ -48,6 +50,7 @@ package final class BroadcastBench {
     package let load: BroadcastLoad
     package let loop: EventLoop
     package let transport: Transport
+    let guest: MeshGuest
     package let targets: [Target]
     /// The indices of the targets that transactions are submitted to.
     package let sources: [Int]
@@ -81,9 +84,13 @@ package final class BroadcastBench {
     private var isInterrupted = false
 
     /// - Parameter announcedPorts: by node number, for nodes that may believe they have another port than the status says.
-    package init(_ load: BroadcastLoad, _ status: ClusterStatus, announcedPorts: [Int: Int]) throws(Failure) {
+    package init(_ load: BroadcastLoad, _ status: ClusterStatus, _ control: ControlClient, announcedPorts: [Int: Int])
+        throws(Failure)
+    {
         self.load = load
-        targets = status.nodes.filter { $0.state == .ready }.map { node in
+        let ready = status.nodes.filter { $0.state == .ready }
+        let credentials = try ready.map { node throws(Failure) in try control.credentials(of: node.name) }
+        targets = zip(ready, credentials).map { node, credentials in
             let announcedPort = announcedPorts[node.number] ?? node.port
             // The firewall of a private program lets clients in.
             let listens = node.listens?.contains { $0.transport == "tcp" && $0.port == announcedPort } == true
@@ -96,7 +103,8 @@ package final class BroadcastBench {
                 address: address?.scheme == .webSocket ? address : nil,
                 announced: announcedPort == node.port
                     ? address : try? WebSocketURL("ws://\(node.host):\(announcedPort)"),
-                isPublic: node.isPublic
+                isPublic: node.isPublic,
+                token: credentials?.token
             )
         }
         isFullMesh = status.mesh.degree == nil
@@ -108,6 +116,7 @@ package final class BroadcastBench {
         transactions = BenchTransactions(run: random.next(), size: load.size, at: .now())
         loop = try reporting(EventLoop())
         transport = Transport(loop: loop)
+        guest = MeshGuest(secret: credentials.compactMap { $0?.secret }.first, on: transport)
         transport.delegate = self
         transport.turnEnds = { [unowned self] in pump() }
     }

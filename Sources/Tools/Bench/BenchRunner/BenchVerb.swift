@@ -97,7 +97,7 @@ enum BenchVerb {
         let status = try client.status()
         try status.refuseJobs(among: options.sources ?? [])
         let described = try HuntPlan.describing(status, in: project)
-        if !options.alwaysPolls, try described == nil ? true : status.prefersTransactions() {
+        if !options.alwaysPolls, try described == nil ? true : status.prefersTransactions(client) {
             if let result = try measureAsPeer(options, client, canRead: described != nil, invocation) { return result }
             invocation.console.note(
                 "no node takes the bench as a peer, so it uses hunt.yaml; --poll 10ms does so at once"
@@ -130,7 +130,7 @@ enum BenchVerb {
         let meter: ByteMeter
         do {
             let ports = try announcedPorts(of: conditions.before, in: client.layout)
-            let bench = try BroadcastBench(load, conditions.before, announcedPorts: ports)
+            let bench = try BroadcastBench(load, conditions.before, client, announcedPorts: ports)
             meter = ByteMeter(client, bench.loop)
             let copies = try bench.run { [meter] in
                 line.draw($0)

@@ -48,10 +48,15 @@ struct TemporaryBench {
         )
         for warning in mesh.warnings(console.labels) { console.note(warning) }
         let result = Result { () throws(Failure) in try measure(mesh, signals) }
+        let refusal = mesh.refusal()
         try mesh.stopAndDelete(console)
         do {
-            return try result.get()
+            let measured = try result.get()
+            if let refusal, refusal.hasTarget { console.note(sentence: refusal.note) }
+            return measured
         } catch {
+            let isExplained = refusal?.isCertain == true && error.exitCode != .interrupted
+            let error = isExplained ? error.advising(refusal?.note.labelled(with: console.labels)) : error
             // The error would otherwise get the labels of the user's own nodes.
             throw Failure(error.exitCode, error.message.labelled(with: console.labels), advice: error.advice)
         }

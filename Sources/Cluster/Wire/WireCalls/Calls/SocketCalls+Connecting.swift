@@ -46,10 +46,7 @@ extension SocketCalls {
         guard socket.isUnusedTCP, dialled.isOfThisMachine else { return calls.proceed(call.id) }
         var destination = self.destination(dialled, .tcp)
         guard try admits(socket, to: destination) else { return calls.end(call.id, .refused) }
-        let isSealed = (gate != nil || book.visitedSeal != nil) && (destination.node != nil || destination.isInCopy)
-        if isSealed { destination.address = destination.address.onLoopbackDevice }
-        let needsLoopbackDevice = isSealed && !destination.address.isLoopback
-        if needsLoopbackDevice { try socket.tieToLoopback() }
+        let needsLoopbackDevice = try lead(socket, throughLoopbackTo: &destination)
         var local = try socket.localAddress()
         // The kernel refuses an address of the other family.
         guard socket.canReach(dialled, from: local) || loopback.hosts != nil else { return calls.proceed(call.id) }

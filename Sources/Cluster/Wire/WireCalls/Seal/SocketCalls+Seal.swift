@@ -26,6 +26,20 @@ extension SocketCalls {
         InterceptedCall.watchedDescriptors.contains(call.descriptor) ? true : try admits(socket, to: destination)
     }
 
+    /// Prepares a TCP socket to reach a sealed listener at another address of this machine than the loopback's. Returns
+    /// whether the socket had to be tied to the loopback device for that.
+    func lead(_ socket: borrowing FileDescriptor, throughLoopbackTo destination: inout SocketBook.Destination)
+        throws(SystemCallError) -> Bool
+    {
+        guard loopback.seal ?? book.visitedSeal != nil, !destination.address.isLoopback,
+            destination.node != nil || destination.isInCopy || TCPSocket.isTiedToLoopback(at: destination.address)
+        else { return false }
+        destination.address = destination.address.onLoopbackDevice
+        if destination.address.isLoopback { return false }
+        try socket.tieToLoopback()
+        return true
+    }
+
     /// Returns the answer to a `connect` to another machine.
     func leave(for dialled: SocketAddress, _ call: InterceptedCall) throws(SystemCallError) -> InterceptedCall.Result? {
         guard gate != nil else { return nil }

@@ -201,21 +201,6 @@ class TestFolders:
         check()
 
 
-def test_the_page_gets_a_new_key_at_down_but_not_after_a_kill(shared: MakeCluster) -> None:
-    cluster = shared("")
-    cluster.do("up", 1)
-    first = cluster.do("ui")
-    cluster.do("down", "--keep")
-    cluster.do("up")
-    second = cluster.do("ui")
-    assert second != first
-    daemon = cluster.status()["supervisor"]["pid"]
-    os.kill(daemon, 9)
-    eventually(lambda: daemon not in cluster.processes(), "the daemon has exited")
-    cluster.do("up")
-    assert cluster.do("ui") == second
-
-
 @pytest.mark.parametrize(
     ("address", "config", "notes"),
     [("0.0.0.0", "", 1), ("0.0.0.0", "wire: off", 1), ("127.0.0.1", "", 0), ("0.0.0.0", "hosts: separate", 0)],

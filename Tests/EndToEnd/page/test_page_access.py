@@ -317,17 +317,18 @@ class TestPorts:
         with pytest.raises(ConnectionRefusedError):
             socket.create_connection(("127.0.0.1", cluster.base_port))
 
-    def test_the_address_stays_as_long_as_the_state(self, mesh: Cluster) -> None:
+    def test_the_key_stays_until_down(self, mesh: Cluster) -> None:
         before = address(mesh)
         kill_and_wait(mesh.status()["supervisor"]["pid"])
         mesh.do("up")
         assert address(mesh) == before
         mesh.do("down", "--keep")
         mesh.do("up")
-        assert address(mesh) == before
+        kept = address(mesh)
+        assert kept[0] == before[0] and kept[1] != before[1]
         mesh.do("down")
         mesh.do("up")
-        assert address(mesh)[1] != before[1]
+        assert address(mesh)[1] not in (before[1], kept[1])
 
 
 class TestFindingIt:

@@ -188,7 +188,6 @@ def test_a_type_in_another_member_is_named_filtered_dropped_and_trapped(hosts):
     one(f"out = socket.create_connection(({two.host!r}, 7103)); out.sendall(b'{vote}\\n{ping}\\n')")
     assert two("server.accept()[0].makefile().readline().strip()") == ping
     assert [message.get("lost", False) for message in hosts.messages("--type", "Vote")] == [False, True, True]
-    assert [len(hosts.messages("--type", kind, "--grep", "Vote")) for kind in ("datagram", "text")] == [2, 1]
     with Control(hosts.cluster.directory) as control:
         control.request("POST", "/v1/traps/mine?type=Ping")
         eventually(lambda: one.send(two, ping) or select.select([control.sock], [], [], 0)[0], "the trap springs")

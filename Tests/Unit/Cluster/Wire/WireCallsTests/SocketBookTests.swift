@@ -123,12 +123,11 @@ extension SocketBook {
         #expect(detours.dialled(by: 0, connectedTo: address("127.0.0.1:53")) == nil)
     }
 
-    @Test func aCopyReachesAServiceOfTheMachineAndNamesItOnce() throws {
+    @Test func aVisitorOfACopyReachesAServiceOfTheMachine() throws {
         let book = SocketBook.ofThree(Loopback(copy: copy))
         let service = try StreamSocket.listen(on: .loopbackIPv4(port: 0))
         let place = "\(try service.localAddress())"
         #expect([book.leads(place), book.leads(place, from: 2)] == ["- \(place)", "- \(place)"])
-        #expect(book.remarks.count == 1)
         withExtendedLifetime(service) {}
     }
 

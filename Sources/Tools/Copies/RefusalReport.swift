@@ -29,7 +29,9 @@ package struct RefusalReport {
         _ seal: Seal
     ) {
         var targets: Set<String> = []
-        let all = (recorded + [printed?.refusal].compactMap(\.self)).filter { targets.insert($0.target).inserted }
+        // The path in an error message is only a guess.
+        let guessed = recorded.contains(where: \.kind.isWrite) ? [] : [printed?.refusal].compactMap(\.self)
+        let all = (recorded + guessed).filter { targets.insert($0.target).inserted }
         if all.isEmpty, printed == nil { return nil }
         refusals = all.filter { $0.kind != .remoteServer } + all.filter { $0.kind == .remoteServer }
         self.printed = printed

@@ -41,10 +41,12 @@ class Project:
         self.prefix: list[str] = []
         self.environment = os.environ | {"TMPDIR": str(self.scratch), "OUTSIDE": str(self.outside), "NODE": str(SUPERVISOR)}
         self.write("hunt/1.story", STORY)
+        self.write("cluster.yaml", "")
 
     def write(self, path: str, text: str) -> Path:
         (self.folder / path).parent.mkdir(parents=True, exist_ok=True)
-        (self.folder / path).write_text(text)
+        opening = f"allow_outside: {self.outside}\n" if path == "cluster.yaml" else ""
+        (self.folder / path).write_text(opening + text)
         return self.folder / path
 
     def runs(self, script: str, config: str = "") -> None:
@@ -88,8 +90,10 @@ def project(tmp_path):
 @pytest.fixture(params=["mounts", "landlock"])
 def protected(project, request):
     project.prefix = BARRIERS[request.param]
-    if "not protected" in project.succeeds(*CHECK):
+    project.runs("")
+    if "not fully sealed" in project.succeeds(*CHECK):
         pytest.skip(f"this machine has no {request.param}")
+    project.write("cluster.yaml", "")
     return project
 
 
@@ -102,7 +106,7 @@ def test_data_beside_the_nodes_works_in_a_copy(project, barrier, verb):
     project.write("data/doomed", "")
     project.runs("grep -q old ../data/state; echo new >> ../data/state; rm -f ../data/doomed; mkdir -p ../more")
     output = project.succeeds(*verb)
-    assert ("your files are not protected" in output) == (barrier == "none")
+    assert ("can change any file" in output) == (barrier == "none")
 
 
 @pytest.mark.guards_data
@@ -204,14 +208,12 @@ def test_hooks_and_judges_are_kept_out_too(protected):
     assert code == 4 and f"a command tried to write {path}" in output, output
 
 
-def test_a_judge_may_keep_notes_in_a_new_file(protected):
-    if protected.prefix:
-        pytest.skip("only read-only mounts tell new files from old ones")
-    protected.write("note.sh", f"echo judged >> {protected.folder}/notes")
+def test_a_judge_may_keep_notes_in_an_open_folder(protected):
+    protected.write("note.sh", 'echo judged >> "$OUTSIDE/notes"')
     protected.write("hunt.yaml", "keep: [sh, note.sh]\nsettle: 100ms\n")
     with protected.start(*HUNT) as process:
         assert process.wait() == 0
-    assert (protected.folder / "notes").read_text().count("judged") > 3
+    assert len(protected.reported("notes")) > 3
 
 
 def test_a_program_that_could_not_write_is_not_accused(protected):

@@ -125,16 +125,18 @@ def test_a_file_that_a_variable_names_is_not_lost_in_silence(project):
     use(project)
     project.environment |= {"PROFILE": str(project.directory / "cpu.out"), "AT_STOP": "open(os.environ['PROFILE'], 'w')"}
     errors = project.run("true")[1]
-    assert f"{project.directory}/cpu.out is lost" in errors and "PROFILE=/tmp/cpu.out" in errors
+    assert f"{project.directory}/cpu.out is lost" in errors and "allow_outside" in errors
+    project.environment["PROFILE"] = f"/tmp/{project.temporary.parent.name}.out"
+    assert f"{project.environment['PROFILE']} is lost" in project.run("true")[1]
 
 
-def test_a_refused_write_of_gcov_is_named_with_a_cure_that_works(project, tmp_path):
+def test_a_refused_write_of_gcov_is_named_with_a_cure_that_works(project):
     project.write("node.c", "#include <stdlib.h>\nint main(void) { return system(\"touch ready\"); }")
     subprocess.run(["gcc", "--coverage", "-o", "node", "node.c"], cwd=project.directory, check=True)
     use(project, "sh", "-c", "../node; touch ended; exec sleep 600")
     project.write("cluster.yaml", "health: {ready: [test, -e, ended]}\n")
     errors = project.run("true")[1]
-    assert f"tried to write {project.directory}/node.gcda" in errors and "GCOV_PREFIX=" in errors
-    project.environment["GCOV_PREFIX"] = str(tmp_path / "counts")
+    assert f"tried to write {project.directory}/node.gcda" in errors and 'allow_outside: ["."]' in errors
+    project.write("cluster.yaml", 'allow_outside: ["."]\n')
     assert project.run("true")[1] == ""
-    assert list(tmp_path.glob("counts/**/node.gcda"))
+    assert (project.directory / "node.gcda").exists()

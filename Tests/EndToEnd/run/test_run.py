@@ -71,7 +71,8 @@ def test_nested_run_and_hunt_start_from_the_project(project):
 @pytest.mark.guards_data
 def test_eight_run_and_fail_at_once_beside_the_users_cluster(project, cluster, setting):
     use_server(project, setting, ", port: 8080" if "separate" in setting else "")
-    cluster.do("up")
+    if setting != "wire: off":
+        cluster.do("up")
     runs = [project.start_script(f"{HOLD}; exit 9", "--timeout=90s") for _ in range(8)]
     for directory, addresses in [run.stdout.readline().split() for run in runs]:
         assert [get(address)[0] for address in addresses.split(",")] == [f"{directory}/node-{n}" for n in (1, 2)]

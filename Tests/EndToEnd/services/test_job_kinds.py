@@ -35,7 +35,7 @@ class Shop:
 
     def save(self):
         variables = {"RUNS": str(self.journal), "STORE": f"{self.project.cluster.directory}/{self.store}"}
-        self.project.configure(worker={"env": variables}, template="none", roles=self.roles)
+        self.project.configure(worker={"env": variables}, template="none", roles=self.roles, allow_outside=str(self.journal))
 
     def change(self, role, **keys):
         self.roles[role] = {key: value for key, value in (self.roles.get(role, {}) | keys).items() if value is not None}
@@ -156,7 +156,7 @@ def test_a_backup_is_not_seeded_although_the_store_before_it_still_needed_the_se
         shutil.rmtree(shop.path(shop.store))
     shutil.copytree(tmp_path / "backup", shop.path(shop.store), dirs_exist_ok=True)
     if way != "directory":
-        assert "supervisor up --recover" in shop.say("up", code=1)
+        assert " up --recover" in shop.say("up", code=1)
         shop.say("down", "--keep")
     assert "not running the job `seed`" in shop.say("up", *["--recover"] * (way != "directory"))
     assert shop.rows == "mine"

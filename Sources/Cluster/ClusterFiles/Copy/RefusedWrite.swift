@@ -35,7 +35,7 @@ package struct RefusedWrite: Equatable, Sendable {
             .map { line in (line: line, paths: Self.paths(in: line, from: folder)) }
         let named = suspects.lazy.compactMap { line, paths in
             // A word such as /values is more often the path of a URL than that of a file.
-            let refusals = paths.filter { File.split($0).folder != "/" }.compactMap {
+            let refusals = paths.filter { File.split($0).folder != "/" && !Self.isProgram($0) }.compactMap {
                 seal.refusal(ofWriteTo: $0, .newFile, by: writer)
             }
             return refusals.first.map { (line, Optional($0)) }
@@ -48,6 +48,12 @@ package struct RefusedWrite: Equatable, Sendable {
         self.refusal = refusal
         isCertain =
             refusal != nil || phrases.contains { !Self.vaguePhrases.contains($0) && line.lowercased().contains($0) }
+    }
+
+    /// An error message often begins with the path of the program that prints it, or of its script.
+    private static func isProgram(_ path: String) -> Bool {
+        guard let info = try? FileInfo(at: path, followingLinks: true), info.kind == .regular else { return false }
+        return info.mode & 0o111 != 0 || NameHint(path).isProgram
     }
 
     /// Returns the possible paths in a line of output. Quoted texts come first, because a quoted path may contain

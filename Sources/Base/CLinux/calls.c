@@ -129,9 +129,9 @@ int linux_lowest_duplicate(const struct linux_call *call) {
     return call->number == __NR_fcntl ? (int)call->arguments[2] : 0;
 }
 
-int64_t linux_status_number(pid_t thread, const char *label, int base) {
-    char path[32], text[1024];
-    snprintf(path, sizeof path, "/proc/%d/status", thread);
+// Returns the number behind a label in a file of /proc, or -1 and errno.
+static int64_t labelled_number(const char *path, const char *label, int base) {
+    char text[1024];
     FILE *file = fopen(path, "re");
     if (!file) return -1;
     // The list of groups has no useful limit, so the file is read line by line.
@@ -142,6 +142,21 @@ int64_t linux_status_number(pid_t thread, const char *label, int base) {
     if (is_found) return (int64_t)strtoull(text + length, NULL, base);
     errno = ESRCH;
     return -1;
+}
+
+int64_t linux_status_number(pid_t thread, const char *label, int base) {
+    char path[32];
+    snprintf(path, sizeof path, "/proc/%d/status", thread);
+    return labelled_number(path, label, base);
+}
+
+pid_t linux_signalled_process(const struct linux_call *call) {
+    int target = (int)call->arguments[0];
+    if (call->number == __NR_kill) return target < -1 && target > INT32_MIN ? -target : target;
+    char path[48];
+    snprintf(path, sizeof path, "/proc/%d/fdinfo/%d", call->thread, target);
+    int64_t pid = labelled_number(path, "Pid:", 10);
+    return pid < 0 ? 0 : (pid_t)pid;
 }
 
 int linux_open_thread(pid_t thread) {

@@ -59,8 +59,9 @@ enum condition {
     IF_OWN_HANDLER = 43,
     IF_NEW_HANDLER = 49,
     IF_TRANSLATED = 51,
-    ALWAYS = 53,
-    NEVER = 54,
+    IF_ENDING = 53,
+    ALWAYS = 58,
+    NEVER = 59,
 };
 
 static const struct rule {
@@ -125,6 +126,8 @@ static const struct rule {
     {__NR_setitimer, LINUX_CALL_SIGNALS, ALWAYS},
     {__NR_timer_create, LINUX_CALL_SIGNALS, ALWAYS},
     {__NR_ptrace, LINUX_CALL_SIGNALS, IF_ATTACHING},
+    {__NR_kill, LINUX_CALL_KILL, IF_ENDING},
+    {__NR_pidfd_send_signal, LINUX_CALL_KILL, IF_ENDING},
 
     // These calls have a rule above. In a filter with both kinds, the later rule counts.
     {__NR_write, LINUX_CALL_WRITE, ALWAYS},
@@ -218,6 +221,13 @@ static const struct sock_filter conditions[] = {
 
     [IF_TRANSLATED] = LOAD(args[3]),
     BRANCH(52, BPF_JEQ, LINUX_UNTRANSLATED, NEVER, ALWAYS),
+
+    // Servers wake their own processes with these signals all the time, and 0 only asks whether a process exists.
+    [IF_ENDING] = LOAD(args[1]),
+    BRANCH(54, BPF_JEQ, 0, NEVER, 55),
+    BRANCH(55, BPF_JEQ, SIGURG, NEVER, 56),
+    BRANCH(56, BPF_JEQ, SIGUSR1, NEVER, 57),
+    BRANCH(57, BPF_JEQ, SIGCHLD, NEVER, ALWAYS),
 
     [ALWAYS] = BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_USER_NOTIF),
     [NEVER] = BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),

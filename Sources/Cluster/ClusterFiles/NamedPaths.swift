@@ -59,6 +59,9 @@ package struct NamedPaths: Sendable {
         }
     }
 
+    /// The relative guesses that leave the folder in which they begin.
+    package var upward: Set<String> { relative.filter { $0[...].has("/../") } }
+
     /// The named paths at which a file or a folder exists, sorted, and with their symbolic links resolved.
     var existing: [String] {
         // A new node's folder does not exist yet, so `..` has to be removed before links are followed.

@@ -41,9 +41,7 @@ struct CoverageFiles {
     func deliver() -> [String] {
         let written = mesh.enclosure.originals.flatMap { mesh.files(in: mesh.enclosure.mirror + $0) }.filter(isWritten)
         var notes: [String] = []
-        var others = (mesh.enclosure.seal?.replacements ?? [:]).flatMap { shared, own in
-            mesh.files(in: own).filter { $0.info.sizeInBytes > 0 }.map { shared + $0.path.dropFirst(own.count) }
-        }
+        var others = filesInPrivateFolders
         var ofPython: [String] = []
         for (path, _) in written {
             guard let target = target(of: path) else {
@@ -131,6 +129,15 @@ struct CoverageFiles {
             return done + rest
         }
         try File.create(target, with: Array(renamed.utf8))
+    }
+
+    /// The files in the nodes' private /tmp and its like, by the paths that the nodes know.
+    private var filesInPrivateFolders: [String] {
+        guard let seal = mesh.enclosure.seal else { return [] }
+        let paths = seal.replacements.flatMap { shared, own in
+            mesh.files(in: own).map { shared + $0.path.dropFirst(own.count) }
+        }
+        return paths.filter { !seal.isReadOnly($0) }
     }
 
     /// Returns a note for each variable of the user's that names a place where nodes have written one of these files.

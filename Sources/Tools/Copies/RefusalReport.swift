@@ -14,9 +14,7 @@ package struct RefusalReport {
     private let printed: RefusedWrite?
     private let contents: CopyContents
     private let allowed: [OutsideEntry]
-    private let openings: Openings
-    /// That of the user's own cluster.
-    private let directory: String
+    private let seal: Seal
 
     /// Returns nil if there is nothing to tell.
     ///
@@ -37,8 +35,7 @@ package struct RefusalReport {
         self.printed = printed
         self.contents = contents
         self.allowed = allowed
-        openings = seal.openings
-        directory = seal.original ?? seal.cluster
+        self.seal = seal
     }
 
     /// Whether a path or an address is known.
@@ -95,34 +92,46 @@ package struct RefusalReport {
                 + "libraries. To copy it, add: --copy \(ReadableText.forShell(linked))"
         }
         if contents.originals.contains(where: write.target.isWithin) { return naming }
+        if let folder = seal.closedTemporaryFolder(around: write.target) {
+            return
+                "This machine cannot give the nodes a \(folder) of their own, and the real one stays read-only while it "
+                + "holds your project or your data. Let the program write to TMPDIR, or move those out of \(folder)"
+        }
         return "To keep the real files as they are, give the program a relative path, such as data"
     }
 
     /// The line for cluster.yaml, with the entries that it has already.
     private var adviceOnOpening: String? {
         guard hasTarget else { return nil }
-        let paths = shown.filter(\.kind.isWrite).map(Self.place)
-        // A barrier can open only what exists.
-        let missing = Set(paths.filter { (try? FileInfo(at: $0)) == nil }).sorted()
-        let creation = missing.isEmpty ? [] : ["mkdir " + missing.map(ReadableText.forShell).joined(separator: " ")]
-        let new = shown.map(Self.place).filter { !openings.has(path: $0) }.map(entry)
+        let places = shown.map(place)
+        let outermost = places.filter { !places.contains(where: $0.isBelow) }
+        let new = outermost.filter { !seal.openings.has(path: $0) }.map(entry)
         let entries = (allowed.map(\.text) + new).distinct.map(YAMLText.quoted).joined(separator: ", ")
-        let line = new.isEmpty ? [] : ["allow_outside: [\(entries)]"]
+        let line = new.isEmpty ? [] : ["put this line into cluster.yaml: allow_outside: [\(entries)]"]
+        // A barrier can open only what exists.
+        let missing = shown.filter { $0.kind.isWrite && outermost.contains($0.target) }.filter {
+            (try? FileInfo(at: $0.target)) == nil
+        }
+        let commands = missing.map {
+            "\($0.kind == .newFolder ? "mkdir" : "touch") \(ReadableText.forShell($0.target))"
+        }
+        let steps = line + (commands.isEmpty ? [] : ["create what is missing: " + commands.joined(separator: "; ")])
         let lead = "To let the nodes use the real \(shown.count == 1 ? "one" : "ones"), "
-        let steps = line.map { "put this line into cluster.yaml: \($0)" } + creation.map { "create the folder: \($0)" }
         return steps.isEmpty ? nil : lead + steps.joined(separator: "\nThen ")
     }
 
-    /// What has to be open for the attempt to succeed.
-    private static func place(of refusal: SealRefusal) -> String {
-        [.newFile, .removal].contains(refusal.kind) ? File.split(refusal.target).folder : refusal.target
+    private var home: String? { CurrentProcess.environment()["HOME"].map(Directory.resolved) }
+
+    /// Returns what has to be open for the attempt to succeed. One new file is no reason to open the whole home folder.
+    private func place(of refusal: SealRefusal) -> String {
+        let folder = File.split(refusal.target).folder
+        return refusal.kind == .removal || refusal.kind == .newFile && folder != home ? folder : refusal.target
     }
 
     /// Writes a path so that it is right for other users of the project, too.
     private func entry(for place: String) -> String {
-        if place.isWithin(directory) { return "." + place.dropFirst(directory.count) }
-        guard let home = CurrentProcess.environment()["HOME"].map(Directory.resolved), home != "/", place.isWithin(home)
-        else { return place }
+        if let directory = seal.original, place.isWithin(directory) { return "." + place.dropFirst(directory.count) }
+        guard let home, home != "/", place.isWithin(home) else { return place }
         return "~" + place.dropFirst(home.count)
     }
 }

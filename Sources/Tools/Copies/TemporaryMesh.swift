@@ -126,10 +126,11 @@ package struct TemporaryMesh {
     )
         throws(Failure)
     {
-        // Built-in nodes read only their own folders, so a large project costs them nothing.
+        // Built-in nodes usually read only their own folders, so a large project costs them nothing.
         let needsFiles =
             plan.runsOwnPrograms || !plan.commands.isEmpty || !wholes.isEmpty
             || plan.allRoles.contains { !$0.worker.environmentFiles.isEmpty || !$0.template.entries.isEmpty }
+            || !NamedPaths(of: plan, in: layout).upward.isEmpty
         let room = try Self.room(forCopies: 1)
         let contents =
             needsFiles

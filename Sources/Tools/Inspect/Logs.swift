@@ -94,6 +94,11 @@ enum Logs {
     /// Names the nodes without a log, which would look like nodes that have printed nothing.
     private static func noteMissingLogs(of nodes: [String], _ layout: Layout, _ console: Console) {
         let missing = nodes.filter { (try? FileInfo(at: layout.logPath(of: $0))) == nil }
+        if let owner = missing.lazy.compactMap({ try? FileInfo(at: layout.nodePath($0)).uid }).first,
+            owner != CurrentProcess.uid, CurrentProcess.uid != 0
+        {
+            return console.note("the logs of \(console.labels.few(missing)) belong to another user")
+        }
         if missing.isEmpty { return }
         console.note(
             "there is no node.log of \(console.labels.few(missing)): it was deleted or moved, or is not made yet"

@@ -54,10 +54,11 @@ Start = Callable[..., Cluster]
 def wrapped(new_cluster: Callable[..., Cluster], tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Start]:
     """Makes a cluster of one server behind a start script."""
     monkeypatch.setenv("DIARY", str(tmp_path))
+    opening = f"allow_outside: {tmp_path}\n"
 
     def make(script: str = WRAPPERS["child"], timeout: str = "50s") -> Cluster:
         command = json.dumps(["sh", "-c", script.replace("$SERVER", f"{sys.executable} ../server.py")])
-        cluster = new_cluster(f"nodes: 1\ntemplate: none\nworker: {{command: {command}}}\nstop: {{timeout: {timeout}}}\n")
+        cluster = new_cluster(f"nodes: 1\ntemplate: none\nworker: {{command: {command}}}\nstop: {{timeout: {timeout}}}\n" + opening)
         (cluster.directory / "server.py").write_text(SERVER)
         return cluster
 

@@ -60,6 +60,7 @@ def test_hooks_run_until_they_succeed_and_founders_keep_their_ids(store, tmp_pat
     note = f"[ -e tried-$h ] || {{ touch tried-$h; exit 1; }}; echo $h {{{{name}}}} {{{{id}}}} $(cat key) >> {tmp_path}/notes"
     hooks = {name: f"h={name}; {note}" for name in ("adding", "added", "removed")}
     use(store, "gossip", hooks={"init": "echo id$$ | tee key", **hooks})
+    store.allow(tmp_path)
     store.story("0ms join", write(1, "newcomer"), "300ms wipe node-1", "400ms leave node-1")
     assert store.report(*TWICE)["verdict"] == "not_broken"
     notes = [line.split() for line in (tmp_path / "notes").read_text().splitlines()]
@@ -153,6 +154,7 @@ def test_a_hook_that_always_fails_accuses_nobody(store):
 
 def test_a_node_gets_its_stop_signal_before_an_upgrade(store, tmp_path):
     use(store, "gossip")
+    store.allow(tmp_path)
     store.write("old.sh", f"trap 'echo $NODE_ID >> {tmp_path}/saved' TERM\nperl ../node.pl --old\n")
     store.story("0ms upgrade node-2")
     store.run(*AGAIN, "--from", "sh old.sh")

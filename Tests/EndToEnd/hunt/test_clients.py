@@ -61,6 +61,7 @@ def test_each_life_has_its_own_processes_up_to_the_stated_number(lists, tmp_path
     log.touch()
     code = f"if len(request.get('value', '')) == 7: print(os.getpid(), file=open({str(log)!r}, 'a'))"
     store = lists("acknowledged", code=code, processes=3)
+    store.allow(log)
     store.story("0ms write 100 values at node-1 at once", nodes=1)
     store.run("hunt", "again", "--times", 2, "--clusters", 1)
     pids = log.read_text().split()
@@ -96,6 +97,7 @@ def test_no_client_and_none_of_its_children_outlives_a_killed_hunt(lists, tmp_pa
     mark = tmp_path / "mark"
     mark.touch()
     store = lists("acknowledged", code=f"os.system('echo x >{mark}; sleep 999')")
+    store.allow(mark)
     with store.start("hunt"):
         eventually(mark.read_text, "the client hangs")
     eventually(lambda: not processes_of(scratch), "the clients are gone")

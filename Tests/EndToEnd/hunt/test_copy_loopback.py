@@ -56,7 +56,8 @@ class Project:
 
     def write(self, path: str, text: str) -> None:
         (self.cluster.directory / path).parent.mkdir(exist_ok=True)
-        (self.cluster.directory / path).write_text(text)
+        opening = f"allow_outside: {self.outside}\n" if path == "cluster.yaml" else ""
+        (self.cluster.directory / path).write_text(opening + text)
 
     def configure(self, transport: str = "tcp", hosts: str = "shared", more: str = "") -> None:
         command = f"{PYTHON}, ../node.py, '{{{{number}}}}', {transport}"
@@ -225,7 +226,7 @@ def test_check_runs_a_fixed_port_beside_the_cluster(project, hosts):
 
 @pytest.mark.parametrize("verb", [AGAIN[:-1], ["check", "--only", "3"]], ids=["hunt", "check"])
 @pytest.mark.parametrize("hosts", ["shared", "separate"])
-def test_a_service_of_the_machine_is_reached_and_named_once(project, hosts, verb):
+def test_a_service_of_the_machine_is_refused_and_nobody_is_accused(project, hosts, verb):
     port = project.cluster.outsider_port()
     project.write("node.sh", f'set -e\n{sys.executable} -S ../dial.py\nexec {SUPERVISOR} node-worker\n')
     project.write("dial.py", f"import socket\nsocket.create_connection(('127.0.0.1', {port})).sendall(b'hello')\n")
@@ -235,15 +236,10 @@ def test_a_service_of_the_machine_is_reached_and_named_once(project, hosts, verb
     with socket.create_server(("127.0.0.1", port), backlog=128) as service:
         result = project.cluster.run(*verb)
         output = result.stdout + result.stderr
-        assert result.returncode == 0, output
+        assert result.returncode == 4 and f'"localhost:{port}"]' in output, output
         service.setblocking(False)
-        # The hunt may kill a node between its connect and its send. If no connection has the text, `accept` raises.
-        received = b""
-        while not received:
-            with service.accept()[0] as connection:
-                received = connection.recv(5)
-        assert received == b"hello"
-    assert " ".join(output.split()).count(f"on TCP port {port}). Any changes") == 1, output
+        with pytest.raises(BlockingIOError):
+            service.accept()
 
 
 @pytest.mark.parametrize("verb", [AGAIN[:-1], ["check", "--only", "3"]], ids=["hunt", "check"])
@@ -255,9 +251,8 @@ def test_without_the_wire_a_copy_moves_and_warns(project, verb):
     project.write("hunt/1.story", "nodes 1\n0ms write v1 at node-1\n")
     result = project.cluster.run(*verb)
     assert result.returncode == 0, result.stdout + result.stderr
-    assert result.stderr.count("cannot have its own localhost") == 1
+    assert result.stderr.count("is not fully sealed") == 1
     assert "not possible here: cluster.yaml has `wire: off`" in result.stderr
-    assert "still reaches your real cluster" in result.stderr
     assert str(project.cluster.port(1)) not in project.reported("ports")["port"]
 
 

@@ -81,6 +81,8 @@ def test_data_outside_the_directory_of_the_cluster_stops_the_hunt(folder):
     (folder.parent / "data").mkdir()
     program = folder / "node.py"
     program.write_text(program.read_text().replace('"values.txt"', '"../../data/" + os.environ["NUMBER"]'))
+    with (folder / "cluster.yaml").open("a") as config:
+        config.write("allow_outside: ../data\n")
     result = run(folder, "hunt")
     assert result.returncode == 4 and "a new cluster already holds the value v1" in result.stderr
 

@@ -270,6 +270,7 @@ def test_a_story_chooses_the_sectors_and_its_finding_tells_them(store):
 def test_a_file_that_the_cut_cannot_reach_leaves_no_verdict(store, setup, reason, tmp_path_factory):
     store.environment["OUTSIDE"] = str(tmp_path_factory.mktemp("outside") / "data")
     small_store(store, setup, "os.pwrite(data, value, 512 * (int(value[1:]) % 97))")
+    store.allow(Path(store.environment["OUTSIDE"]).parent)
     store.story(*WRITE_AND_CUT, nodes=2 if "shared" in setup else 1)
     assert reason in "".join(store.report(*AGAIN, code=UNKNOWN)["reasons"])
 
@@ -295,6 +296,7 @@ class TestTornJournal:
         store.runs("flushes")
         store.promises(keep="[sh, -c, 'cp \"$HUNT_HISTORY\" \"$SEEN\"']", requests=LOG)
         store.environment["SEEN"] = str(store.folder.parent / "seen.json")
+        store.allow(store.folder.parent)
         source = (store.folder / "store.py").read_text()
         store.write("store.py", source.replace("in journal]", 'in journal if line.endswith("\\n")]'))
         power = "0ms power torn 30% at sectors for 1ms before 1 sync * across sectors"
@@ -460,6 +462,7 @@ def test_a_kill_and_a_power_cut_do_not_end_each_other(store):
     store.runs("flushes")
     store.promises(keep="[sh, -c, 'cp \"$HUNT_HISTORY\" \"$SEEN\"']", requests=LOG)
     store.environment["SEEN"] = str(store.folder.parent / "seen.json")
+    store.allow(store.folder.parent)
     store.passes("0ms kill node-1 for 900ms", "10ms power for 10ms", "500ms read at node-1", nodes=1)
     [read] = json.loads(Path(store.environment["SEEN"]).read_text())["calls"]
     assert read["outcome"] == "refused"
@@ -469,6 +472,7 @@ def test_a_story_waits_for_an_answer(store):
     store.runs("flushes")
     store.promises(keep="[sh, -c, 'cp \"$HUNT_HISTORY\" \"$SEEN\"']", requests=LOG)
     store.environment["SEEN"] = str(store.folder.parent / "seen.json")
+    store.allow(store.folder.parent)
     store.passes("0ms disk node-1 by 500ms for 5ms", "1ms write v1 at node-1 and wait", "2ms power for 1ms", nodes=1)
     history = json.loads(Path(store.environment["SEEN"]).read_text())
     [write], [cut] = history["calls"], [fault for fault in history["faults"] if fault["kind"] == "power"]

@@ -140,3 +140,12 @@ def test_a_refused_write_of_gcov_is_named_with_a_cure_that_works(project):
     project.write("cluster.yaml", 'allow_outside: ["."]\n')
     assert project.run("true")[1] == ""
     assert (project.directory / "node.gcda").exists()
+
+
+def test_a_token_that_the_nodes_inherit_is_masked(project):
+    use(project, "sh", "-c", "echo $DEPLOY_TOKEN $KEYBOARD; touch ended; exec sleep 600")
+    project.write("cluster.yaml", "health: {ready: [test, -e, ended]}\n")
+    project.environment |= {"DEPLOY_TOKEN": "ghp_Inherit3d999", "KEYBOARD": "de_CH1x.UTF8"}
+    assert "*** de_CH1x.UTF8" in project.run("false", code=1)[1]
+    saved = [path.read_text() for path in project.directory.glob("failed-runs/1/**/*") if path.is_file()]
+    assert saved and not any("Inherit3d999" in text for text in saved)

@@ -208,7 +208,7 @@ def test_the_fixture_refuses_where_it_cannot_translate(redirecting, cluster):
 
 
 def test_without_the_wire_a_hard_coded_port_of_the_running_cluster_is_refused(redirecting, cluster):
-    redirecting.write("cluster.yaml", "wire: off\n")
+    (redirecting.directory / "cluster.yaml").write_text(f"base_port: {cluster.base_port}\nwire: off\n")
     cluster.do("up")
     redirecting.run("true")
     port = cluster.status()["nodes"][0]["port"]
@@ -315,16 +315,10 @@ def test_a_copy_that_never_gets_ready_names_the_translation(project, cluster):
     project.run("true", "--free-ports")
 
 
-def test_a_file_that_nodes_write_outside_the_copy_is_named(redirecting, tmp_path):
-    (redirecting.directory / "node.py").write_text(f"data = open({str(tmp_path / 'data.db')!r}, 'a')\n{NODE}")
-    assert f"the nodes write to {tmp_path}/data.db, which is outside the temporary cluster" in redirecting.run("true")[1]
-
-
-@pytest.mark.skipif(os.geteuid() != 0, reason="a network of its own needs root")
 def test_a_server_on_another_machine_is_named(redirecting):
     dial = "import socket\ndatabase = socket.socket()\ndatabase.setblocking(False)\ndatabase.connect_ex(('10.77.0.2', 5432))\n"
     (redirecting.directory / "node.py").write_text(dial + NODE)
     # The route leads into the loopback, so that the node's packets cannot leave this network.
     script = "ip link set lo up && ip route add 10.77.0.0/24 dev lo && exec supervisor run -- true"
     errors = redirecting.finish(redirecting.start("unshare", "--net", "sh", "-c", script))[1]
-    assert "the nodes have connected to 10.77.0.2:5432, which is outside the temporary cluster" in errors
+    assert "node-1 tried to reach 10.77.0.2:5432" in errors

@@ -108,7 +108,7 @@ def test_a_crash_is_shown_for_its_test_and_fails_it_on_request(project, workers)
 def test_a_warning_of_run_is_shown_once_although_the_tests_pass(project):
     project.write("cluster.yaml", "nodes: 1\nwire: off\nworker: {env: {A: b}}\n")
     report = run_tests(project, "def test_1(cluster): pass\ndef test_2(cluster): pass\n", "-qq", code=0)
-    assert report.count("cannot have its own localhost") == 1 and "test_1 and 1 more" in report
+    assert report.count("is not fully sealed") == 1 and "test_1 and 1 more" in report
 
 
 def test_mocks_do_not_cost_the_report(project):

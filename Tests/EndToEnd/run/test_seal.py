@@ -87,7 +87,7 @@ def run(project, script="true", **options):
 
 
 def follow_advice(project, output):
-    for command in re.findall(r"create the folder: (.*)", output):
+    for command in re.findall(r"create what is missing: (.*)", output):
         subprocess.run(command, shell=True, check=True)
     project.write("cluster.yaml", re.search(r"allow_outside: .*", output)[0] + "\n")
 
@@ -107,7 +107,7 @@ def is_untouched(server):
     [
         ("open(path, 'w')", "orders", "~/orders"),
         ("os.unlink(path)", "orders", "~"),
-        ("open(path, 'w')", "new", "~"),
+        ("open(path, 'w')", "new", "~/new"),
         ("os.makedirs(path + '/deep')", "new", "~/new"),
     ],
 )
@@ -236,6 +236,39 @@ threading.Thread(target=serve).start()""",
         Path(path).unlink(missing_ok=True)
 
 
+@pytest.mark.parametrize("way", ["os.kill(pid, 15)", "os.killpg(pid, 9)", "signal.pidfd_send_signal(os.pidfd_open(pid), 15)"])
+def test_signals_reach_no_process_outside(project, cluster, way):
+    runs(
+        project,
+        f"""\
+import signal, subprocess
+own = subprocess.Popen(["sleep", "600"], start_new_session=True)
+pid = own.pid; {way}; assert own.wait() < 0
+for pid in map(int, os.environ.get("VICTIMS", "").split()):
+    try: {way}
+    except ProcessLookupError: pass""",
+    )
+    with subprocess.Popen(["sleep", "600"], start_new_session=True) as bystander:
+        try:
+            # Start times have a resolution of 10 ms, and this command takes longer.
+            cluster.do("up")
+            pids = cluster.pids()
+            project.environment["VICTIMS"] = f"{bystander.pid} {cluster.status()['nodes'][0]['pid']}"
+            assert run(project).count("not allowed to send a signal") == 2
+            assert bystander.poll() is None and cluster.pids() == pids
+        finally:
+            bystander.kill()
+
+
+def test_landlock_guards_data_in_tmp_that_the_shell_names():
+    with tempfile.TemporaryDirectory(dir="/var/tmp") as top, tempfile.NamedTemporaryFile(dir="/tmp") as data:
+        Path(top, "cluster.yaml").write_text("nodes: 1\nhooks: {setup: 'echo new > $DATA'}\n")
+        command = [*BARRIERS["landlock"], SUPERVISOR, "-C", top, "run", "--", "true"]
+        variables = os.environ | {"DATA": data.name, "TMPDIR": top, "HOME": top}
+        result = subprocess.run(command, env=variables, capture_output=True, text=True, check=False)
+        assert result.returncode == 1 and data.read() == b"" and f"tried to write {data.name}" in result.stderr
+
+
 def hunt_store(project, save):
     project.write("store.py", STORE.format(save=save))
     project.write("cluster.yaml", f"nodes: 1\nworker: {{command: [{sys.executable}, ../store.py]}}\n")
@@ -306,10 +339,13 @@ while ready := select.select(servers, [], [], 60)[0]: ready[0].sendto(*ready[0].
     project.write(
         "test.sh",
         """\
-port=${SUPERVISOR_NODES##*:}
+first=${SUPERVISOR_NODES%,*}; port=${first##*:} OTHER=4002
 ask() { python3 ask.py SOCK_STREAM 127.0.0.1 $port "$1"; }
 echo $port > port; read _ < turn
 for host in 192.0.2.1 2001:db8::1; do python3 ask.py SOCK_STREAM $host $port 1; done
+for host in 192.0.2.1 2001:db8::1; do
+    ask "(c := socket.create_connection(('$host', $OTHER), 20), c.send(b'2'), c.recv(9))[2]"
+done
 ask "socket.socket().connect_ex(('192.0.2.2', 7000))"
 ask "socket.socket().connect_ex(('192.0.2.2', 7001))"
 for target in 53 7000 7001; do
@@ -317,8 +353,8 @@ for target in 53 7000 7001; do
 done
 """,
     )
-    config = f'nodes: 1\nworker: {{command: [{sys.executable}, ../node.py]}}\nallow_outside: ["192.0.2.2:7001"]\n'
-    project.write("cluster.yaml", config)
+    worker = f"worker: {{command: [{sys.executable}, ../node.py]}}"
+    (project.directory / "cluster.yaml").write_text(f'nodes: 2\n{worker}\nallow_outside: ["192.0.2.2:7001"]\n')
     script = f"""{TWO_MACHINES}
         mkfifo port turn started
         $far python3 far.py > started & server=$!
@@ -331,7 +367,7 @@ done
         done; done
         echo > turn; wait $test; cat inside"""
     output, errors = project.finish(project.start("unshare", "-n", "bash", "-ec", script))
-    assert output.split() == ["failed"] * 4 + ["1", "1", "111", "0", "b'x'", "failed", "b'x'"], errors
+    assert output.split() == ["failed"] * 4 + ["1", "1", "b'2'", "b'2'", "111", "0", "b'x'", "failed", "b'x'"], errors
     assert 'allow_outside: ["192.0.2.2:7001", "192.0.2.2:7000"]' in errors
 
 

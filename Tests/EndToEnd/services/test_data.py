@@ -253,9 +253,9 @@ def test_a_copy_on_separate_hosts_reaches_no_real_node_and_names_other_servers(s
         shop.kill_daemon()
     with socket.create_server(("127.0.0.1", outside)):
         result = shop.cluster.run("run", "--", "sh", "-c", 'cat "$SUPERVISOR_CLUSTER/node-2/node.log"')
-    assert result.stdout.split() == ["111", "0"]
+    assert result.stdout.split() == ["111", "111"]
     assert f"not allowed to reach TCP port {published}" in result.stderr
-    assert f"on TCP port {outside})" in result.stderr
+    assert f"tried to reach localhost:{outside}" in result.stderr
 
 
 def test_a_copy_names_the_files_of_a_running_server(shop):

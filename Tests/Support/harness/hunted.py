@@ -54,6 +54,15 @@ class Store:
         (self.folder / path).parent.mkdir(exist_ok=True)
         (self.folder / path).write_text(text)
 
+    def allow(self, path: Path | str) -> None:
+        """Opens a path to the copies. Call this after cluster.yaml is written."""
+        config = self.folder / "cluster.yaml"
+        text = config.read_text()
+        if text.startswith("{"):
+            config.write_text(json.dumps(json.loads(text) | {"allow_outside": str(path)}))
+        else:
+            config.write_text(f"{text}\nallow_outside: {path}\n")
+
     def runs(self, *modes: str) -> None:
         command = json.dumps([sys.executable, "-S", "../store.py", "{{number}}", "{{list.ports}}", *modes])
         lists = 'lists: {ports: {each: "{{port}}", join: ","}}'

@@ -217,6 +217,7 @@ enum linux_call_kind {
     LINUX_CALL_SIGNALS,
     LINUX_CALL_ALL_SIGNALS,
     LINUX_CALL_TRACING,
+    LINUX_CALL_KILL,
     LINUX_CALL_OTHER,
 };
 
@@ -299,6 +300,10 @@ int linux_is_group_stop(int status);
 /// What a call of the kind LINUX_CALL_DUPLICATE asks of the new descriptor.
 int linux_duplicate_closes_on_exec(const struct linux_call *call);
 int linux_lowest_duplicate(const struct linux_call *call);
+
+/// The process to which a call of the kind LINUX_CALL_KILL sends its signal, or the leader of the group; -1 for all
+/// processes; 0 for the caller's own group, and if the process is unknown.
+pid_t linux_signalled_process(const struct linux_call *call);
 
 /// What a call of the kinds LINUX_CALL_SYNC, LINUX_CALL_FILE and LINUX_CALL_WRITE does to files.
 enum linux_file_effect {

@@ -38,6 +38,8 @@ package struct InterceptedCall {
         case allSignals
         /// Only the calls of ``signals`` that attach a debugger. They still arrive as that kind.
         case tracing
+        /// Sends another process a signal that usually ends or stops it.
+        case kill
         case other
     }
 
@@ -52,6 +54,7 @@ package struct InterceptedCall {
         package static let refused = failure(code: ECONNREFUSED)
         package static let addressNotAvailable = failure(code: EADDRNOTAVAIL)
         package static let interrupted = failure(code: EINTR)
+        package static let noSuchProcess = failure(code: ESRCH)
         package static let diskFull = failure(code: ENOSPC)
         package static let diskBroken = failure(code: EIO)
         /// The kernel has the feature switched off.
@@ -96,6 +99,17 @@ package struct InterceptedCall {
 
     /// Whether the caller of `io_uring_setup` may depend on a ring. Some releases of Node ask at every start, and do without.
     package var mayNeedRing: Bool { executable.map { !["node", "nodejs"].contains(File.split($0).name) } ?? true }
+
+    /// The target of a ``Kind/kill`` call: a process, the leader of a group, or -1 for all processes. Nil for the caller's
+    /// own group, and if the caller has pids of its own, as in a container.
+    package var signalledProcess: Int32? {
+        guard (try? Directory.linkTarget("/proc/\(thread)/ns/pid")) == Self.pidNamespace else { return nil }
+        var raw = raw
+        let pid = linux_signalled_process(&raw)
+        return pid == 0 ? nil : pid
+    }
+
+    private static let pidNamespace = try? Directory.linkTarget("/proc/self/ns/pid")
 
     // MARK: Descriptors
 

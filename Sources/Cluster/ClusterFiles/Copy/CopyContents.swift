@@ -85,7 +85,7 @@ package struct CopyContents: Sendable {
         budgets[layout.directory] = bounded(.usual)
         for path in wholes { budgets[path] = .unlimited }
         addOriginals()
-        self.named = named.absolute.union(named.relative.filter { $0[...].has("/../") })
+        self.named = named.absolute.union(named.upward)
         for path in named.absolute.union([CurrentProcess.environment()["PWD"] ?? "/"]) {
             guard let (written, canonical) = Self.entrance(of: path, to: originals), written != canonical else {
                 continue
@@ -97,6 +97,7 @@ package struct CopyContents: Sendable {
     package init(nothingOf layout: Layout, _ plan: ClusterPlan = ClusterPlan()) {
         (self.layout, room, data) = (layout, FreeSpace(bytes: 0), UserData(around: layout))
         openings = Openings(plan.allowedOutside, in: layout)
+        named = NamedPaths(of: plan, in: layout).absolute
     }
 
     /// What the seal around this copy has to guard, and to show.
@@ -134,7 +135,7 @@ package struct CopyContents: Sendable {
         }
     }
 
-    /// Returns the files that those nodes write to, and their Unix sockets.
+    /// Returns the files that those nodes write to, their Unix sockets, and the data that the shell's variables name.
     private func pathsInUse() -> [String] {
         let leaders = runningNodes.map(\.pid)
         let sockets = leaders.isEmpty ? [] : (try? NamedUnixSocket.all()) ?? []
@@ -142,7 +143,9 @@ package struct CopyContents: Sendable {
             let inodes = TCPSocket.inodes(heldBy: pid)
             return sockets.filter { inodes.contains($0.inode) }.map { $0.path(heldBy: pid) }
         }
-        return leaders.flatMap(dataWritten) + bound
+        let variables = CurrentProcess.environment().filter { !["PWD", "OLDPWD", "XAUTHORITY"].contains($0.key) }
+        let inherited = variables.values.filter { $0.hasPrefix("/") && (try? FileInfo(at: $0)) != nil }
+        return leaders.flatMap(dataWritten) + bound + inherited.compactMap(data.scratch)
     }
 
     /// Returns the data that a process or its descendants have open for writing. They may exit or close it at any time.

@@ -8,7 +8,7 @@ extension Seal {
         package var guarded: [String]
         /// What the processes may have to read, and what a private /tmp must therefore not hide.
         package var needed: [String]
-        /// Returns the files and sockets that the user's running cluster uses.
+        /// Returns the user's other data in shared folders, such as the sockets of their running cluster.
         package var inUse: () -> [String]
     }
 

@@ -86,6 +86,11 @@ package struct Seal: Equatable, Sendable {
         !path.isWithin(folder) && !openings.has(path: path) && (kind == nil || place(of: path)?.access == .writable)
     }
 
+    /// Returns the temporary folder in which a refused path lies, if that is neither private nor open.
+    package func closedTemporaryFolder(around path: String) -> String? {
+        kind == .landlock ? SharedFolders().temporary.first { $0 == File.split(path).folder } : nil
+    }
+
     private func translated(_ path: String) -> String {
         guard let (shared, access) = place(of: path), case .replaced(let other) = access else { return path }
         return other + path.dropFirst(shared.count)

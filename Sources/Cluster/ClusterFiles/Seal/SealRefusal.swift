@@ -39,8 +39,8 @@ package struct SealRefusal: Equatable, Sendable {
 /// Several processes answer the calls of sealed ones, and yet another reports. So the refusals meet in a file.
 extension Seal {
     private static let limitInBytes = 16 << 20
-    /// Tools keep such caches among their libraries, and work without them.
-    private static let dispensableFolders = ["/__pycache__/", "/.cache/"]
+    /// Tools keep such caches among their libraries, and Java its counters in /tmp. They work without them.
+    private static let dispensableFolders = ["/__pycache__/", "/.cache/", "/hsperfdata_"]
 
     private var refusalsPath: String { "\(folder)/refusals" }
 

@@ -38,9 +38,9 @@ package enum SecretRule {
         let pairs = value.split { "?&; ".contains($0) }.compactMap { $0.cut(at: "=") }
         let inner = pairs.filter { isSecret(String($0.after), named: String($0.before)) }.map { String($0.after) }
         guard isSecret(value, named: name) else { return inner }
-        // A log has each line of a key by itself.
-        let lines = value.split(whereSeparator: \.isNewline).map(String.init).filter { isSecret($0, named: "") }
-        return [value] + inner + lines
+        // A log has each line of a key by itself, and may have a key without its scheme or the rest of its URL.
+        let parts = value.split(whereSeparator: \.isNewline) + value.split { $0.isWhitespace || "/@".contains($0) }
+        return [value] + inner + parts.map(String.init).filter { isSecret($0, named: "") }
     }
 
     private static func secrets(inPart part: String) -> [String] { part.count < minLength ? [] : [part] }

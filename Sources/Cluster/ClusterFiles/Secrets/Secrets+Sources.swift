@@ -10,12 +10,16 @@ extension Secrets {
     /// How far before a variable we look for its option.
     private static let maxOptionLength = 64
 
-    /// Adds the values of `${NAME}`, of each `env_file`, and of the headers in hunt.yaml.
+    /// Adds the values of `${NAME}`, of each `env_file`, and of the headers in hunt.yaml, and the shell's passwords.
     ///
     /// - Parameter shell: the variables with which the nodes are started.
     package func add(from layout: Layout, shell: [String: String] = CurrentProcess.environment()) {
         let roots = [layout.configFile, layout.path(of: "hunt.yaml")].compactMap {
             Self.text(at: $0).flatMap(Self.parse)
+        }
+        // Nodes inherit the shell, which is how CI passes its secrets. Most of its variables are none, so both tests apply.
+        for (name, value) in shell where SecretRule.isSecretName(name) && !SecretRule.isOrdinary(value) {
+            add(value, named: "")
         }
         var known = shell
         for path in roots.first.map({ EnvironmentFile.paths(in: $0, shell: shell) }) ?? [] {

@@ -306,7 +306,7 @@ extension Life {
     fileprivate var problem: String? {
         switch result {
         case .failure(let failure): failure.message.plain
-        case .success(let breach): breach?.text.plain
+        case .success(let breach): (breach?.text ?? history.hookFailure)?.plain
         case nil: nil
         }
     }

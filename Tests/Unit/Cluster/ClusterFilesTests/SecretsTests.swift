@@ -33,6 +33,12 @@ struct SecretsTests {
         #expect(secrets(value, named: name).masked("with \(value).") == "with \(shown).")
     }
 
+    @Test(arguments: ["ApiKey @", "https://@@sentry.example/12", "https://hooks.example.com/services/T0AA/@"])
+    func aPartOfASecretIsMaskedByItself(form: String) {
+        let value = form.replacing("@", with: "Xk29dLq0PzW81", maxReplacements: 1)
+        #expect(secrets(value, named: "X").masked("key=Xk29dLq0PzW81") == "key=***")
+    }
+
     @Test(arguments: [
         #"a"b\c <é&/"#, #"a\"b\\c \u003c\u00e9&\/"#, "a%22b%5Cc+%3C%C3%A9%26%2f", #"a&quot;b\c &lt;&#233;&amp;&#x2F;"#,
     ])

@@ -68,7 +68,7 @@ package struct Loopback: Equatable {
     /// The calls that have to be intercepted in a program that sees this loopback.
     package var interceptedCalls: [InterceptedCall.Kind] {
         [.socket, .duplicate, .renumber, .bind, .listen, .connect, .send, .peerAddress, .ringSetup]
-            + (copy == nil ? [] : [.ownAddress]) + (hosts == nil ? [] : [.hostName])
+            + (copy == nil ? [] : [.ownAddress]) + (hosts == nil ? [] : [.hostName]) + (seal == nil ? [] : [.kill])
     }
 
     /// Returns the published address of a node's port.

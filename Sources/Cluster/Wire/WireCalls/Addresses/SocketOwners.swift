@@ -50,7 +50,8 @@ struct SocketOwners {
         return (holder?.pid, owner)
     }
 
-    private func owner(ofProcess pid: Int32) -> Owner? {
+    /// Returns nil for a process that is neither of a cluster nor of the test.
+    func owner(ofProcess pid: Int32) -> Owner? {
         var pid = pid
         for _ in 0..<Self.maxAncestors where pid > 0 {
             if pid == tester { return .test }

@@ -26,7 +26,7 @@ package struct Dial {
 
     /// Connects a program's socket straight to the target, and returns the answer to its call.
     package func connectDirectly(_ socket: borrowing FileDescriptor) -> InterceptedCall.Result? {
-        socket.connect(to: target, insteadOf: dialled)
+        socket.connect(to: target, insteadOf: dialled, throughLoopback: needsLoopbackDevice)
     }
 }
 
@@ -46,7 +46,7 @@ extension SocketCalls {
         guard socket.isUnusedTCP, dialled.isOfThisMachine else { return calls.proceed(call.id) }
         var destination = self.destination(dialled, .tcp)
         guard try admits(socket, to: destination) else { return calls.end(call.id, .refused) }
-        let needsLoopbackDevice = try lead(socket, throughLoopbackTo: &destination)
+        let needsLoopbackDevice = leadThroughLoopback(&destination)
         var local = try socket.localAddress()
         // The kernel refuses an address of the other family.
         guard socket.canReach(dialled, from: local) || loopback.hosts != nil else { return calls.proceed(call.id) }
@@ -68,7 +68,11 @@ extension SocketCalls {
         guard let node, let traffic, crosses || destination.node ?? node != node else {
             // Even an address that stays as it is gets dialled here: a node could begin to listen there before the
             // kernel has carried out the call, and that connection would pass all faults.
-            let result = socket.connect(to: destination.address, insteadOf: dialled)
+            let result = socket.connect(
+                to: destination.address,
+                insteadOf: dialled,
+                throughLoopback: needsLoopbackDevice
+            )
             try book.note(socket, dialled: dialled, actual: destination.address)
             return finish(call, result)
         }
@@ -289,9 +293,12 @@ extension SocketBook {
 
 extension FileDescriptor {
     /// Connects a program's socket, and returns the answer to its call; nil if the kernel has to wait for the connection.
-    fileprivate func connect(to actual: SocketAddress, insteadOf dialled: SocketAddress) -> InterceptedCall.Result? {
+    fileprivate func connect(to actual: SocketAddress, insteadOf dialled: SocketAddress, throughLoopback: Bool = false)
+        -> InterceptedCall.Result?
+    {
         if actual.ipFamily != dialled.ipFamily { allowMappedAddresses() }
         do {
+            if throughLoopback { try tieToLoopback() }
             return try connectInstead(to: actual == dialled.unmapped ? dialled : actual.mapped(like: dialled))
         } catch {
             return .failure(code: error.code)

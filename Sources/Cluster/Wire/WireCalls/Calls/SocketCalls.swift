@@ -100,6 +100,7 @@ package final class SocketCalls {
         case .ringSetup: calls.end(call.id, .unsupported)
         // The log blocks as a file does. Otherwise Node.js would queue output, and discard it at `process.exit`.
         case .outputMode: finish(call, call.unblocksLog ? .success : nil)
+        case .kill: finish(call, guardSignal(call))
         case .sync, .file, .write, .signals, .allSignals, .tracing, .other: calls.proceed(call.id)
         }
     }

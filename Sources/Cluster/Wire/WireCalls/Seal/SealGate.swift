@@ -1,7 +1,8 @@
+import Basics
 import ClusterFiles
 import Posix
 
-/// Decides which sockets the processes in a ``Seal`` may reach, and records what the seal refuses.
+/// Decides which sockets and which other processes the processes in a ``Seal`` may reach, and records what the seal refuses.
 final class SealGate {
     enum Verdict: Equatable {
         /// A process of the cluster has the socket.
@@ -23,6 +24,8 @@ final class SealGate {
         "/run/nscd", "/run/systemd/resolve", "/run/systemd/userdb", "/run/systemd/machine", "/run/avahi-daemon",
         "/run/samba/winbindd", "/var/lib/sss/pipes", "/run/systemd/journal", "/dev/log",
     ]
+
+    private static let ownStart = (try? ProcessStat.read(pid: CurrentProcess.pid))?.startTicks ?? 0
 
     let seal: Seal
     private var owners: SocketOwners
@@ -66,6 +69,25 @@ final class SealGate {
             directory == seal.original
                 ? .ofOriginal : .refused(kind, target: target, owner: "the cluster in \(directory)")
         case .program(let name): .refused(kind, target: target, owner: name)
+        }
+    }
+
+    /// Describes a process that must not get signals; nil for any other.
+    ///
+    /// A server that detaches itself may leave no sign of its cluster. So a process counts as an outsider only if it
+    /// belongs to another cluster, or is older than the one that answers the calls.
+    ///
+    /// - Parameter pid: -1 for all processes.
+    func outsider(_ pid: Int32) -> String? {
+        if pid == -1 { return "all processes" }
+        guard let process = try? ProcessStat.read(pid: pid) else { return nil }
+        let name = ReadableText.harmless(process.command)
+        switch owners.owner(ofProcess: pid) {
+        case .cluster(let directory):
+            return directory == seal.cluster ? nil : "\(name), which belongs to the running cluster in \(directory)"
+        case .test: return nil
+        case .program, nil:
+            return process.startTicks < Self.ownStart ? "\(name), which runs outside the temporary cluster" : nil
         }
     }
 

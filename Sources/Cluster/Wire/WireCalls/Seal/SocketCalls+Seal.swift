@@ -1,10 +1,18 @@
 import ClusterFiles
 import Posix
 
-/// Applies the verdicts of a ``SealGate`` to a program's sockets.
+/// Applies the verdicts of a ``SealGate`` to a program's calls.
 extension SocketCalls {
     /// Records a call on files that the seal is going to refuse.
     package func noticeWrite(_ call: InterceptedCall) { gate?.notice(call, of: name) }
+
+    /// Returns the answer to a call that sends a signal. A copied file may hold the pid of one of the user's servers, and
+    /// `pkill` finds them by their names. To a sealed process, they seem to have exited.
+    func guardSignal(_ call: InterceptedCall) -> InterceptedCall.Result? {
+        guard let pid = call.signalledProcess, let target = gate?.outsider(pid) else { return nil }
+        book.remark("the temporary nodes were not allowed to send a signal to \(target)", on: [], limitsFaults: false)
+        return .noSuchProcess
+    }
 
     /// Returns whether a socket may send to a destination, and records it if it may not.
     func admits(_ socket: borrowing FileDescriptor, to destination: SocketBook.Destination) throws(SystemCallError)
@@ -26,18 +34,14 @@ extension SocketCalls {
         InterceptedCall.watchedDescriptors.contains(call.descriptor) ? true : try admits(socket, to: destination)
     }
 
-    /// Prepares a TCP socket to reach a sealed listener at another address of this machine than the loopback's. Returns
-    /// whether the socket had to be tied to the loopback device for that.
-    func lead(_ socket: borrowing FileDescriptor, throughLoopbackTo destination: inout SocketBook.Destination)
-        throws(SystemCallError) -> Bool
-    {
+    /// Finds the way to a sealed listener at another address of this machine than the loopback's. Returns whether the
+    /// socket that connects to the listener has to be tied to the loopback device. A tied socket reaches no other listener.
+    func leadThroughLoopback(_ destination: inout SocketBook.Destination) -> Bool {
         guard loopback.seal ?? book.visitedSeal != nil, !destination.address.isLoopback,
             destination.node != nil || destination.isInCopy || TCPSocket.isTiedToLoopback(at: destination.address)
         else { return false }
         destination.address = destination.address.onLoopbackDevice
-        if destination.address.isLoopback { return false }
-        try socket.tieToLoopback()
-        return true
+        return !destination.address.isLoopback
     }
 
     /// Returns the answer to a `connect` to another machine.

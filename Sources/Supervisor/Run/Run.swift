@@ -199,12 +199,11 @@ struct Run {
 
     /// Starts the nodes, and waits until they have formed.
     func form() throws(Failure) -> ClusterStatus {
-        if let obstacle = mesh.obstacle, let refusal = network.refusal(because: obstacle) { throw refusal }
         for warning in mesh.warnings(invocation.console.labels) { invocation.console.note(warning) }
         let status = try mesh.form(invocation, interruption) { error, client in
             let isLate = error.exitCode == .timedOut
             let isStarting = isLate && (try? client.status())?.nodes.contains { $0.state == .starting } == true
-            let findings = review.look(hasFailed: true)
+            let findings = review.look(afterFailedStart: error)
             // The report of failed nodes has their last lines already.
             for note in (isLate ? findings.logs : []) + findings.notes { invocation.console.note(note) }
             let advice = [isStarting ? mesh.noteOnPorts : nil, findings.evidence].compactMap(\.self)

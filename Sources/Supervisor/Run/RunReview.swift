@@ -48,10 +48,15 @@ final class RunReview {
     /// - Parameter name: the test's, for the folder of its evidence.
     func look(hasFailed: Bool, name: String? = nil) -> Findings { review(hasFailed, name, isLast: false) }
 
+    /// Reviews a cluster that has not formed. The failure has the output of a hook that may have caused it.
+    func look(afterFailedStart failure: Failure) -> Findings {
+        review(true, nil, isLast: false, said: failure.message.plain)
+    }
+
     /// Reviews the last test, and stops the nodes for that. Leaks and coverage are written only at an exit.
     func finish(hasFailed: Bool, name: String? = nil) -> Findings { review(hasFailed, name, isLast: true) }
 
-    private func review(_ hasFailed: Bool, _ name: String?, isLast: Bool) -> Findings {
+    private func review(_ hasFailed: Bool, _ name: String?, isLast: Bool, said: String = "") -> Findings {
         var findings = Findings(logs: hasFailed ? failedRun.lastLines(of: mesh, roles.read()) : [])
         var found = crashes.news()
         // The page has to show the mesh as the test has left it, and the logs have to include the stop.
@@ -64,7 +69,7 @@ final class RunReview {
             found += crashes.news()
             findings.notes += coverage.deliver()
         }
-        if hasFailed || stops, let refusal = mesh.refusal(), hasFailed || refusal.hasTarget {
+        if hasFailed || stops, let refusal = mesh.refusal(besidesLogs: said), hasFailed || refusal.hasTarget {
             findings.notes.append(refusal.note.text(with: roles.read()))
         }
         findings.notes += crashes.takeDoubts()

@@ -15,7 +15,9 @@ extension TemporaryMesh {
         guard let seal = enclosure.seal else { return [] }
         let runsUsersCode = plan.runsOwnPrograms || !plan.commands.isEmpty
         var gaps: [String] = []
-        if let obstacle, runsUsersCode || plan.allRoles.contains(where: { !$0.worker.environment.isEmpty }) {
+        if let obstacle,
+            runsUsersCode || plan.publishesPorts || plan.allRoles.contains(where: { !$0.worker.environment.isEmpty })
+        {
             gaps.append(
                 "the nodes can connect to any server, and other machines can connect to them. To prevent that, "
                     + "the supervisor has to intercept connections, which is not possible here: \(obstacle)"

@@ -143,7 +143,8 @@ def test_a_refused_write_of_gcov_is_named_with_a_cure_that_works(project):
 
 
 def test_a_token_that_the_nodes_inherit_is_masked(project):
-    use(project, "sh", "-c", "echo $DEPLOY_TOKEN $KEYBOARD; touch ended; exec sleep 600")
+    project.write("node.sh", "echo $DEPLOY_TOKEN $KEYBOARD; touch ended; exec sleep 600")
+    use(project, "sh", "../node.sh")
     project.write("cluster.yaml", "health: {ready: [test, -e, ended]}\n")
     project.environment |= {"DEPLOY_TOKEN": "ghp_Inherit3d999", "KEYBOARD": "de_CH1x.UTF8"}
     assert "*** de_CH1x.UTF8" in project.run("false", code=1)[1]

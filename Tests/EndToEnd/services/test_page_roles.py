@@ -69,7 +69,7 @@ def test_add_offers_the_role_with_several_nodes_first_and_shows_notes(page):
     page.wait("mesh.labelOf('node-5') === 'cache-2'")
     page.value("""{
         const real = fetch;
-        window.fetch = (path, options) => (path === '/v1/nodes' ? Response.json({ notes: ['node-1 has an old list'] }) : real(path, options));
+        window.fetch = (path, options) => (path === '/v1/nodes' ? Response.json({ notes: ['node-1 has an old list'], labelled_notes: ['web has an old list'] }) : real(path, options));
     }""")
     page.click("#add")
     page.click("#roles [data-role=cache]:first-child")

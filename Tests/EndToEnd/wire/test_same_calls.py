@@ -65,6 +65,7 @@ def transcript(tmp_path_factory):
         command = [sys.executable, "-S", str(SUPPORT / "programs/sockets.py"), "{{number}}", str(file), "{{list.hosts}}"]
         command = ["env", "TIMER=1"] * (setting == "timer") + command
         config = f"{CONFIG}hosts: {hosts}\nworker: {{command: {json.dumps(command)}}}\n" + "wire: off\n" * (setting == "off")
+        config += f"allow_outside: {folder}\n"
         with only_loopback():
             subprocess.run(["ip", "-batch", "-"], input=NETWORK.lstrip(), text=True, check=True)
             cluster = Cluster(folder / "mesh", config)

@@ -48,7 +48,8 @@ struct TemporaryBench {
         )
         for warning in mesh.warnings(console.labels) { console.note(warning) }
         let result = Result { () throws(Failure) in try measure(mesh, signals) }
-        let refusal = mesh.refusal()
+        let said = if case .failure(let failure) = result { failure.message.plain } else { "" }
+        let refusal = mesh.refusal(besidesLogs: said)
         try mesh.stopAndDelete(console)
         do {
             let measured = try result.get()

@@ -180,7 +180,8 @@ enum Check {
             result = .failure(error)
         }
         let isBroken = (try? result.get())?.contains(where: \.isBroken) == true
-        let refusal = mesh.refusal()
+        let said = if case .failure(let failure) = result { failure.message.plain } else { "" }
+        let refusal = mesh.refusal(besidesLogs: said)
         if isBroken, let refusal, refusal.isCertain {
             result = .failure(refusal.failure)
         } else if let note = refusal?.note.plain ?? (isBroken ? mesh.noteOnLinks : nil) {

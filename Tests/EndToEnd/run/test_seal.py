@@ -367,7 +367,7 @@ done
         done; done
         echo > turn; wait $test; cat inside"""
     output, errors = project.finish(project.start("unshare", "-n", "bash", "-ec", script))
-    assert output.split() == ["failed"] * 4 + ["1", "1", "b'2'", "b'2'", "111", "0", "b'x'", "failed", "b'x'"], errors
+    assert output.split() == ["failed"] * 4 + ["1", "1", "b'2'", "b'2'", "101", "0", "b'x'", "failed", "b'x'"], errors
     assert 'allow_outside: ["192.0.2.2:7001", "192.0.2.2:7000"]' in errors
 
 

@@ -54,6 +54,7 @@ package struct InterceptedCall {
         package static let refused = failure(code: ECONNREFUSED)
         package static let addressNotAvailable = failure(code: EADDRNOTAVAIL)
         package static let interrupted = failure(code: EINTR)
+        package static let noNetwork = failure(code: ENETUNREACH)
         package static let noSuchProcess = failure(code: ESRCH)
         package static let diskFull = failure(code: ENOSPC)
         package static let diskBroken = failure(code: EIO)

@@ -51,7 +51,7 @@ extension SocketCalls {
         let destination = destination(dialled, socket.ipProtocol ?? .tcp)
         let isAdmitted =
             try socket.ipProtocol == .udp ? admits(socket, asPeer: destination, call) : admits(socket, to: destination)
-        return isAdmitted ? nil : .refused
+        return isAdmitted ? nil : .noNetwork
     }
 
     /// Returns the answer to a call that reaches for a Unix socket; nil if the kernel may carry it out.

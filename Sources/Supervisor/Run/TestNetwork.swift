@@ -7,7 +7,7 @@ import Copies
 import Posix
 import WireCalls
 
-/// Keeps a test from the user's own cluster: has ``TestCalls`` translate its addresses.
+/// Keeps a test from the user's own cluster: has ``TestCalls`` translate its addresses, or else refuses to start it.
 final class TestNetwork {
     static let direct = CommandOption(
         "direct",
@@ -18,6 +18,8 @@ final class TestNetwork {
         "client-faults",
         "allow network faults between the nodes and the command, which is then called `client`"
     )
+    /// Larger files are data, and no place for a hard-coded port.
+    private static let maxSearchedBytes = 256 << 10
 
     /// How long the copy's daemon and the process that answers the test's calls may take to answer.
     private static let answerTimeout: Duration = .seconds(5)
@@ -191,5 +193,59 @@ final class TestNetwork {
             }
         }
         return remarks.distinct + (hasFailed ? doubts : [])
+    }
+
+    // MARK: Without interception
+
+    /// Returns nil if a test whose addresses are not translated may run all the same.
+    func refusal(because obstacle: String) -> Failure? {
+        guard !arguments.has(Self.direct), plan.hosts == .shared || plan.publishesPorts, isOwnClusterRunning, let danger
+        else { return nil }
+        return Failure(
+            .failed,
+            "a test could change your running cluster in \(original.directory), because \(danger)\n"
+                + "Addresses cannot be translated here: \(obstacle)",
+            advice: "Stop your cluster first: supervisor down --keep\n"
+                + "If your program takes all ports from cluster.yaml, add --free-ports; to take the risk, add --direct"
+        )
+    }
+
+    private var ports: Set<Int> {
+        Set((1...plan.nodes).map(plan.node).flatMap { $0.listeningPorts + $0.published.keys })
+    }
+
+    /// Nodes outlive a daemon that was killed.
+    private var isOwnClusterRunning: Bool {
+        if original.runningDaemon != nil { return true }
+        let addresses = original.hasRecord ? ports.flatMap { SocketAddress.loopbacks(port: UInt16(clamping: $0)) } : []
+        return addresses.contains { address in
+            [IPProtocol.tcp, .udp].contains { (try? TCPSocket.inode(serving: address, $0)) != nil }
+        }
+    }
+
+    /// How a test may learn of a port of the user's cluster; nil if nothing points to that.
+    private var danger: String? {
+        if plan.publishesPorts { return "the ports of `publish` lead there" }
+        if mesh.translatesPorts { return "the copy's nodes announce the same ports" }
+        guard plan.runsOwnPrograms, !arguments.has(TemporaryMesh.freePorts) else { return nil }
+        // A program may add its number to the base port.
+        let wanted = ports.union([plan.basePort]).subtracting([mesh.plan.basePort])
+        for folder in [mesh.layout.directory] + mesh.plan.templateFolders {
+            for (path, _) in mesh.files(in: folder) where !path.hasSuffix(".md") {
+                // The daemon and the nodes may have started, and their files are full of numbers.
+                let name = String(path.dropFirst(folder.count + 1))
+                guard !CopyContents.isClustersOwn(String(name.prefix { $0 != "/" })),
+                    let text = try? File.read(path, limitInBytes: Self.maxSearchedBytes), !text.contains(0),
+                    let port = Self.numbers(in: text).first(where: wanted.contains)
+                else { continue }
+                return "\(name) contains its port \(port)"
+            }
+        }
+        return nil
+    }
+
+    private static func numbers(in text: [UInt8]) -> [Int] {
+        let digits = UInt8(ascii: "0")...UInt8(ascii: "9")
+        return text.split { !digits.contains($0) }.compactMap { Int(String(decoding: $0, as: UTF8.self)) }
     }
 }

@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 import json
-import shlex
-import shutil
 import signal
+import socket
 import subprocess
 import time
 from collections.abc import Callable, Iterator
@@ -154,14 +153,31 @@ def catching_up(folder: Path) -> Rows:
             yield f"a transaction of {size} for a new node", callgrind.during(join, lambda: pids).for_each_of(size)
 
 
-def wire(folder: Path) -> Rows:
-    """Counts the wire process alone, because a daemon under valgrind cannot install its seccomp filter.
+class CountedWireMesh(PeerMesh):
+    """Starts the wire process by itself. The daemon takes it over, as it does after a crash."""
 
-    The daemon starts the wire by its own path. So a script takes that path, and the wire is killed to have it started again.
-    """
+    def __init__(self, peer: Path, wire: list[str]) -> None:
+        super().__init__(peer, "on")
+        self._command = wire
+
+    def form(self) -> None:
+        (self.directory / ".supervisor").mkdir(mode=0o700)
+        with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as listener:
+            listener.bind(str(self.directory / ".supervisor/wire.sock"))
+            listener.listen()
+            listener.setblocking(False)
+            # The wire expects its listener as descriptor 3.
+            script = 'exec setsid --fork "$@" 3<&0 < /dev/null'
+            subprocess.run(["sh", "-c", script, "-", *self._command], stdin=listener.fileno(), cwd=self.directory, check=True)
+        super().form()
+
+
+def wire(folder: Path) -> Rows:
+    """Counts the wire process alone, because a daemon under valgrind cannot install its seccomp filter."""
     if (peer := compiled("counts", REPOSITORY / "Benchmarks/peer.c", folder)) is None:
         raise RuntimeError("the nodes need a C compiler")
-    callgrind, mesh, program = Callgrind(folder), PeerMesh(peer, "on"), prepared(SUPERVISOR, folder)
+    callgrind, program = Callgrind(folder), prepared(SUPERVISOR, folder)
+    mesh = CountedWireMesh(peer, [*callgrind.command, str(program), "wire"])
     mesh.command = [program]
 
     def running() -> list[int]:
@@ -172,13 +188,6 @@ def wire(folder: Path) -> Rows:
         return callgrind.during(lambda: mesh.measure(kind, MESSAGES // 2), running).for_each_of(MESSAGES)
 
     with mesh:
-        mesh.command = [shutil.copy(program, folder / "counted")]
-        program.unlink()
-        counting, real = shlex.join(callgrind.command), shlex.quote(str(mesh.command[0]))
-        program.write_text(f'#!/bin/sh\n[ "$1" = wire ] && exec {counting} {real} wire\nexec {real} "$@"\n')
-        program.chmod(0o755)
-        kill_and_wait(running()[0])
-        eventually(running, "the wire has started again")
         # The wire polls for the next message during a quick exchange. Those calls would count time instead of work.
         yield "a message in the wire", exchange("slow-echoes")
         yield "a datagram in the wire", exchange("datagram-echoes")

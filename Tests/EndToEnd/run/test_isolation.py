@@ -207,6 +207,102 @@ def test_the_fixture_refuses_where_it_cannot_translate(redirecting, cluster):
     assert "1 passed, 1 error" in report and "could change your running cluster" in report and "down --keep" in report
 
 
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can become another user")
+@pytest.mark.guards_data
+def test_a_program_that_cannot_be_read_does_not_reach_the_users_cluster(redirecting):
+    redirecting.write("hidden.py", "import ctypes, runpy\nctypes.CDLL(None).prctl(4, 0)\nrunpy.run_path('client.py', run_name='__main__')\n")
+    script = f"""{SUPERVISOR} up >&2; trap '{SUPERVISOR} down >&2' EXIT
+        {SUPERVISOR} run -- python3 client.py >/dev/null; ! {SUPERVISOR} run -- python3 hidden.py; ! test -e node-1/written"""
+    without_rights = ["setpriv", "--bounding-set=-sys_ptrace,-sys_admin", "--inh-caps=-all"]
+    errors = redirecting.finish(redirecting.start(*without_rights, "bash", "-ec", script))[1]
+    assert "cannot see which addresses it connects to" in errors
+
+
+def test_names_of_separate_hosts_lead_to_the_copy(project):
+    project.write("cluster.yaml", "hosts: separate\nnodes: 2\nworker: {command: [sleep, '600']}\nhealth: {check: none}\nmesh: {links: none}\n")
+    found, nodes = project.run("python3 -c 'import socket; print(socket.gethostbyname(\"node-2\"))'; echo $SUPERVISOR_NODES")[0].split()
+    assert nodes.split(",")[1].startswith(found + ":")
+
+
+def beside_own_cluster(project, cluster, ask_own, tests):
+    cluster.do("up", "--timeout", "90s")
+    before = cluster.do("exec", "1", "sh", "-c", ask_own)
+    assert "1 passed" in run_pytest(project, tests)
+    assert cluster.do("exec", "1", "sh", "-c", ask_own) == before
+
+
+@needs_redis
+@pytest.mark.guards_data
+def test_redis_cluster_beside_the_users(project, cluster):
+    # A port in cluster.yaml keeps `run` from moving the nodes.
+    port = cluster.base_port + 1
+    project.write("cluster.yaml", (REPOSITORY / "Examples/redis-cluster/cluster.yaml").read_text().replace("name: redis-cluster", f"name: redis-{port}"))
+    tests = """
+import pytest, redis
+@pytest.mark.cluster(options=["--timeout=90s"])
+def test(cluster):
+    with redis.RedisCluster("127.0.0.1", cluster.node(1).port) as client:
+        client.flushall()
+        assert all(client.set(key, "test") for key in "abcdef")
+        assert client.get("mine") is None
+"""
+    beside_own_cluster(project, cluster, "redis-cli -c -p $PORT set mine 1 nx >/dev/null; for key in mine a b c; do redis-cli -c -p $PORT get $key; done", tests)
+
+
+@needs_redis
+@pytest.mark.guards_data
+def test_sentinel_beside_the_users(project, cluster):
+    master = cluster.base_port + 1
+    project.write(
+        "cluster.yaml",
+        f"""nodes: 2
+template: none
+mesh: {{links: none}}
+worker: {{command: [redis-server, --port, "{{{{port}}}}"]}}
+overrides:
+  node-2:
+    command: [sh, -c, "echo sentinel monitor main 127.0.0.1 {master} 1 > s.conf; exec redis-server s.conf --sentinel --port {{{{port}}}}"]
+""",
+    )
+    tests = """
+import redis
+def test(cluster):
+    sentinel = redis.Sentinel([("127.0.0.1", cluster.node(2).port)])
+    with sentinel.sentinels[0], sentinel.master_for("main") as master, redis.Redis(port=cluster.node(1).port) as own:
+        master.flushall()
+        master.set("a", "test")
+        assert own.keys() == [b"a"]
+"""
+    beside_own_cluster(project, cluster, "redis-cli -p $PORT set mine $$ nx >/dev/null; redis-cli -p $PORT mget mine a", tests)
+
+
+@pytest.mark.skipif(not shutil.which("etcdctl"), reason="etcd is not installed")
+@pytest.mark.guards_data
+def test_etcd_beside_the_users(project, cluster):
+    shutil.copy(REPOSITORY / "Examples/etcd/cluster.yaml", project.directory)
+    tests = """
+import json, subprocess
+def etcdctl(endpoint, *words):
+    return subprocess.check_output(["etcdctl", "--endpoints", endpoint, "-w", "json", *words])
+def test(cluster):
+    members = json.loads(etcdctl(cluster.node(1).address_of("client"), "member", "list"))["members"]
+    urls = sorted(url for member in members for url in member["clientURLs"])
+    assert urls == [f"http://{node.address_of('client')}" for node in cluster.nodes]
+    for url in urls:
+        etcdctl(url, "put", "a", "test")
+"""
+    beside_own_cluster(project, cluster, "etcdctl get --prefix ''", tests)
+
+
+def test_a_copy_that_never_gets_ready_names_the_translation(project, cluster):
+    wait = """until grep -q ":$(printf %04X $PORT) 00000000:0000 0A" /proc/net/tcp; do sleep 0.1; done"""
+    project.write("node.py", NODE)
+    project.write("cluster.yaml", f"nodes: 1\nmesh: {{links: none}}\nworker: {{command: [python3, ../node.py]}}\nhealth: {{ready: [sh, -c, {json.dumps(wait)}]}}\n")
+    assert "ss, lsof and /proc/net" in project.run("true", "--timeout=3s", code=5)[1]
+    project.run("true", "--free-ports")
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="a network of its own needs root")
 def test_a_server_on_another_machine_is_named(redirecting):
     dial = "import socket\ndatabase = socket.socket()\ndatabase.setblocking(False)\ndatabase.connect_ex(('10.77.0.2', 5432))\n"
     (redirecting.directory / "node.py").write_text(dial + NODE)

@@ -70,7 +70,8 @@ extension ClusterPlan {
         schema.read(samples: [
             "{ui: on, maelstrom: echo, lists: {a: {}}, overrides: {node-1: {env: {A: a}}}}",
             "{ui: {}, maelstrom: {}, network: {regions: []}, worker: {env: {A: a}, ports: {a: 1}}}",
-            "{sources: a, allow_outside: a, roles: {a: {after: a, sources: a}}}", "{roles: {a: {env: {A: a}, ports: {a: 1}}}}",
+            "{sources: a, allow_outside: a, roles: {a: {after: a, sources: a}}}",
+            "{roles: {a: {env: {A: a}, ports: {a: 1}}}}",
             "{todo: a, worker: {env_file: a, publish: 1}, roles: {a: {todo: a, env_file: a, publish: 1}}}",
         ]) { _ = ClusterPlan($0, defaults: ClusterPlan(), $1) }
         var defaults = ClusterPlan()

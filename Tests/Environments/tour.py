@@ -188,7 +188,8 @@ def own_loopback() -> None:
     cluster.folder.mkdir()
     command = "[sh, -c, 'echo $PORT > $0; exec supervisor node-worker', REPORT]"
     with tempfile.NamedTemporaryFile("r") as report:
-        (cluster.folder / "cluster.yaml").write_text(f"worker: {{command: {command.replace('REPORT', report.name)}}}\n")
+        worker = f"worker: {{command: {command.replace('REPORT', report.name)}}}"
+        (cluster.folder / "cluster.yaml").write_text(f"{worker}\nallow_outside: {report.name}\n")
         result = cluster.run("check", "--only", "1")
         port = report.read().strip()
     # A copy that moves has to work too. Only then does its warning count as advice.

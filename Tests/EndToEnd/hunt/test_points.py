@@ -88,6 +88,7 @@ def rewrite(occasion, usual=rewrite):
 def test_shrinking_a_saved_story_adds_the_slow_disk_that_it_needs(steps, tmp_path_factory):
     crashes = str(tmp_path_factory.mktemp("outside") / "crashes")
     store = steps(at_start=LOSES_ON_A_SLOW_DISK.format(crashes=crashes), faults="kill, disk")
+    store.allow(os.path.dirname(crashes))
     store.story("0ms kill caller for 20ms before 1 rename compact-*", *AT_COMPACT[1:], nodes=1)
     said = store.run("hunt", "again", 1, "--shrink", "--clusters", 1, code=BROKEN).stdout
     assert "disk node-1 by 100ms" in (store.folder / "hunt/2.story").read_text()

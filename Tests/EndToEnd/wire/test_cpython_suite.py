@@ -65,7 +65,8 @@ def test_the_results_are_the_same(tmp_path, module):
 
     (tmp_path / "runner.py").write_text(RUNNER)
     command = json.dumps([PYTHON, "../node.py", *suite("copy")])
-    cluster = Cluster(tmp_path / "mesh", f"nodes: 1\ntemplate: none\nhealth: {{check: none}}\nworker: {{command: {command}}}\n")
+    config = f"nodes: 1\ntemplate: none\nhealth: {{check: none}}\nworker: {{command: {command}}}\nallow_outside: {tmp_path}\n"
+    cluster = Cluster(tmp_path / "mesh", config)
     (cluster.directory / "hunt").mkdir()
     for name, text in {"node.py": NODE, "hunt.yaml": HUNT, "hunt/1.story": STORY}.items():
         (cluster.directory / name).write_text(text)

@@ -222,7 +222,8 @@ static const struct sock_filter conditions[] = {
     [IF_TRANSLATED] = LOAD(args[3]),
     BRANCH(52, BPF_JEQ, LINUX_UNTRANSLATED, NEVER, ALWAYS),
 
-    // Servers wake their own processes with these signals all the time, and 0 only asks whether a process exists.
+    // SIGURG, SIGUSR1 and SIGCHLD pass unchecked, because servers such as PostgreSQL send them constantly to their own
+    // processes. Signal 0 only tests whether a process exists.
     [IF_ENDING] = LOAD(args[1]),
     BRANCH(54, BPF_JEQ, 0, NEVER, 55),
     BRANCH(55, BPF_JEQ, SIGURG, NEVER, 56),

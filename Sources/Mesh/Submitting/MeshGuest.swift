@@ -26,7 +26,8 @@ package final class MeshGuest {
 
     /// Checks the proof in a node's opening request.
     ///
-    /// - Parameter address: the address that the command has announced. A proof for another one has been relayed.
+    /// - Parameter address: the address that the command has announced. A proof that names another address is rejected,
+    ///   because an attacker could have forwarded it.
     package func admit(_ request: HTTPRequestHead, on connection: Connection, at address: String, now: Instant)
         -> Admission
     {

@@ -26,7 +26,7 @@ struct ComposeManifest {
         deployment.nodes.flatMap { node in node.references(deployment.variables.deferred).map { named($0, in: node) } }
     }
 
-    /// Puts the role before the name of a variable to which the files of two roles give different values.
+    /// Prefixes a variable's name with the node's role if the `env_file`s of two roles give it different values.
     private func named(_ reference: TargetVariables.Reference, in node: ExportedNode) -> TargetVariables.Reference {
         guard let role = node.role?.name, node.variableFiles.sets(reference.name),
             Set(variableFiles.compactMap { $0.values[reference.name] }).count > 1

@@ -16,8 +16,8 @@ struct KubernetesManifest {
     private let supplied: PodSecrets
 
     /// - Parameters:
-    ///   - filled: the plan with the values of its variables. These decide which nodes share a StatefulSet, as they did
-    ///     when exports contained them. Otherwise a pod could get a new name, and lose its volume.
+    ///   - filled: the plan with its variables filled in. Their values decide which nodes share a StatefulSet, so that
+    ///     the pods of a deployed cluster keep their names and their volumes.
     ///   - main: the number of the node whose StatefulSet is called `node`; nil for the default.
     init(
         _ plan: ClusterPlan,

@@ -8,7 +8,8 @@ struct PodSecrets {
     let variables: TargetVariables
     /// The name of the Secret.
     let name: String
-    /// The pod's variable for each reference. It has another name if the usual one has another value in some pod.
+    /// The name of the environment variable that holds each reference's value in a pod. It gets the prefix `SUPPLIED_`
+    /// if some pod already uses the plain name for another value.
     private var names: [TargetVariables.Reference: String] = [:]
 
     init(_ deployment: Deployment) {

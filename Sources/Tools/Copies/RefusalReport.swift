@@ -42,7 +42,7 @@ package struct RefusalReport {
     package var hasTarget: Bool { !refusals.isEmpty }
     /// False if a program's error message may have had another cause.
     package var isCertain: Bool { hasTarget || printed?.isCertain == true }
-    /// Whether the program has only missed other machines, as it does on a computer without a network.
+    /// Whether every refusal was a connection to another machine.
     package var isOnlyRemote: Bool { refusals.first?.kind == .remoteServer && printed?.isCertain != true }
 
     /// The failure to report instead of any verdict: the program did not run as it does in the user's cluster.

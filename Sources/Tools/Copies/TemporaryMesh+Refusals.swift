@@ -32,7 +32,7 @@ extension TemporaryMesh {
         return gaps
     }
 
-    /// Throws if the user's own cluster is running, and the seal cannot keep this one away from it.
+    /// Throws if the seal has a gap while the user's own cluster is running.
     func requireSeal(beside original: Layout) throws(Failure) {
         // Nodes outlive a daemon that was killed.
         guard case let gaps = gapsOfSeal, !gaps.isEmpty, !contents.runningNodes.isEmpty else { return }

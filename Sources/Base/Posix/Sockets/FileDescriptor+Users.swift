@@ -25,13 +25,13 @@ extension FileDescriptor {
         try address("getsockname", linux_actual_own_address)
     }
 
-    /// Returns the address that the socket is really connected to, which may be a relay of the wire.
+    /// Returns the peer address as the kernel has it. Behind the wire, this is the relay's address and not the dialled
+    /// one.
     package func actualPeerAddress() throws(SystemCallError) -> SocketAddress {
         try address("getpeername", linux_actual_peer_address)
     }
 
-    /// Returns the user whose process is at the other end of this TCP connection within the machine; nil if that
-    /// process has closed it.
+    /// Returns the uid that owns the other end of this local TCP connection; nil if that end is closed.
     package func peerUser() throws(SystemCallError) -> UInt32? {
         try Self.user(ofSocket: try actualPeerAddress(), connectedTo: try actualOwnAddress())
     }

@@ -20,7 +20,8 @@ extension ClusterPlan {
     ///   - file: the name of the file in error messages.
     ///   - variables: the environment, for values such as `${NAME}`.
     ///   - defaults: the values of the keys that the file omits.
-    ///   - deferred: takes the variables in commands and in `env`, which then stay unfilled; nil to fill in all.
+    ///   - deferred: collects the `${NAME}` references in commands and in `env`, which are then left unexpanded; nil to
+    ///     expand all of them.
     ///   - read: reads the files of `env_file`; nil to leave them unchecked.
     /// - Throws: the first syntax error, all errors in variables, or all errors in the values.
     package static func parse(

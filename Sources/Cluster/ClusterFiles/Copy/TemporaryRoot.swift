@@ -24,7 +24,7 @@ package struct TemporaryRoot {
 
     package let path: String
 
-    /// Whether the cluster is that of `run`, whose clients are the user's programs, or the like of it for `bench`.
+    /// Whether the cluster belongs to `run` or `bench`, which start it once and never reset it.
     package var isForRun: Bool { isFor("run") || isFor("bench") }
 
     /// Whether the daemon collects all messages, for the page of a failed `run`. That would slow down the nodes of a bench.

@@ -3,7 +3,8 @@ import Posix
 /// The folders that all programs of the user write to without being told. Those that exist have their canonical paths here.
 struct SharedFolders: Sendable {
     static let memory = "/dev/shm"
-    /// The caches of compilers and package managers in the home folder. Go writes its counters at every start.
+    /// The caches of compilers and package managers, relative to the home folder. Go's telemetry folder is among them,
+    /// because every `go` command writes to it.
     private static let cachesAtHome = [
         ".cache", ".cargo", ".config/go/telemetry", ".gradle", ".m2", ".npm", ".nuget", "go/pkg",
     ]

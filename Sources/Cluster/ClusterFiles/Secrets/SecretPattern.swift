@@ -2,7 +2,8 @@ import Basics
 import Glibc
 import Hashing
 
-/// Finds one form of a secret. Each of its characters may be escaped, because no two encoders escape the same ones.
+/// Matches a secret in one encoding, such as plain text or base64. Any character may also appear as an escape sequence,
+/// because encoders differ in what they escape.
 struct SecretPattern {
     /// So many characters from the start of a secret are masked wherever they stand, because a program may cut it short.
     private static let tellingLength = 12
@@ -58,7 +59,7 @@ struct SecretPattern {
         self.minLength = min(minLength, characters.count)
     }
 
-    /// Returns how a character is written as it is, and in JSON, a URL, HTML, a shell or a string literal.
+    /// Returns the spellings of a character: itself, and its escapes in JSON, URLs, HTML, shells and string literals.
     private static func spellings(of scalar: Unicode.Scalar) -> [[UInt8]] {
         let character = Character(scalar)
         if character.isASCII, character.isLetter || character.isNumber { return [Array(character.utf8)] }

@@ -98,7 +98,7 @@ extension Secrets {
         }
     }
 
-    /// Calls `visit` with each text, the key or option that precedes it, and the keys that lead to it.
+    /// Calls `visit` for each scalar, with its text, its key or the option before it, and the path of keys to it.
     private static func visitTexts(
         in node: YAMLNode,
         label: String = "",

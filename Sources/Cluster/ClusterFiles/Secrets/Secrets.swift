@@ -117,7 +117,8 @@ package final class Secrets {
     /// Returns a command with `${NAME}` in place of each secret variable's value. Unlike a masked command, it still runs.
     package func withReferences(inCommand command: String) -> String {
         variables.sorted { ($1.value.count, $0.key) < ($0.value.count, $1.key) }.reduce(command) { command, variable in
-            // A password such as `postgres` may also be a part of a path or the name of a role.
+            // A value that is an ordinary word, such as `postgres`, stays as it is, because the same word may occur in
+            // a path.
             SecretRule.isOrdinary(variable.value)
                 ? command : command.replacing(variable.value, with: "${\(variable.key)}")
         }

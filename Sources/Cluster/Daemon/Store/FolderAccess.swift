@@ -5,8 +5,8 @@ import Posix
 
 /// Keeps other users out of the folders that ``NodeFolderMaker`` makes.
 ///
-/// A folder is usually closed to them. But a server that root starts may switch to another user, as PostgreSQL has to,
-/// and must still reach its files. So every user can pass through such a folder, and its files are closed one by one.
+/// A folder usually has mode 0700. But a server that root starts may switch to another user, as PostgreSQL has to, and
+/// must still reach its files. Such a folder gets mode 0711, and each file in it is made unreadable for other users.
 /// Only the copies of the template stay as readable as their originals, because they are the server's program.
 enum FolderAccess {
     static let closedMode: UInt32 = 0o700

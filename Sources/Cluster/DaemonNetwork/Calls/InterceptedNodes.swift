@@ -71,7 +71,8 @@ final class InterceptedNodes {
     }
 
     private func newGuard(for node: String, interceptingSyncs: Bool) -> SignalGuard {
-        // A program may ignore a write that the seal refuses. Without a guard, a signal could make its `open` fail.
+        // File calls are intercepted to record refused writes, which a program may not report. That needs the signal
+        // guard, because a signal could otherwise make an intercepted `open` fail with EINTR.
         let watchesWrites =
             book.loopback.seal?.kind != nil && guardPolicy != .off && endpoints[node]?.settings.isBuiltIn != true
         let kinds =

@@ -36,7 +36,7 @@ extension Verb {
 
             The command starts a temporary cluster from your cluster.yaml, measures it, and deletes it. Your own cluster
             does not have to be running. If it is, the temporary cluster gets the same number of nodes, but not their
-            data or their faults. In a command of `supervisor run`, the temporary cluster of that command is measured.
+            data or their faults. Under `supervisor run`, the bench measures the cluster of that run.
 
             If the nodes accept transactions over WebSocket, each value is sent as a transaction. The command then joins
             the mesh as a peer, to see when each value reaches each node. It then also prints the throughput, the

@@ -25,7 +25,7 @@ extension Layout {
 extension Invocation {
     /// Reads cluster.yaml and runs its hook `build`, for a verb that makes copies of the cluster. The copies do not build.
     ///
-    /// From now on the console masks the cluster's secrets, because CI keeps the output of such a verb.
+    /// This also makes the console mask the cluster's secrets, because the output of these commands ends up in CI logs.
     package func builtPlan(in layout: Layout) throws(Failure) -> ClusterPlan {
         console.secrets.add(from: layout)
         var plan = try layout.loadPlan()

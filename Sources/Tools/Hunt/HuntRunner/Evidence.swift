@@ -35,7 +35,8 @@ struct Evidence {
 
     /// The ``sentences`` for files, in which each node is called `node-N`.
     var plainSentences: [String] { sentences.map(\.plain) }
-    /// The same without secrets, for the top of a story. The story's steps are never masked, so that it still runs.
+    /// The sentences with their secrets masked, for the comment at the top of a story file. The story's steps are not
+    /// masked, because `hunt again` has to run them.
     var comments: [String] { plainSentences.map { secrets.masked($0) } }
 
     /// Call this before the life's cluster is reset.

@@ -248,8 +248,8 @@ final class Hunter {
         }
     }
 
-    /// Looks for what the seal has refused, in the first life and in each that has gone wrong. Otherwise a program that
-    /// could not write its files would be accused of losing them.
+    /// Checks whether the seal has refused a write or a connection. This runs after the first life and after each
+    /// failed one, so that a program which could not write its files is not accused of losing data.
     private func checkForRefusal(in cluster: HuntedCluster, after problem: String?) throws(Failure) {
         let mesh = cluster.mesh
         guard profile.lives == 0 || problem != nil else { return }

@@ -1,8 +1,8 @@
 import ClusterFiles
 import Posix
 
-/// Decides whether a program that sees the loopback of a copy without being sealed may reach a socket of the machine. A
-/// test may reach all but those of the user's own cluster, and a command of `exec` all but those of other clusters.
+/// Decides which sockets of the machine an unsealed client of a copy may reach. A test must not reach the sockets of
+/// the user's own cluster. A command that `exec` runs must not reach those of any other cluster.
 struct MachineServices {
     struct Access {
         let isAllowed: Bool

@@ -54,7 +54,7 @@ final class SealGate {
         guard isAbstract || NamedUnixSocket.exists(at: name) else { return .vacant }
         if seal.openings.has(unixSocket: name) || Self.systemSockets.contains(where: name.isWithin) { return .open }
         if let owner = owners.owner(ofUnixSocket: name) { return verdict(on: owner, isOpen: false, .unixSocket, name) }
-        // The file may be left over, but it may as well lead into a container, whose sockets the kernel does not list.
+        // No listed socket has this path. The file may be stale, or belong to a server in another network namespace.
         return isAbstract ? .vacant : .refused(.unixSocket, target: name, owner: nil)
     }
 

@@ -34,8 +34,9 @@ extension SocketCalls {
         InterceptedCall.watchedDescriptors.contains(call.descriptor) ? true : try admits(socket, to: destination)
     }
 
-    /// Finds the way to a sealed listener at another address of this machine than the loopback's. Returns whether the
-    /// socket that connects to the listener has to be tied to the loopback device. A tied socket reaches no other listener.
+    /// Handles a connection to a sealed listener at a non-loopback address of this machine. An IPv6 address is replaced
+    /// by ::1. For IPv4 this returns true, and the connecting socket then has to be bound to the device `lo`. A socket
+    /// that is bound to `lo` cannot connect to the wire's relay, whose listener is not.
     func leadThroughLoopback(_ destination: inout SocketBook.Destination) -> Bool {
         guard loopback.seal ?? book.visitedSeal != nil, !destination.address.isLoopback,
             destination.node != nil || destination.isInCopy || TCPSocket.isTiedToLoopback(at: destination.address)

@@ -91,9 +91,9 @@ def test_a_breach_is_reported_although_its_page_cannot_be_saved(folder):
     (folder / "hunt.yaml").write_text("""keep: [sh, -c, '! grep -q v77 "$HUNT_HISTORY"']\nsettle: 100ms\n""")
     (folder / "mine.story").write_text("nodes 1\n0ms write v77 at leader")
     (folder / "mine.json").write_text("mine")
-    (folder / "hunt/mine.html").mkdir(parents=True)
+    (folder / "hunt").write_text("not a folder")
     report = hunt(folder, "again", "mine.story", "--times", 1)
-    assert report["broken"] and "hunt/mine.html" in report["interruption"]
+    assert report["broken"] and "hunt" in report["interruption"]
     assert (folder / "mine.json").read_text() == "mine"
 
 

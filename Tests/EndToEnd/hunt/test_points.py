@@ -112,7 +112,7 @@ def test_evidence_replaces_neither_that_of_a_namesake_nor_a_folder_of_the_user(s
     for name in "README.txt", ".gitignore":
         store.write(f"hunt/1.nodes/{name}", "mine")
     own, other = store.report(*AGAIN, 1, "other/1.story", code=BROKEN)["stories"]
-    assert own["page"].endswith("hunt/1.html") and re.search(r"hunt/1-\w{6}\.html$", other["page"])
+    assert own["page"].endswith("hunt/1.2.html") and re.search(r"hunt/1-\w{6}\.html$", other["page"])
     assert (store.folder / "hunt/1.nodes/README.txt").read_text() == "mine"
 
 

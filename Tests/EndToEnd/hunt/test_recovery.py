@@ -212,13 +212,15 @@ class TestFindings:
         assert "v8" not in [call.get("value") for call in store.history()["calls"]]
 
     @pytest.mark.guards_data
-    def test_the_folders_are_kept_but_never_in_place_of_the_users(self, journal):
+    def test_new_evidence_is_saved_beside_the_old(self, journal):
         store = journal(10_000, "drops-one", more=COMPACT)
         steps = "0ms write v1 at node-1 and wait", "1ms command compact node-1"
         folders = store.folder / store.finding(*steps, nodes=1)["folders"]
         assert (folders / "node-1/snapshot").read_text() == "v0" and "command compact" in (folders / "README.txt").read_text()
-        (folders / "README.txt").rename(folders / "mine.txt")
-        assert store.finding(*steps, nodes=1)["folders"] is None and (folders / "mine.txt").exists()
+        (folders / "mine.txt").touch()
+        page = (store.folder / "hunt/1.html").read_bytes()
+        assert store.finding(*steps, nodes=1)["folders"] == "hunt/1.2.nodes"
+        assert (folders / "mine.txt").exists() and (store.folder / "hunt/1.html").read_bytes() == page
 
     @pytest.mark.skipif(os.geteuid() != 0, reason="only root can mount a small disk")
     @pytest.mark.guards_data

@@ -101,7 +101,7 @@ def test_a_finding_has_none_and_is_found_again(forgetful):
     hunt = forgetful.folder / "hunt"
     assert CORE not in result.stdout + result.stderr and leaks(hunt) == []
     assert LOGGED in logs(hunt / "1.html") and "token ['******']" in next(hunt.rglob("node.log")).read_text()
-    [settings] = hunt.rglob("settings")
+    [settings] = (hunt / "1.nodes").rglob("settings")
     assert settings.read_bytes() == b"\0\xff" + b"*" * len(PASSWORD) + b"\0"
 
 

@@ -208,8 +208,8 @@ def test_a_story_gets_another_minute_too(store, obstacle, recovers):
         assert hunt.wait() == (0 if recovers else BROKEN), said
     assert ("withdrawn" in said and "✓ hunt/1.story" in said) == recovers, said
     assert ("so they may only be slow" in said) != recovers, said
-    assert (store.folder / "hunt/1.html").exists() != recovers, said
-    assert ("an earlier life" in readme.read_text()) == recovers, said
+    assert (store.folder / "hunt/1.2.html").exists() != recovers, said
+    assert "an earlier life" in readme.read_text(), said
 
 
 def test_a_settle_of_the_user_is_final(store, obstacle):

@@ -126,7 +126,9 @@ class Store:
         return story
 
     def history(self) -> Document:
-        history: Document = json.loads((self.folder / "hunt/1.json").read_text())
+        """Returns the newest history of story 1. Each breach under `hunt again` adds one, such as 1.2.json."""
+        files = [self.folder / "hunt/1.json", *self.folder.glob("hunt/1.*.json")]
+        history: Document = json.loads(max(files, key=lambda file: (len(file.name), file.name[:-5])).read_text())
         return history
 
     def witnesses(self) -> list[Document]:

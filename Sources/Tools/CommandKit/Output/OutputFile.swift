@@ -81,7 +81,11 @@ package struct OutputFile {
         if names.contains(where: { $0.hasSuffix(".story") }) { return "a story of the hunt" }
         if folder.split(separator: "/").contains(".supervisor") { return "inside a .supervisor folder" }
         guard let existing, existing.kind == .regular else { return nil }
-        if name.hasSuffix(".html") || name.hasSuffix(".json"), Self.exists("\(target.dropLast(".html".count)).story") {
+        // `hunt again` saves further evidence for 1.story as 1.2.html.
+        let stems = [name.dropLast(".html".count), name.prefix { $0 != "." }]
+        if name.hasSuffix(".html") || name.hasSuffix(".json"),
+            stems.contains(where: { Self.exists("\(folder)/\($0).story") })
+        {
             return "a file that the hunt saved for a story"
         }
         if Self.isInNode(folder) || target.isWithin(Directory.resolved(layout.nodePath("node-1"))) {

@@ -32,7 +32,7 @@ extension Hunt {
         }
         let start = MonotonicClock.now()
         for (file, story) in try files.map({ file throws(Failure) in
-            (file, try file.load(roles: setup.cluster.memberRoleNames, jobs: setup.jobs))
+            (file.withUnusedNames(), try file.load(roles: setup.cluster.memberRoleNames, jobs: setup.jobs))
         }) {
             let earlier = report.stories.count
             line.show { [unowned self] in

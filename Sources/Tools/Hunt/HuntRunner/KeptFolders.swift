@@ -86,7 +86,6 @@ struct KeptFolders {
             omitted.append("\(name) (\(reason))")
         }
         var legend = [
-            "`hunt again` replaces this whole folder if the story breaks the promise again, so work on a copy.",
             "The hunt has copied only regular files. It has skipped symbolic links, sockets and empty folders.",
             "Secrets in the files are overwritten with asterisks, so a checksum over them no longer matches.",
         ]

@@ -17,10 +17,12 @@ struct StoryFile {
     let path: String
     /// The shortest name by which `hunt again` finds the story.
     let argument: String
-    /// These are in the folder hunt wherever the story is, because they replace what has their name.
-    let pagePath: String
-    let historyPath: String
-    let folders: KeptFolders
+    /// The path of the evidence, without its endings. It is in the folder hunt, wherever the story is.
+    private var base: String
+
+    var pagePath: String { "\(base).html" }
+    var historyPath: String { "\(base).json" }
+    var folders: KeptFolders { KeptFolders(path: base + Layout.suffixOfKeptFolders) }
 
     /// - Parameters:
     ///   - name: `1` for hunt/1.story, or the path of a story.
@@ -36,9 +38,19 @@ struct StoryFile {
         let isTaken =
             (try? FileInfo(at: namesake)) != nil || others.contains { $0 != name && Self.stem(of: $0) == stem }
         let needsSuffix = isTaken && resolved != Directory.resolved(namesake)
-        let base = "\(folder)/\(stem)" + (needsSuffix ? "-\(String(resolved.stableHash, radix: 16).suffix(6))" : "")
-        (pagePath, historyPath) = ("\(base).html", "\(base).json")
-        folders = KeptFolders(path: base + Layout.suffixOfKeptFolders)
+        base = "\(folder)/\(stem)" + (needsSuffix ? "-\(String(resolved.stableHash, radix: 16).suffix(6))" : "")
+    }
+
+    /// Returns the same story with names for its evidence that no file has yet, such as `1.2.html`. The earlier evidence
+    /// may show a rare failure, or hold the user's notes.
+    func withUnusedNames() -> StoryFile {
+        var file = self
+        var number = 1
+        while [file.pagePath, file.historyPath, file.folders.path].contains(where: { (try? FileInfo(at: $0)) != nil }) {
+            number += 1
+            file.base = "\(base).\(number)"
+        }
+        return file
     }
 
     private static func stem(of path: String) -> String { File.split(path).name.replacing(suffix, with: "") }

@@ -101,8 +101,6 @@ struct ComposeFile {
         return file
     }
 
-    var hasJobs: Bool { services.contains { isAwaited($0, until: "service_completed_successfully") } }
-
     private var mounts: [ComposeMount] { services.flatMap { $0.items("volumes") }.map { ComposeMount($0, in: self) } }
 
     /// The bind-mounted folders of the project that do not exist. A missing file is left to the user.

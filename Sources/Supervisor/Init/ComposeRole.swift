@@ -96,17 +96,19 @@ struct ComposeRole {
                     + "lower their `nodes`"
             )
         }
+        if isJob { return translateJob() }
         if nodeCount != 1 { section.set("nodes", "\(nodeCount)") }
-        if isJob { translateJob() }
     }
 
-    /// Compose runs every job at each `up`, so the file does not say whether this one is a seed or a migration.
+    /// The file does not say whether a job is a seed or a migration. A seed may overwrite data, so the job is manual.
     private mutating func translateJob() {
+        nodeCount = 0
+        section.set("nodes", "0")
         section.set("job", "once")
         section.addGap(
-            "\(source.name):\(service.position.line) defines \(service.name), which is a job (a task that ends). If it "
-                + "loads initial data into a new database, keep `job: once`. "
-                + "If it should run at every `up`, as a migration does, write `job: always`"
+            "\(source.name):\(service.position.line) defines \(service.name), which is a job (a task that ends). `up` "
+                + "does not run it. If it loads initial data, run it with `supervisor add \(service.role)`. "
+                + "If it is safe to repeat, as a migration is, write `job: always` and delete `nodes: 0`"
         )
     }
 

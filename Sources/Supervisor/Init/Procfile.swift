@@ -44,10 +44,11 @@ struct Procfile {
 
     var draft: Draft {
         var draft = Draft(origin: source.name)
-        var worker = Draft.Section()
-        worker.set("directory", text: Draft.literal(source.rebased(source.folder)))
-        if source.read(source.dotEnvPath) != nil { worker.set("env_file", text: source.rebased(source.dotEnvPath)) }
-        draft.top.set("worker", entries: worker.settings)
+        if source.read(source.dotEnvPath) != nil {
+            var worker = Draft.Section()
+            worker.set("env_file", text: source.rebased(source.dotEnvPath))
+            draft.top.set("worker", entries: worker.settings)
+        }
         let ports = choosePorts(in: &draft.top)
         reportOptions(in: &draft.top)
         reportAlteredValues(in: &draft.top)
@@ -127,13 +128,28 @@ struct Procfile {
         }.joined()
     }
 
+    /// Heroku runs `release` at each deployment, so it is usually safe to repeat. A seed may not be.
+    private func setJob(running command: String, in role: inout Draft.Section) {
+        guard ["seed", "loaddata", "fixture"].contains(where: { command.lowercased().contains($0) }) else {
+            return role.set("job", "always", comment: "runs at every `up`; write `once` if it loads sample data")
+        }
+        role.set("nodes", "0")
+        role.set("job", "once")
+        role.addGap(
+            "the command seems to load sample data, so `up` does not run it. Run it with `supervisor add \(Self.release)`. "
+                + "If it is safe to repeat, write `job: always` and delete `nodes: 0`"
+        )
+    }
+
     private func role(_ name: String, running command: String) -> Draft.Section {
         var role = Draft.Section()
         // The supervisor leaves `${NAME}` to the shell, except between single quotes.
         let text = command.contains("'") ? Draft.literal(command) : command.replacing("{{", with: "{{{{")
         role.set("command", text: expandingInSingleQuotes(text))
+        // Under `worker`, a database that the user adds would inherit this key, and store its files in the project.
+        role.set("directory", text: Draft.literal(source.rebased(source.folder)))
         if name == Self.release {
-            role.set("job", "always", comment: "runs at every `up`; write `once` if it loads sample data")
+            setJob(running: command, in: &role)
             role.set("restart", "{policy: never}")
             return role
         }

@@ -75,6 +75,8 @@ COMMANDS = [
     ("down --keep", 0),
     ("up", 0),
     ("down", 0),
+    ("undelete", 0),
+    ("down --volumes", 0),
     ("run 5 -- true", 0),
     ("check", 4),
 ]
@@ -98,7 +100,8 @@ def type_command(project, line, codes):
     assert result.returncode in codes, f"{line}\n{result.stderr}"
     for advice in suggestions(result.stderr + (result.stdout if line == "supervisor status" else "")):
         # A hunt takes a minute, and refuses the values that this test has sent.
-        if advice != "supervisor hunt":
+        # Each `undelete` offers to reverse itself.
+        if advice not in ("supervisor hunt", "supervisor undelete"):
             type_command(project, advice, [0])
     return result
 

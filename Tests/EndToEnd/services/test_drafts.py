@@ -45,7 +45,7 @@ services:
     result = json.loads(fresh.cluster.do("init", "--from", "deploy/compose.yaml", "--json"))
     assert [gap["role"] for gap in result["gaps"]] == [None, "the_leader", "seed", "worker"]
     assert "seed will get variables from .env that Compose did not pass on (OUTER and WORD)" in result["gaps"][0]["text"]
-    assert "keep `job: once`" in result["gaps"][2]["text"] and "`job: always`" in result["gaps"][2]["text"]
+    assert "`supervisor add seed`" in result["gaps"][2]["text"] and "`job: always`" in result["gaps"][2]["text"]
     refusal = fresh.say("up", code=4)
     assert all(gap["text"] in refusal for gap in result["gaps"])
     assert not fresh.path("node-1").exists()
@@ -54,8 +54,10 @@ services:
     assert "secret" not in draft
     fresh.write("cluster.yaml", re.sub(r" *todo:\n( +- .*\n)+", "", draft) + f"base_port: {fresh.cluster.base_port}\n")
     fresh.say("up")
+    assert "seed" not in [node["role"] for node in fresh.cluster.status()["nodes"]]
+    fresh.say("add", "seed")
     assert greeting(port) == ["leader", str(fresh.path("node-1"))]
-    assert fresh.path("node-2/seeded").read_text() == "secret ${WORD} {{port}}\n"
+    assert fresh.path("node-3/seeded").read_text() == "secret ${WORD} {{port}}\n"
     eventually(lambda: "reached leader" in fresh.cluster.do("logs", "worker"), "the worker has reached the leader")
 
 
@@ -67,6 +69,17 @@ def test_a_procfile_runs_as_it_is(fresh):
     assert "PORT cannot be set" not in fresh.say("up")
     assert greeting(port)[1] == str(fresh.path("app"))
     assert fresh.path("app/released").read_text() == "one\n"
+
+
+def test_a_database_that_is_added_to_the_draft_of_a_procfile_works_in_its_own_folder(fresh):
+    fresh.write(".env", f"PORT={fresh.cluster.port(1)}\n")
+    fresh.write("Procfile", "release: sh seed.sh\nweb: sleep 600\n")
+    assert "1 `todo` item" in fresh.say("init", "--from", "Procfile")
+    draft = re.sub(r" *todo:\n( +- .*\n)+", "", fresh.path("cluster.yaml").read_text())
+    fresh.write("cluster.yaml", draft + "  db: {command: touch rows; exec sleep 700, health: {ready: test -e rows}, keep_data: true}\n")
+    fresh.say("up")
+    assert [node["role"] for node in fresh.cluster.status()["nodes"]] == ["web", "db"]
+    assert fresh.path("node-2/rows").exists()
 
 
 def test_nothing_is_overwritten(fresh):

@@ -250,10 +250,9 @@ extension ComposeRole {
                 comment: "the mounted file may end up in the node's folder, so `down` keeps that folder"
             )
         }
-        // A mounted folder outlasts `down` anyway. The key tells the jobs that the store is not new. It would also keep
-        // the other files of the node, which Compose deletes, so a built service gets it only if the file has a job.
-        let isStore = !isJob && (service["build"] == nil || file.hasJobs)
-        if isStore, disk.mounts.contains(where: \.holdsData) {
+        // A mounted folder outlasts `down` anyway, but an image may store further data beside it. The key would also keep
+        // the files that Compose deletes, so a service that is built from the project does not get it.
+        if !isJob, service["build"] == nil, disk.mounts.contains(where: \.holdsData) {
             section.set(
                 "keep_data",
                 "true",

@@ -129,7 +129,7 @@ def test_no_caller_spells_a_route():
 def test_advice_that_may_run_a_job_or_delete_data_is_a_value():
     """The other files have no node at hand, and name the consequence in their own words."""
     command = r": supervisor (start|restart|stop|remove|down)\b(?!.*--keep)"
-    assert {file.name for file in files_with(rf"^(?!\s*//).*{command}")} == {"AddRemove.swift", "PolledBench.swift", "TakeBack.swift"}
+    assert {file.name for file in files_with(rf"^(?!\s*//).*{command}")} == {"AddRemove.swift", "PolledBench.swift"}
 
 
 def test_nothing_searches_our_messages():

@@ -124,7 +124,7 @@ enum Program {
 extension Verb {
     /// The verbs that people type, in the order of the help text.
     static let groups: [(title: String, verbs: [Verb])] = [
-        ("Run a cluster", [.up, .add, .status, .down, .remove, .wait, .initialise, .config]),
+        ("Run a cluster", [.up, .add, .status, .down, .remove, .undelete, .wait, .initialise, .config]),
         ("Watch it", [.ui, .top, .logs, .events, .messages, .record, .lesson]),
         ("Work with nodes", [.send, .transactions, .exec, .attach, .start, .stop, .restart, .restore]),
         ("Break it", [.kill, .pause, .resume, .partition, .link, .rebind, .heal]),
@@ -162,8 +162,9 @@ extension Verb {
 
     /// Whether the verb deletes, replaces or stops something in the user's cluster.
     fileprivate var destroys: Bool {
-        [Verb.down, .remove, .stop, .restart, .kill, .pause, .restore, .partition, .link, .rebind, .heal].contains {
-            $0.name == name
-        }
+        [Verb.down, .remove, .undelete, .stop, .restart, .kill, .pause, .restore, .partition, .link, .rebind, .heal]
+            .contains {
+                $0.name == name
+            }
     }
 }

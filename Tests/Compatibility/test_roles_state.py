@@ -20,6 +20,8 @@ def unpacked(request, cluster):
 def up_with_working_job(cluster):
     (cluster.directory / "allowed").touch()
     cluster.do("up")
+    assert runs(cluster) == ["done"]
+    cluster.do("start", "pending")
 
 
 def runs(cluster):
@@ -32,7 +34,7 @@ def test_the_nodes_keep_their_roles_and_transactions(cluster):
     cluster.eventually_all_store(POOL, nodes=[1, 2, 3])
 
 
-def test_only_the_pending_job_runs(cluster):
+def test_the_pending_job_runs_when_it_is_named(cluster):
     assert runs(cluster) == ["done"]
     up_with_working_job(cluster)
     assert runs(cluster) == ["done", "pending"]

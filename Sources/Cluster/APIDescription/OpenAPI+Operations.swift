@@ -119,10 +119,12 @@ extension Route.Operation {
                 OpenAPI.parameter(
                     "volumes",
                     in: "query",
-                    "Whether the folders with `keep_data` are deleted too.",
+                    "Whether all folders and the bin are erased, despite `keep_data`.",
                     flag
                 ),
             ]
+        case .undelete:
+            return [OpenAPI.parameter("entry", in: "query", "The default is the newest.", ["type": "integer"])]
         case .kill:
             let summary = "For how many seconds the node has no process; then it is restarted."
             return [OpenAPI.parameter("for", in: "query", summary, seconds)]
@@ -222,7 +224,7 @@ extension Route.Operation {
             nil
         case .setCommand: ("OtherCommand", true)
         case .addNodes: ("AddNodes", false)
-        case .start, .restart, .compare: ("ShellVariables", false)
+        case .start, .restart, .compare, .undelete: ("ShellVariables", false)
         case .reportWave: ("Wave", true)
         case .submit: ("Transaction", true)
         case .setFaults: ("Faults", true)
@@ -249,7 +251,7 @@ extension Route.Operation {
         case .writeBack: .json("WriteBack", "The nodes whose files are written back.")
         case .releaseGuard: .json("NodeNames", "The node of the thread; none if the thread had no guard.")
         case .reset: .json("ResetResult", "The new nodes are ready.")
-        case .addNodes: .json("NodeNames", "The nodes that are being started.")
+        case .addNodes, .undelete: .json("NodeNames", "The nodes that are being started.")
         case .compare: .json("Comparison", "The differences.")
         case .removeNode: .perNode("NodeNames", "The node that is gone.")
         case .events:
@@ -298,7 +300,7 @@ extension Route.Operation {
         case .metrics, .openAPI, .link, .page, .nodes, .faults, .fileCalls: []
         case .environment: [.badRequest, .nodeNotFound, .configuration]
         case .node: [.badRequest, .nodeNotFound]
-        case .addNodes: [.badRequest, .conflict, .portInUse, .configuration, .internalError]
+        case .addNodes, .undelete: [.badRequest, .conflict, .portInUse, .configuration, .internalError]
         case .removeNode: [.badRequest, .nodeNotFound, .conflict]
         case .start, .restart: [.badRequest, .nodeNotFound, .conflict, .portInUse, .configuration, .internalError]
         case .wipe: [.badRequest, .nodeNotFound, .conflict, .configuration, .internalError]

@@ -8,18 +8,12 @@ package protocol AdvisedNode {
     var name: String { get }
     var role: String? { get }
     var isJob: Bool { get }
-    /// Nil for a server, and if the daemon is too old to tell.
+    /// Nil for a server.
     var jobKind: JobKind? { get }
     /// Whether the node is known to run the built-in program, which keeps all its data on the disk.
     var comesWithSupervisor: Bool { get }
     /// Whether `keep_data` protects its folder.
     var keepsData: Bool { get }
-    /// The jobs that may run again if the node is made anew. Only the daemon knows them.
-    var laterJobs: [any AdvisedNode] { get }
-}
-
-extension AdvisedNode {
-    package var laterJobs: [any AdvisedNode] { [] }
 }
 
 extension NodeStatus: AdvisedNode {
@@ -133,14 +127,7 @@ package struct Advice {
         let needsForce = isForced || !keepingFolders && nodes.contains(where: \.keepsData)
         let command: Sentence = "supervisor remove \(operands(nodes))" + (needsForce ? " --force" : "")
         if keepingFolders { return Advice(command: command + " --keep") }
-        let loss: Sentence = "deletes the data in \(nodes: nodes.map(\.name))"
-        // The store, not the job's own folder, decides whether a job with `job: once` runs again.
-        let repeated = nodes.filter { $0.jobKind != .once } + nodes.flatMap(\.laterJobs)
-        let unexpected = repeated.filter { $0.jobKind != .always }
-        return Advice(
-            command: command,
-            consequences: [loss] + effect("makes the next `up` repeat", onJobsIn: unexpected)
-        )
+        return Advice(command: command, consequences: ["deletes the data in \(nodes: nodes.map(\.name))"])
     }
 
     /// Removes built-in nodes while others stay. Each node hands its transactions to another node. If it cannot, for
@@ -163,7 +150,7 @@ package struct Advice {
     package static func down(withMarkedData: Bool = false) -> Advice {
         Advice(
             command: "supervisor down" + (withMarkedData ? " --volumes" : ""),
-            consequences: ["deletes the data in the nodes' folders"]
+            consequences: ["deletes the data in the nodes' folders" + (withMarkedData ? " for good" : "")]
         )
     }
 

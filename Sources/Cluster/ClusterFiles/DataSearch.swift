@@ -4,18 +4,13 @@ import Posix
 
 /// Looks for data that a node may find although its own folder is new.
 ///
-/// A new folder does not prove that a store is empty. The store may work in a `directory`, its template may link a
-/// folder, or it may be told to use another path, as with `--dir ../data`. `down` deletes none of these. We cannot know which files a program reads in those
-/// places, so the search treats every file as possible data. The exceptions are programs, files whose names show another
-/// purpose, and files that git could restore.
+/// A new folder does not prove that a database is empty. It may work in a `directory`, its template may link a
+/// folder, or it may be told to use another path, as with `--dir ../data`. `down` deletes none of these. We cannot know
+/// which files a program reads in those places, so the search treats every file as possible data. The exceptions are
+/// programs, files whose names show another purpose, and files that git could restore.
 ///
 /// Many nodes often share one place, so a search remembers its results. Use a new search for each request.
 package final class DataSearch {
-    /// The kind of file to look for.
-    private enum Wanted {
-        case anyData, database
-    }
-
     /// The search of one place gives up after this many entries, and then reports the folder that it has reached.
     private static let maxEntries = 20_000
     private static let gitTimeout: Duration = .seconds(2)
@@ -23,7 +18,7 @@ package final class DataSearch {
     private let layout: Layout
     private lazy var userData = UserData(around: layout)
     /// The result for each place that has been searched.
-    private var results: [Wanted: [String: String?]] = [:]
+    private var results: [String: String?] = [:]
     /// The files that git could restore, by the folder in which git was asked.
     private var unchangedFiles: [String: Set<String>] = [:]
 
@@ -41,19 +36,12 @@ package final class DataSearch {
         let mentioned = places(NamedPaths(inFilesOf: node, named: named, in: layout)).filter { path in
             NameHint.isDatabase(path) || (try? FileInfo(at: path))?.kind == .folder
         }
-        return first(.anyData, in: directory(of: node) + places(named) + mentioned, of: node)
-    }
-
-    /// Returns a file in the node's `directory` or in a linked folder that may hold its data; nil if there is none.
-    package func firstFile(inDirectoryOf node: NodeSettings) -> String? {
-        first(.anyData, in: directory(of: node), of: node)
-    }
-
-    /// Returns an SQLite database that a job may write to by itself; nil if there is none. The other files that a job
-    /// names are usually its input.
-    package func firstDatabase(of job: NodeSettings) -> String? {
-        let found = first(.database, in: directory(of: job) + places(NamedPaths(of: job, in: layout)), of: job)
-        return found.flatMap { NameHint.isDatabase($0) ? $0 : nil }
+        for place in directory(of: node) + places(named) + mentioned {
+            let result = results[place] ?? search(place, of: node)
+            results[place] = .some(result)
+            if let result { return result }
+        }
+        return nil
     }
 
     private func directory(of node: NodeSettings) -> [String] {
@@ -68,16 +56,7 @@ package final class DataSearch {
         }
     }
 
-    private func first(_ wanted: Wanted, in places: [String], of node: NodeSettings) -> String? {
-        for place in places {
-            let result = results[wanted]?[place] ?? search(place, for: wanted, of: node)
-            results[wanted, default: [:]][place] = .some(result)
-            if let result { return result }
-        }
-        return nil
-    }
-
-    private func search(_ place: String, for wanted: Wanted, of node: NodeSettings) -> String? {
+    private func search(_ place: String, of node: NodeSettings) -> String? {
         // These files and folders of the project are meant for the supervisor.
         let ignored = [layout.configFile, "hunt", node.template.folder].compactMap(\.self).map(layout.path).map(
             File.normalised
@@ -88,7 +67,7 @@ package final class DataSearch {
             entryCount += 1
             if entryCount > Self.maxEntries { return File.split(path).folder }
             guard let info = try? FileInfo(at: path, followingLinks: true) else { continue }
-            if info.kind == .regular, matches(path, info, wanted) {
+            if info.kind == .regular, info.sizeInBytes > 0, NameHint.couldBeData(path), !File.beginsLikeProgram(path) {
                 if !isUnchangedInGit(path, below: path == place ? File.split(place).folder : place) { return path }
             }
             guard info.kind == .folder else { continue }
@@ -99,14 +78,6 @@ package final class DataSearch {
             pending += entries.filter { SourceTree.mayHoldSources($0) && !ignored.contains($0) }
         }
         return nil
-    }
-
-    private func matches(_ path: String, _ info: FileInfo, _ wanted: Wanted) -> Bool {
-        guard info.sizeInBytes > 0 else { return false }
-        return switch wanted {
-        case .database: NameHint.isDatabase(path)
-        case .anyData: NameHint.couldBeData(path) && !File.beginsLikeProgram(path)
-        }
     }
 
     private func isUnchangedInGit(_ path: String, below folder: String) -> Bool {

@@ -8,6 +8,7 @@ import Posix
 //     Loading/     loads cluster.yaml and a node's `.env`
 //     Template/    makes a node's folder from the template
 //     State/       state.json, the recent events and the saved pools, which outlive a daemon
+//     Bin/         keeps what commands have deleted, for `undelete`
 //     Ownership/   tells the cluster's folders and processes from others, and returns root's files to their owner
 //     Sockets/     decides where the control socket lies
 //     Logs/        reads, follows and rotates the nodes' logs

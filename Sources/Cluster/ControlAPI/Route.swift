@@ -4,7 +4,7 @@ import Basics
 package struct Route: Equatable, Sendable {
     package enum Operation: String, CaseIterable, Sendable {
         case status, node, addNodes, removeNode, start, stop, restart, kill, pause, resume, events, submit, down
-        case rebind, releaseGuard
+        case rebind, releaseGuard, undelete
         case submitBatch, setFaults, heal, logs, messages, metrics, openAPI, link, page
         case reset, clock, disk, cutPower, writeBack, fileCalls
         case setTrap, releaseTrap
@@ -17,7 +17,7 @@ package struct Route: Equatable, Sendable {
         package var destroys: Bool {
             switch self {
             case .removeNode, .stop, .restart, .kill, .pause, .down, .reset, .setFaults, .heal, .clock, .disk,
-                .releaseTrap, .cutPower, .leave, .wipe, .setCommand, .rebind:
+                .releaseTrap, .cutPower, .leave, .wipe, .setCommand, .rebind, .undelete:
                 true
             case .status, .node, .nodes, .faults, .environment, .addNodes, .start, .resume, .events, .submit,
                 .submitBatch, .logs, .messages, .metrics, .openAPI, .link, .page, .setTrap, .writeBack, .join,
@@ -34,7 +34,7 @@ package struct Route: Equatable, Sendable {
                 .submit, .setFaults, .heal, .logs, .messages, .openAPI, .nodes, .faults, .rebind:
                 true
             case .setTrap, .releaseTrap, .submitBatch, .down, .metrics, .link, .page, .reportWave, .compare, .fileCalls,
-                .releaseGuard, .transaction, .feed:
+                .releaseGuard, .transaction, .feed, .undelete:
                 false
             }
         }
@@ -111,6 +111,7 @@ package struct Route: Equatable, Sendable {
         Route(.setTrap, "POST", "/v1/traps/{name}", "Wait for a message or a call on a file, and hold it."),
         Route(.releaseTrap, "DELETE", "/v1/traps/{name}", "Let the held message go on, or stop waiting for one."),
         Route(.down, "POST", "/v1/down", "Stop every node and the daemon, and delete the folders unless keep=true."),
+        Route(.undelete, "POST", "/v1/undelete", "Bring back an entry of the bin, and start its nodes."),
         Route(.page, "GET", "/v1/ui", "The address of the page that shows the mesh in a browser."),
         Route(.metrics, "GET", "/metrics", "Figures in Prometheus' text format."),
         Route(.openAPI, "GET", "/v1/openapi.json", "This description."),

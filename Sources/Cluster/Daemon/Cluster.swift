@@ -36,7 +36,7 @@ final class Cluster {
         handle: { [unowned self] in route($0) },
         settle: { [unowned self] in settle() }
     )
-    private(set) lazy var gate: StartGate = StartGate(nodes, parts.loop, parts.onceJobs) { [unowned self] in
+    private(set) lazy var gate: StartGate = StartGate(nodes, parts.loop, parts.events) { [unowned self] in
         queue.requestSettling()
     }
     private var recordedProgress: MeshProgress?
@@ -53,7 +53,7 @@ final class Cluster {
     private(set) lazy var up = UpOperation(parts, updater, hooks, executor, deletedNodes)
     private(set) lazy var shutdown = Shutdown(disposal, marks, executor, parts.waiters) { [unowned self] in handle($0) }
     private var nodes: NodeRegistry { parts.nodes }
-    private(set) lazy var disposal = Disposal(parts, store, platform)
+    private(set) lazy var disposal = Disposal(parts, store, platform, saver)
     private lazy var executor = StepExecutor(nodes, gate, parts.loop)
 
     init(_ parts: SharedParts, _ platform: any Platform, _ store: any NodeStore & IDStore, bootID: String) {
@@ -110,7 +110,7 @@ final class Cluster {
         )
     }
 
-    var marks: DataMarks { DataMarks(nodes: nodes, reader: reader, layout: parts.layout) }
+    var marks: DataMarks { DataMarks(nodes: nodes, reader: reader) }
 
     var requests: NodeRequests {
         NodeRequests(
@@ -118,6 +118,7 @@ final class Cluster {
             activity: parts.activity,
             waiters: parts.waiters,
             hooks: hooks,
+            isCopy: parts.copy != nil,
             saver: saver,
             updater: updater,
             executor: executor,
@@ -129,13 +130,18 @@ final class Cluster {
         try Reset(
             request: request,
             parts: parts,
-            store: store,
-            platform: platform,
+            disposal: disposal,
             hooks: hooks,
             faults: faults,
             saver: saver,
             done: done
         ).begin()
+    }
+
+    var undeletion: Undeletion {
+        Undeletion(parts: parts, disposal: disposal, executor: executor, hooks: hooks, saver: saver, up: up) {
+            [unowned self] in record
+        }
     }
 
     func restore(_ record: ClusterRecord) throws(SystemCallError) {
@@ -148,8 +154,7 @@ final class Cluster {
             mayStart: gate.isOpen,
             disposal: disposal,
             executor: executor,
-            faults: faults,
-            onceJobs: parts.onceJobs
+            faults: faults
         )
         .perform(at: parts.loop.now)
         // The state file does not say which members a process was started with, so assume the present ones.
@@ -169,7 +174,7 @@ final class Cluster {
         )
         record.compatibility = compatibility
         record.isSetUp = nodes.isSetUp
-        if nodes.all.first?.role != nil { record.readyHooks = nodes.readyHooks.commands }
+        record.isCreated = nodes.isCreated
         return record
     }
 
@@ -282,7 +287,6 @@ final class Cluster {
                     at: parts.loop.now
                 )
             }
-        case .succeeded: if node.jobKind == .once { parts.onceJobs.noteSuccess(of: node) }
         case .removed: disposal.finishRemoval(of: node)
         }
     }

@@ -9,7 +9,8 @@ import Posix
 //     Operations       one type for each kind of request: UpOperation, NodeRequests, Reset, Shutdown
 //     Order            plans the stops and starts of each request, and carries them out
 //     Changes          compares the nodes with the files, and brings them up to date; Programs finds a program's files
-//     Data             enforces `keep_data`, decides when a job runs again, and handles renamed roles
+//     Data             enforces `keep_data`, and handles renamed roles
+//     Jobs             decides when a job runs, and seals one that starts by itself
 //     Admission        decides who starts next, and which hook runs
 //     Mesh             decides whether the nodes are formed and converged
 //     Nodes            a Node carries out what its NodeLifecycle decides, with a Spawner and a NodeDriver

@@ -23,6 +23,7 @@ struct RunningDaemon {
 
     /// - Parameter isForStopping: whether the daemon only stops the nodes of an earlier one.
     init(_ layout: Layout, isForStopping: Bool) throws(APIError) {
+        DaemonLog.noting(Bin(layout).finishInterruptedSwap)
         var record = try StateMigration(layout: layout).load()
         if !isForStopping, record?.hasIncompatibleNodes(in: layout) == true { throw .incompatibleCluster }
         var setup = isForStopping ? ClusterSetup.forStopping(layout) : try ClusterSetup.load(layout)

@@ -173,8 +173,12 @@ package final class Network {
         return try intercepted.spawn(request, for: name, interceptingSyncs: interceptsSyncs)
     }
 
-    /// Spawns a hook or a readiness check, which sees the loopback as its node does.
-    package func spawnCommand(_ request: SpawnRequest, in number: Int) throws(SpawnError) -> ProcessHandle {
+    /// Spawns a hook, a readiness check or a sealed job, which sees the loopback as its node does.
+    ///
+    /// Only this daemon answers these calls. If it is killed, they fail, so a job cannot leave its seal then.
+    package func spawnCommand(_ request: SpawnRequest, in number: Int, behind seal: Seal? = nil) throws(SpawnError)
+        -> ProcessHandle
+    {
         let observer: CommandCalls.SyncObserver = { [unowned self] path, done in
             pageCache?.synchronised(path, among: endpoints.all.map(\.name))
             done()
@@ -184,7 +188,8 @@ package final class Network {
             on: number,
             book,
             loop,
-            CommandCalls.Observers(syncs: pageCache != nil && intercepts ? observer : nil)
+            CommandCalls.Observers(syncs: pageCache != nil && intercepts ? observer : nil),
+            in: seal
         )
     }
 

@@ -10,13 +10,9 @@ struct UnexplainedEdits {
     let comparison: Comparison
     let layout: Layout
     let console: Console
-    /// Whether only the jobs with `job: true` are of interest, as for a plain `up`, which leaves running servers alone.
-    var isOnlyAboutJobs = false
 
     /// The nodes that may use more files than the daemon has found.
-    private var guessedNodes: [Comparison.Node] {
-        comparison.nodes.filter { $0.guessedSince != nil && ($0.jobKind == .whenChanged || !isOnlyAboutJobs) }
-    }
+    private var guessedNodes: [Comparison.Node] { comparison.nodes.filter { $0.guessedSince != nil } }
 
     /// Searches the project. Returns what has changed since the nodes started, and what the search cannot know.
     ///
@@ -98,12 +94,6 @@ struct UnexplainedEdits {
         }
         let names = others.keys.map { ReadableText.harmless(layout.name(of: $0)) }.sorted()
         let (have, them) = names.count == 1 ? ("has", "it") : ("have", "them")
-        let choice =
-            nodes.contains { $0.jobKind == .whenChanged }
-            ? "\nWith `job: true`, a job runs again when its files change. "
-                + "To run it only once instead, set `job: once` in its role. "
-                + "To run it at every `up`, set `job: always`"
-            : ""
         return [
             "\(ReadableText.few(names)) \(have) changed; the supervisor cannot tell whether "
                 + "\(labels.text(of: nodes.map(\.name))) \(nodes.count == 1 ? "uses" : "use") \(them)\n"
@@ -111,13 +101,13 @@ struct UnexplainedEdits {
                 + "add \(them) to \(comparison.placeOfSources(for: nodes)). "
                 + "Also list all other files that the node depends on, because the supervisor then looks only at that "
                 + "list"
-                + advice.joined() + choice
+                + advice.joined()
         ]
     }
 
     /// Names the patterns without a match, which are probably misspelt.
     private var notesOnPatterns: [String] {
-        if comparison.problem != nil || isOnlyAboutJobs { return [] }
+        if comparison.problem != nil { return [] }
         return comparison.sources.flatMap { texts in
             let patterns = SourcePatterns(texts, in: layout.directory)
             let tree = SourceTree(patterns)

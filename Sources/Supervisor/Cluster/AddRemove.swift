@@ -35,11 +35,11 @@ extension Verb {
         operandCount: 1...1_000,
         options: [Remove.keep, Remove.force],
         details: """
-            Stops the nodes, and deletes their folders with everything in them. This also works while the cluster is
-            down.
+            Stops the nodes, and deletes their folders. This also works while the cluster is down. If the folders hold
+            any data, they go into a bin, from which `supervisor undelete` can bring them back.
 
             Before a running node is removed, it passes its transactions to another node. If that fails, the supervisor
-            saves them in a file, and tells you how to send them again. `supervisor down` deletes that file.
+            saves them in a file, and tells you how to send them again.
             """,
         examples: [
             ("remove node-3", "stop node-3 and delete its folder"),
@@ -140,9 +140,14 @@ enum Remove {
         var report = NodeReport([], "removed")
         var names = try selection.names(in: client)
         let (keeps, isForced) = (invocation.arguments.has(keep), invocation.arguments.has(force))
-        if names.count > 1, let ordered = try client.status().nodesNeedingOrder(among: names) {
-            try report.note(ordered, client) { APICall(.removeNode, on: $0, ["keep": keeps, "force": isForced]) }
-            names.removeAll(where: ordered.contains)
+        let bin = Bin(client.layout)
+        let newestBefore = try? bin.entry(nil)
+        // The nodes of one request share an entry of the bin.
+        if names.count > 1, case let known = try client.status().nodes.map(\.name),
+            case let listed = names.filter(known.contains).distinct, listed.count > 1
+        {
+            try report.note(listed, client) { APICall(.removeNode, on: $0, ["keep": keeps, "force": isForced]) }
+            names.removeAll(where: listed.contains)
         }
         for node in names {
             var kept: [KeptPool] = []
@@ -153,5 +158,8 @@ enum Remove {
         }
         defer { if !report.done.isEmpty { ChangeNotes.reportOldLists(client, invocation.console) } }
         try report.show(invocation)
+        if !invocation.wantsJSON, let newest = try? bin.entry(nil), newest.number > newestBefore?.number ?? 0 {
+            invocation.console.note(Undelete.advice)
+        }
     }
 }

@@ -3,6 +3,7 @@ import ClusterConfig
 import ClusterFiles
 import CommandKit
 import ControlAPI
+import Posix
 
 extension Verb {
     static let down = Verb(
@@ -10,19 +11,19 @@ extension Verb {
         summary: "stop the cluster and delete the nodes' folders",
         options: [Down.keep, Down.volumes],
         details: """
-            Stops all nodes and the daemon. Then it deletes the folders that the supervisor created, with everything in
-            them. It does not delete a folder that you created, and tells you what it has left.
+            Stops all nodes and the daemon. Then it deletes the folders that the supervisor created. It does not delete a
+            folder that you created, and tells you what it has left.
 
-            Nodes with `keep_data` in cluster.yaml keep their folders. Such a node may have a setup job, such as a
-            database migration, which runs before or after the node starts. The job has a folder of its own. That folder
-            is kept too, so the next `up` knows that the job has already run.
+            If the folders hold any data, they go into a bin, from which `supervisor undelete` can bring them back.
+
+            Nodes with `keep_data` in cluster.yaml keep their folders, and the cluster's jobs then keep theirs too.
 
             The command also stops nodes whose daemon was killed, and nodes that another version has started.
             """,
         examples: [
             ("down", "stop everything and clean up"),
             ("down --keep", "stop, but keep the data for the next `up`"),
-            ("down --volumes", "also delete the data that `keep_data` protects"),
+            ("down --volumes", "erase everything for good, and give the space back"),
         ],
         run: Down.run
     )
@@ -30,7 +31,10 @@ extension Verb {
 
 enum Down {
     static let keep = CommandOption("keep", "keep the nodes' folders and data for the next `up`")
-    static let volumes = CommandOption("volumes", "also delete the folders that `keep_data` protects")
+    static let volumes = CommandOption("volumes", "erase all folders and the bin for good, despite `keep_data`")
+
+    /// With less free space, the disk counts as full.
+    private static let minFreeBytes: Int64 = 1 << 20
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let layout = try invocation.announcedLayout()
@@ -41,6 +45,13 @@ enum Down {
         let nodeCount = invocation.console.recordedLabels?.nodeCount
         let result = try client.shutDown(keep: keeps, withVolumes: withVolumes)
         try report(result, keep: keeps, nodeCount: nodeCount, invocation)
+        let isFull = (try? FreeSpace(at: layout.directory).bytes) ?? .max < minFreeBytes
+        if result.lacksRoom || isFull && result.binEntry != nil {
+            let problem = result.lacksRoom ? "the disk is full" : "the disk is full, and the bin frees no space"
+            invocation.console.note(
+                sentence: Advice.down(withMarkedData: true).offered("\(problem). To get the space back")
+            )
+        }
     }
 
     /// - Parameter nodeCount: how many nodes the cluster had, running or not; nil if that is unknown.
@@ -76,13 +87,20 @@ enum Down {
         if !invocation.wantsJSON {
             let count = result.stopped.count
             let stopped = count == 0 ? "no node was running" : "stopped \(ReadableText.count(count, "node"))"
-            invocation.console.note("\(stopped); \(fate(of: result, keep: keep, nodeCount: nodeCount, labels))")
+            let isErased = invocation.arguments.has(volumes) && result.kept.isEmpty && result.left.isEmpty
+            let fate =
+                isErased
+                ? "deleted the nodes' folders and the bin for good"
+                : fate(of: result, keep: keep, nodeCount: nodeCount, labels)
+            let undo = result.binEntry == nil ? "" : ". \(Undelete.advice)"
+            invocation.console.note("\(stopped); \(fate)\(undo)")
         }
     }
 
     /// What became of the nodes' folders.
     private static func fate(of result: DownResult, keep: Bool, nodeCount: Int?, _ labels: NodeLabels) -> String {
         if keep { return "kept the nodes' data for the next `supervisor up`" }
+        if result.lacksRoom { return "kept the nodes' data, because there is no room to move it into the bin" }
         if !result.kept.isEmpty {
             if result.kept.count == nodeCount { return "kept all folders, because of `keep_data`" }
             let folders = result.kept.count == 1 ? "folder" : "folders"
@@ -104,7 +122,10 @@ enum Down {
         } catch let error where error == .incompatibleCluster {
             return try daemon.start(isForStopping: true, replacing: try daemon.incompatibleDaemon())
         }
-        guard layout.hasState else { throw .noCluster(in: layout.directory) }
+        let hasRemains = CreationMark(layout).exists || (try? FileInfo(at: Bin(layout).path)) != nil
+        guard layout.hasState || hasRemains && invocation.arguments.has(volumes) else {
+            throw .noCluster(in: layout.directory)
+        }
         return try daemon.start(isForStopping: true)
     }
 }

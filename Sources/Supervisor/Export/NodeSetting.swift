@@ -152,14 +152,10 @@ enum NodeSetting: String, CaseIterable {
 
     private static func fate(ofJob kind: JobKind, on engine: Engine) -> Fate {
         let onKubernetes = "later roles do not wait for a Job, and its /data is not kept"
-        let onRepeats = "Make sure that running the job twice does no harm"
         let onOldData =
             "\(engine.name) cannot tell whether the store has data, so the job also runs in a new deployment with a restored "
             + "store, and when you add the job to an existing deployment"
         return switch (kind, engine) {
-        case (.whenChanged, .kubernetes): .noted(onKubernetes)
-        case (.whenChanged, .compose): .noted("Compose runs the job again at each `docker compose up`. \(onRepeats)")
-        case (.whenChanged, .systemd): .noted("systemd runs the job again each time the machine boots. \(onRepeats)")
         case (.always, .kubernetes):
             .noted(
                 "\(onKubernetes). Even with `always`, the job runs again only if you delete the Job and apply it again"

@@ -53,11 +53,15 @@ struct NodeAction: Sendable {
         -> [String]
     {
         let updates = startsNodes && invocation.arguments.has(ChangeNotes.option)
-        if let typed = selection.typedNames, !updates { return typed }
+        let inRanges = startsNodes ? try NodeSelection.namesOnlyInRanges(of: invocation) : []
+        if let typed = selection.typedNames, !updates, inRanges.isEmpty { return typed }
         let nodes = try client.status().nodes
         // The daemon reports a file with an error when it matters.
         let plan = nodes.contains(where: \.isJob) ? try? client.layout.loadPlan() : nil
-        let selected = selection.typedNames ?? nodes.filter { isPartOfAll($0, plan) }.map(\.name)
+        // A range is often typed in place of `all`, and must not run a seed either.
+        let leftOut = nodes.filter { inRanges.contains($0.name) && !isPartOfAll($0, plan) }.map(\.name)
+        let selected =
+            selection.typedNames?.filter { !leftOut.contains($0) } ?? nodes.filter { isPartOfAll($0, plan) }.map(\.name)
         guard updates, let plan else { return selected }
         let starting = nodes.filter { selected.contains($0.name) && (operation == .restart || $0.pid == nil) }
         let earlierRoles = Set(starting.flatMap { plan.role(named: $0.role)?.prerequisites ?? [] })
@@ -71,8 +75,7 @@ struct NodeAction: Sendable {
     ///
     /// `stop all` selects every node, but the other commands leave out some jobs:
     /// - `restart all` leaves out the jobs with `job: once` or `nodes: 0`.
-    /// - `start all` leaves out the jobs that are done or have `nodes: 0`. It starts a job with `job: once` only if a new
-    ///   store still needs that job.
+    /// - `start all` leaves out the same jobs, and those that are done.
     /// - Faults such as `kill all` leave out every job that is not paused.
     ///
     /// - Parameter plan: what cluster.yaml says now. `job: once` protects the data as soon as the user has saved it.
@@ -81,7 +84,7 @@ struct NodeAction: Sendable {
         return switch operation {
         case .stop: true
         case .restart: !node.runsOnRequest && !runsOnce
-        case .start: runsOnce ? node.isPending : !node.runsOnRequest && !node.isDone
+        case .start: !node.runsOnRequest && !runsOnce && !node.isDone
         default: !node.isJob || node.state == .paused
         }
     }

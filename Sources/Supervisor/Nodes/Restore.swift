@@ -13,7 +13,7 @@ extension Verb {
             each file as it was before the loop began.
 
             This command stops the nodes, puts the saved files back, and starts the nodes again. It also works while the
-            cluster is down. The files that it replaces are kept in .supervisor until `down`.
+            cluster is down. `supervisor undelete` brings back the files that it has replaced.
             """,
         examples: [("restore", "restore the files, once you have fixed the program")],
         run: Restore.run
@@ -46,13 +46,14 @@ enum Restore {
 
         // A running program would overwrite the file with the pool in its memory.
         try perform(.stop)
-        for name in names { try reporting(pools.restore(name)) }
+        let bin = Bin(layout)
+        let entry = try reporting(bin.makeEntry(for: .restore))
+        for name in names { try reporting(pools.restore(name, keepingPresentIn: entry)) }
+        try reporting(bin.trim())
         try NodeReport(names, "restored transactions.json of").show(invocation)
         invocation.console.note(
-            "each node's previous transactions.json has been saved as "
-                + "\(layout.stateFolder)/node-N.after-loop.json, where N is the node's number. "
-                + "That file includes any transactions that the node stored after the loop began. "
-                + "The next `supervisor down` deletes it"
+            "the replaced files are in \(entry.path). They include any transactions that the nodes stored after the "
+                + "loop began. To undo: supervisor undelete"
         )
         try perform(.start)
     }

@@ -97,39 +97,11 @@ struct TakeBack {
             restarts: 0
         )
         node.role = role
-        // A job that runs again could overwrite the data that is being taken back.
-        node.isDone = settings.isJob
         return node
     }
 
-    /// Returns the end of a sentence about a folder that belongs to the cluster again.
-    static func warning(in layout: Layout) -> String {
-        layout.mentionsKeptData
-            ? ". As usual, `down` deletes this data, unless you add --keep or set `keep_data` for the role"
-            : ". As usual, `down` deletes this data, unless you add --keep"
-    }
-
     private func note(on node: NodeRecord) -> String {
-        let label = console.labels.label(of: node.name)
         let taken = "recovered \(node.name)\(node.role.map { " (role \($0.name))" } ?? "")"
-        guard node.isDone else {
-            let isProtected = plan.node(node.number, as: node.role).keepsData == true
-            return "\(taken) with its data"
-                + (isProtected
-                    ? ". Because of `keep_data`, `down` will not delete its folder" : Self.warning(in: layout))
-        }
-        // The other kinds of job do not depend on the record of their last run.
-        guard plan.role(named: node.role?.name)?.job == .whenChanged else { return taken }
-        return
-            "\(taken). The supervisor assumes that the job is done. "
-            + "If the job had not finished, run it with: supervisor start \(label)"
-    }
-
-    private func converting<Value>(_ body: @autoclosure () throws(APIError) -> Value) throws(Failure) -> Value {
-        do {
-            return try body()
-        } catch {
-            throw Failure(error)
-        }
+        return plan.node(node.number, as: node.role).isJob ? taken : "\(taken) with its data"
     }
 }

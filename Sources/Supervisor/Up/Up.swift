@@ -101,17 +101,52 @@ struct Up {
     }
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
-        var up = try Up(invocation)
+        var up = try Up(invocation, count: count(invocation.arguments, of: invocation.verb))
         if invocation.arguments.has(foreground) || invocation.arguments.has(watch) { return try up.runInForeground() }
 
         try up.recoverFoldersIfAsked()
         let plan = up.readConfiguration()
         let daemon = try up.findOrStartDaemon(for: plan)
         do {
-            try up.startMesh(with: daemon)
+            try up.reportingInterruption { () throws(Failure) in try up.startMesh(with: daemon) }
+        } catch let error where [.timedOut, .interrupted].contains(error.exitCode) && !daemon.hadNodes {
+            if plan?.roles.contains(where: { $0.job == .once }) == true { try up.holdBackWaitingJobs() }
+            throw error
+        }
+    }
+
+    /// Keeps the jobs with `job: once` from starting after this command has given up. The user may fill the database now.
+    private func holdBackWaitingJobs() throws(Failure) {
+        let client = try ControlClient(
+            layout,
+            DaemonWaiter(layout, console, until: MonotonicClock.now() + .seconds(5), interruption)
+        )
+        let jobs = try client.status().nodes.filter { $0.jobKind == .once && $0.state == .starting && $0.pid == nil }
+        for job in jobs {
+            try client.request(APICall(.stop, on: job.name))
+            console.note(
+                sentence: Advice.start([job]).offered(
+                    "\(node: job.name) has not begun, and now waits until you start it"
+                )
+            )
+        }
+    }
+
+    init(_ invocation: Invocation, count: Int?) throws(Failure) {
+        self.invocation = invocation
+        self.count = count
+        layout = try invocation.announcedLayout()
+        try layout.refuseNodeFolder()
+        interruption = try reporting(SignalReceiver([.interrupt, .terminate, .hangUp]))
+    }
+
+    /// Runs a start of nodes. If the user interrupts it, this says that the daemon goes on.
+    func reportingInterruption(_ start: () throws(Failure) -> Void) throws(Failure) {
+        do {
+            try start()
         } catch {
             // A Ctrl-C that is still pending would kill this process before it has printed the message.
-            try reporting(up.interruption.clear())
+            try reporting(interruption.clear())
             guard error.exitCode == .interrupted else { throw error }
             throw Failure(
                 .interrupted,
@@ -119,14 +154,6 @@ struct Up {
                 advice: "Check it with: supervisor status\nStop it with: supervisor down --keep"
             )
         }
-    }
-
-    private init(_ invocation: Invocation) throws(Failure) {
-        self.invocation = invocation
-        count = try Self.count(invocation.arguments, of: invocation.verb)
-        layout = try invocation.announcedLayout()
-        try layout.refuseNodeFolder()
-        interruption = try reporting(SignalReceiver([.interrupt, .terminate, .hangUp]))
     }
 
     // MARK: Step 1: cluster.yaml
@@ -221,7 +248,7 @@ struct Up {
         for name in answer.takenBack {
             let label = console.labels.label(of: name)
             console.note(
-                "\(label) starts with the data that was kept in its folder" + TakeBack.warning(in: daemon.client.layout)
+                "\(label) starts with the data that was kept in its folder"
             )
         }
         answer.notes.forEach(console.note(sentence:))

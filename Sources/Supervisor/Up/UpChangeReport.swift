@@ -34,13 +34,8 @@ extension UpChangeReport {
         let unapplied = changes.unapplied(paused: isAllApplied ? [] : try daemon.client.status().pausedNodes)
         standingNotes = changes.keptFiles(of: isUpdate ? nil : started) + unapplied
 
-        let unexplainedEdits = UnexplainedEdits(
-            comparison: after,
-            layout: layout,
-            console: up.console,
-            isOnlyAboutJobs: !isUpdate
-        )
-        let search = unexplainedEdits.search(buildStart: daemon.timeBeforeBuild)
+        let unexplainedEdits = UnexplainedEdits(comparison: after, layout: layout, console: up.console)
+        let search = isUpdate ? unexplainedEdits.search(buildStart: daemon.timeBeforeBuild) : (notes: [], doubt: nil)
         let warnings = changes.oldLists + search.notes + (isUpdate ? changes.otherVariables : [])
 
         notes = changes.restarts(of: answer.restarted)

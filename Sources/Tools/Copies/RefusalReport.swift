@@ -65,11 +65,7 @@ package struct RefusalReport {
         return text
     }
 
-    private static func attempt(_ refusal: SealRefusal) -> Sentence {
-        let owner = refusal.owner.map { " (\(ReadableText.harmless($0)))" } ?? ""
-        let deed = refusal.kind.isWrite ? "write" : "reach"
-        return "\(node: refusal.actor) tried to \(deed) \(ReadableText.harmless(refusal.target))\(owner)"
-    }
+    private static func attempt(_ refusal: SealRefusal) -> Sentence { "\(node: refusal.actor) \(refusal.attempt)" }
 
     private var advice: String { [adviceOnCopying, adviceOnOpening].compactMap(\.self).joined(separator: "\n") }
 

@@ -13,4 +13,4 @@ SEEDS = [*range(QUICK), *(pytest.param(seed, marks=pytest.mark.long) for seed in
 
 @pytest.mark.parametrize("seed", SEEDS)
 def test_a_week_costs_no_data(cluster, seed):
-    Week(cluster, seed, is_marked=seed % 2 == 1, has_chosen=seed % 3 != 0).play(steps=20)
+    Week(cluster, seed, is_marked=seed % 2 == 1).play(steps=20)

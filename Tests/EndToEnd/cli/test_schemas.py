@@ -23,7 +23,7 @@ ACCEPTED = {
         "mesh: {known_peers: [1, '${N-2}'], start: in turn, allowed_origins: ['http://[::1]:80']}",
         "stop: {signal: SIGINT}\nlogs: {max_size: 4096}\nrestart: {backoff: {factor: 1.5, jitter: 0.5%, max: 1.5m}}",
         "hosts: separate\nworker: {command: [a, 1, yes, 1.5], env: {PORTS: 1}, ports: {client: 2379}}",
-        "x-a: &a {command: a b, env: [A=1, B], directory: .}\nroles: {a: {<<: *a, job: true, x-b: 1}, b: {<<: *a, publish: 8004}}",
+        "x-a: &a {command: a b, env: [A=1, B], directory: .}\nroles: {a: {<<: *a, job: always, x-b: 1}, b: {<<: *a, publish: 8004}}",
         "worker: {command: [a]}\nmaelstrom: {workload: kafka, latency: 0s}",
     ],
     "hunt": [
@@ -96,6 +96,8 @@ def test_a_valid_schema_is_printed_beside_broken_files(tmp_path, verb):
 @pytest.mark.parametrize("verb", FILES)
 def test_every_example_is_valid(verb):
     files = [file for place in (".", "Examples/**", "Tests/**") for file in REPOSITORY.glob(f"{place}/{FILES[verb]}")]
+    # These files are as earlier releases have stored them.
+    files = [file for file in files if not file.is_relative_to(REPOSITORY / "Tests/Compatibility/states")]
     assert len(files) > 10
     assert {file: found for file in files if (found := errors(verb, file.read_text()))} == {}
 

@@ -36,7 +36,7 @@ hosts: separate
 power_cuts: true
 roles:
   peer: {nodes: 2}
-  migrate: {job: true, command: ["true"]}
+  migrate: {job: always, command: ["true"]}
 overrides: {node-2: {nat: full-cone}}
 """
 
@@ -62,8 +62,8 @@ BODIES = {
 }
 #: After these operations, the next request needs its nodes back.
 STOPPING = {"removeNode", "stop", "restart", "kill", "pause", "cutPower"}
-#: These succeed only with a message to hold, and for a worker. The tests of traps and of the node link cover that.
-ALWAYS_REFUSED = {"setTrap", "link"}
+#: These succeed only with a message to hold, for a worker, and with an entry in the bin. Their own tests cover that.
+ALWAYS_REFUSED = {"setTrap", "link", "undelete"}
 #: `wipe` is for copies too, but it answers a list with 200 and an error for each node.
 ONLY_IN_COPIES = {"join", "leave", "setCommand"}
 ONLY_FOR_BUILT_IN_NODES = {"transaction", "feed"}

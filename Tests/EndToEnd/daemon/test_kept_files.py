@@ -90,7 +90,7 @@ def test_read_only_folders_do_not_stop_down():
             mkdir -p $node/cache/module/locked && touch $node/cache/module/locked/file && ln -s ../../linked $node/link
             chmod 0 $node/cache/module/locked && chmod a-w $node/cache/module $node/cache $node
         done
-        "$0" remove 3 && "$0" down"""
+        "$0" remove 3 && "$0" down && "$0" down --volumes"""
     try:
         user = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
         subprocess.run([*user, "sh", "-ec", script, program], cwd=cluster.directory, check=True)

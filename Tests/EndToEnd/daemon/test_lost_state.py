@@ -42,7 +42,7 @@ def test_a_copy_of_a_folder_stays_the_users(mesh):
 
 
 def test_folders_keep_their_roles_and_no_job_runs_again(new_cluster):
-    roles = ["  store: {nodes: 1}\n", "  seed: {job: true, command: [sh, -c, 'echo ran >> ../runs']}\n"]
+    roles = ["  store: {nodes: 1}\n", "  seed: {job: once, command: [sh, -c, 'echo ran >> runs']}\n"]
     cluster = new_cluster("roles:\n" + "".join(roles))
     cluster.do("up")
     cluster.do("down", "--keep")
@@ -51,4 +51,4 @@ def test_folders_keep_their_roles_and_no_job_runs_again(new_cluster):
     file.write_text(file.read_text().replace("".join(roles), "".join(reversed(roles))))
     cluster.do("up", "--recover")
     assert [node["role"] for node in cluster.status()["nodes"]] == ["store", "seed"]
-    assert (cluster.directory / "runs").read_text() == "ran\n"
+    assert (cluster.folder(2) / "runs").read_text() == "ran\n"

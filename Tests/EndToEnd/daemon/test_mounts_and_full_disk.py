@@ -44,17 +44,17 @@ def test_what_is_mounted_in_a_nodes_folder_is_left(tmp_path: Path, verb: str) ->
         mkdir own; echo mine > own/thesis
         supervisor up 2
         mkdir node-2/data; mount --bind own node-2/data
-        echo; echo "=== delete"; supervisor {verb}; supervisor down; echo "exit code $?"
+        echo; echo "=== delete"; supervisor {verb}; echo "exit code $?"
         cat own/thesis
-        umount .supervisor/node-2.old/data
-        echo "=== delete again"; supervisor down; echo "exit code $?"
+        umount node-2/data
+        echo "=== delete again"; supervisor up 2; supervisor down --volumes; echo "exit code $?"
         ls -A
         """,
         tmp_path,
     )
     print(output)
     first, second = output.split("=== delete")[1:]
-    assert f"{tmp_path}/.supervisor/node-2.old/data, where something is mounted; unmount it first" in first
+    assert f"{tmp_path}/node-2/data, where something is mounted; unmount it first" in first
     assert "exit code 1\nmine\n" in first
     assert "exit code 0\ncluster.yaml\nown\n" in second
 
@@ -100,7 +100,7 @@ def test_down_clears_a_full_disk(tmp_path: Path) -> None:
         cat /dev/zero > node-1/filler
         echo "=== up"; supervisor up 1
         echo "=== more"; supervisor up 2
-        echo "=== down"; supervisor down; echo "exit code $?"
+        echo "=== down"; supervisor down && supervisor down --volumes; echo "exit code $?"
         ls -A
         """,
         tmp_path,

@@ -50,7 +50,7 @@ template: none
 worker: {command: etcd, directory: ., env_file: .env}
 roles:
   db: {port: 2379, hostname: store}
-  migrate: {job: true, after: db, restart: {policy: on-failure}, env_file: .env}
+  migrate: {job: always, after: db, restart: {policy: on-failure}, env_file: .env}
   web: {port: 8000, publish: "8004:8000", after: migrate}
 """,
 }

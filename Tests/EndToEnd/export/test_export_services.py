@@ -15,7 +15,7 @@ template: none
 worker: {directory: ., env_file: .env}
 roles:
   db: {command: redis-server --protected-mode no, port: 6379, directory: "{{name}}", hostname: store}
-  migrate: {command: python3 migrate.py, job: true, after: [db]}
+  migrate: {command: python3 migrate.py, job: always, after: [db]}
   web: {command: ./serve, directory: web, nodes: 2, port: 8000, publish: ["8004:8000"], after: [migrate]}
   mail_worker: {command: celery worker, nodes: 2, health: {check: none}, after: [migrate]}
 """
@@ -77,7 +77,7 @@ class TestPublish:
 
 class TestJobs:
     def job(self, keys=""):
-        return f"template: none\nroles: {{seed: {{command: 'echo; sleep 60', job: true, {keys}}}, web: {{command: [b], after: seed}}}}"
+        return f"template: none\nroles: {{seed: {{command: 'echo; sleep 60', job: always, {keys}}}, web: {{command: [b], after: seed}}}}"
 
     def test_compose_waits_for_success(self, export):
         result = export("compose")
@@ -113,7 +113,7 @@ class TestJobs:
         assert (tmp_path / "first/second").exists()
 
     def test_no_engine_is_told_to_repeat_a_job_with_once(self, export):
-        config = self.job().replace("job: true", "job: once")
+        config = self.job().replace("job: always", "job: once")
         done = "/var/lib/private/mesh/seed-1/.supervisor-done"
         assert {f"ConditionPathExists=!{done}", f"ExecStartPost=touch {done}"} <= unit(export("systemd", config), "seed-1.service")
         manifest = export("kubernetes", config).stdout
@@ -121,7 +121,7 @@ class TestJobs:
 
     @pytest.mark.parametrize("engine", ENGINES)
     def test_the_notes_say_how_each_kind_differs(self, export, engine):
-        once, always = (export(engine, SHOP.replace("job: true", f"job: {kind}")).stderr for kind in ("once", "always"))
+        once, always = (export(engine, SHOP.replace("job: always", f"job: {kind}")).stderr for kind in ("once", "always"))
         assert "also runs in a new deployment with a restored store" in once
         assert ("with `always`" in always) == (engine != "compose")
 
@@ -172,7 +172,7 @@ class TestVariableFiles:
 
     def test_a_bare_name_gets_a_note_unless_a_file_of_its_own_role_sets_it(self, export):
         config = SHOP.replace(", env_file: .env", "").replace("hostname: store", "env_file: .env, env: [SHOP_A]")
-        notes = export("compose", config.replace("job: true", "job: true, env: [SHOP_B]"), "SHOP_A=1\nSHOP_B=2\n").stderr
+        notes = export("compose", config.replace("job: always", "job: always, env: [SHOP_B]"), "SHOP_A=1\nSHOP_B=2\n").stderr
         assert "SHOP_B: not exported" in notes and "SHOP_A" not in notes
 
     def test_env_overrides_a_file_and_a_file_overrides_the_defaults(self, export):

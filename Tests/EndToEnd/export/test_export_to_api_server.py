@@ -110,7 +110,7 @@ def test_the_comments_make_the_secret_and_let_a_job_change(new_cluster, kubectl,
     kubectl("create", "namespace", "jobs").check_returncode()
     variables = tmp_path / ".env"
     variables.write_text("A=b\n")
-    roles = "{db: {}, migrate: {job: true, after: db}}"
+    roles = "{db: {}, migrate: {job: always, after: db}}"
     cluster = new_cluster(f"hosts: separate\nworker: {{command: a, env_file: {json.dumps(str(variables))}}}\nroles: {roles}")
     first, second = (cluster.do("export", "kubernetes", "--namespace", "jobs", "--image", image) for image in ("a:1", "a:2"))
     create, delete = map(shlex.split, re.findall(r"(?m)^#   kubectl (.*)", first))

@@ -30,7 +30,7 @@ def lagging(cluster):
 
 @pytest.mark.parametrize("options", [[], ["--keep"]])
 def test_the_heir_has_everything_when_remove_returns(lagging, options):
-    assert lagging.run("remove", 1, *options).stderr == "removed node-1\n"
+    assert lagging.run("remove", 1, *options).stderr.splitlines()[0] == "removed node-1"
     assert lagging.pool(2) == orders(5_000)
     assert kept_pools(lagging) == []
 
@@ -63,7 +63,7 @@ def test_a_pool_that_cannot_be_handed_over_is_kept_until_down(mesh, steps, reaso
     assert type_advice(mesh, result.stderr).returncode == 0
     mesh.eventually_all_store(own)
     mesh.do("down")
-    assert not (mesh.directory / ".supervisor").exists()
+    assert not list(mesh.directory.glob(".supervisor/*.json"))
 
 
 def test_the_route_keeps_the_pool_of_the_last_node(mesh):
@@ -96,7 +96,7 @@ def test_nothing_is_kept_of_a_stopped_node_with_the_same_file(mesh):
     mesh.do("send")
     mesh.wait_until_converged()
     mesh.do("stop", 3)
-    assert mesh.run("remove", 3).stderr == "removed node-3\n"
+    assert mesh.run("remove", 3).stderr == "removed node-3\nTo undo: supervisor undelete\n"
 
 
 @pytest.mark.parametrize("victim", ["heir", "daemon"])

@@ -131,7 +131,7 @@ def test_wait_compares_the_keys_of_a_bench_even_if_that_was_killed(store):
     cluster.do("heal")
     result = cluster.run("wait", "--converged", "--timeout", "5s")
     assert result.returncode == 5 and "node-3 lacks v" in result.stderr
-    cluster.do("down")
+    cluster.do("down", "--volumes")
     assert not (cluster.directory / ".supervisor").exists()
 
 

@@ -63,7 +63,7 @@ def test_nonsense_harms_no_node(example: Cluster) -> None:
 
 @pytest.mark.guards_data
 def test_down_leaves_the_example_as_it_was(example: Cluster) -> None:
-    before = {"cluster.yaml", "hunt.yaml", "node.js", "node.py", "node.go", "websocket.go", "go.mod", "gossip", "package.json"}
+    before = {"cluster.yaml", "hunt.yaml", "node.js", "node.py", "node.go", "websocket.go", "go.mod", "gossip", "package.json", ".supervisor"}
     example.do("down")
     eventually(lambda: {path.name for path in example.directory.iterdir()} <= before, "only the example is left")
 

@@ -34,7 +34,7 @@ def is_intact(project):
 def filled(project):
     project.write("seed.sh", "echo samples > ../node-1/rows\n")
     project.write(".env", "COLOUR=red\n")
-    seed = {"job": True, "command": "sh ../seed.sh", "after": ["db", "cache"], "env_file": ".env"}
+    seed = {"job": "once", "command": "sh ../seed.sh", "after": ["db", "cache"], "env_file": ".env"}
     project.configure(worker={}, roles={"db": SERVER | {"keep_data": True}, "cache": SERVER | {"command": "sleep 700"}, "seed": seed})
     assert "running the job `seed` for the first time" in project.say("up")
     project.write("node-1/rows", "mine")
@@ -52,17 +52,17 @@ def test_marked_data_and_its_job_outlast_down_but_not_volumes(filled):
 
 
 def test_verbs_and_routes_refuse_to_delete_it(filled):
-    advice = "(this deletes the data in db and makes the next `up` repeat the job `seed`): supervisor remove db --force"
+    advice = "(this deletes the data in db): supervisor remove db --force"
     assert advice in filled.say("remove", 1, code=1)
     with Control(filled.cluster.directory) as control:
-        assert [control.ask(*call)[0] for call in [("DELETE", "/v1/nodes/3"), ("POST", "/v1/reset")]] == [409, 409]
+        assert [control.ask(*call)[0] for call in [("DELETE", "/v1/nodes/1"), ("POST", "/v1/reset")]] == [409, 409]
         assert control.ask("POST", "/v1/down")[1]["kept"] == ["node-1", "node-3"]
     eventually(lambda: not filled.cluster.processes(), "the daemon has exited")
     filled.say("remove", 1, code=1)
     assert is_intact(filled)
     filled.say("remove", 1, "--force")
     assert filled.cluster.processes() == []
-    assert "again, because db starts with a new folder" in filled.say("up")
+    assert "supervisor start seed" in filled.say("up")
 
 
 @pytest.mark.parametrize("roles", [{"db": SERVER}, {"other": SERVER | {"command": "tail -f /dev/null"}}], ids=["key", "role"])
@@ -79,39 +79,21 @@ def test_the_mark_holds_on_a_branch_without_it(filled, roles):
     assert filled.cluster.leftovers() == []
 
 
-@pytest.mark.parametrize("value", [True, "ture"])
-def test_a_new_mark_needs_no_update(filled, value):
-    change(filled, "cache", keep_data=value)
+def test_a_new_mark_needs_no_update(filled):
+    change(filled, "cache", keep_data=True)
     filled.say("down")
     assert filled.path("node-2").exists()
 
 
-@pytest.mark.parametrize("line", ["keep-data: 1", "keep-data:\n  true"])
-def test_down_keeps_the_data_whatever_value_the_misspelt_key_has(project, line):
-    text = f"base_port: {project.cluster.base_port}\nnodes: 1\n"
-    project.write("cluster.yaml", text)
-    project.say("up")
-    project.write("cluster.yaml", f"{text}{line}\n")
-    project.say("down")
-    assert project.path("node-1").exists()
-
-
-@pytest.mark.parametrize("key", ["keep-data", "keepData", "keep data", "kep_data", "keep_date", "KEEP_DATA", "keep"])
-def test_down_keeps_the_data_if_the_key_is_misspelt(project, key):
-    project.configure(worker={}, roles={"db": SERVER})
-    project.say("up")
-    change(project, "db", **{key: True})
-    assert "did you mean keep_data?" in project.say("config", code=4)
-    project.say("down")
-    assert project.path("node-1").exists()
-
-
-def test_a_key_of_the_logs_is_not_taken_for_keep_data(project):
-    project.configure(worker={}, roles={"db": SERVER})
-    project.say("up")
-    project.configure(logs={"keep": 3}, unknown=1)
-    project.say("down")
-    assert project.cluster.leftovers() == []
+def test_with_a_misspelt_key_the_old_marks_hold_and_the_rest_can_be_undeleted(filled):
+    filled.write("node-2/rows", "cached")
+    own = filled.settings["roles"]
+    change(filled, "cache", kep_data=True)
+    filled.say("down")
+    assert is_intact(filled)
+    filled.configure(roles=own)
+    filled.say("undelete")
+    assert filled.path("node-2/rows").read_text() == "cached"
 
 
 def test_a_role_without_any_file_is_renamed_too(project):
@@ -156,30 +138,8 @@ def test_folders_that_were_set_aside_are_not_seeded_again(filled, nodes):
     assert is_intact(filled)
 
 
-def test_only_a_command_a_value_or_a_source_runs_a_job_again(filled):
-    edits = [
-        lambda: filled.write(".env", "# a comment\nCOLOUR='red'\n"),
-        lambda: filled.write("templates/node/.env", "# a comment\nCOLOUR=red\n"),
-        lambda: change(filled, "seed", env_file=[], env={"COLOUR": "red"}),
-        lambda: filled.configure(base_port=filled.cluster.base_port + 10),
-        lambda: change(filled, "seed", sources=["seed.sh", "words.py"]),
-        lambda: filled.write("templates/node/server.conf", "two"),
-        lambda: change(filled, "seed", sources=[]),
-        lambda: filled.write("seed.sh", "echo $HOME > ../node-1/rows\n"),
-        lambda: rename(filled, "seed", "samples"),
-    ]
-    for edit in edits:
-        edit()
-        assert "running the job" not in filled.say("up", "--update")
-    assert is_intact(filled)
-    change(filled, "samples", env={"COLOUR": "blue"})
-    assert "(this runs the job `samples`): supervisor up --update" in filled.say("restart", "cache")
-    assert "running the job `samples` again, because env.COLOUR has changed" in filled.say("up")
-    assert "running the job `samples`, as requested" in filled.say("start", "samples")
-
-
 def test_a_failed_job_on_request_neither_runs_nor_fails_up(filled):
-    change(filled, "task", job=True, nodes=0, command="echo >> runs; false")
+    change(filled, "task", job="once", nodes=0, command="echo >> runs; false")
     filled.say("add", "task", code=1)
     for verb in "up --update", "start all", "restart all":
         filled.say(*verb.split())
@@ -195,19 +155,6 @@ def test_a_renamed_role_with_another_command_does_not_start_empty(filled):
     assert (filled.cluster.do("exec", "store", "cat", "rows"), len(filled.cluster.pids())) == ("mine", 3)
 
 
-def test_a_job_that_only_follows_the_new_name_of_its_store_stays_done(filled):
-    filled.write(".env", "URL=postgres://db/shop\n")
-    change(filled, "seed", command="sh seed.sh -h db", env={"STORE": "db"}, directory=".")
-    filled.write("seed.sh", "echo samples > node-1/rows\n")
-    filled.say("up")
-    filled.write("node-1/rows", "mine")
-    filled.write(".env", "URL=postgres://postgres/shop\n")
-    rename(filled, "db", "postgres")
-    for verb in "up --update", "down", "up":
-        filled.say(*verb.split())
-    assert is_intact(filled)
-
-
 def test_data_that_is_written_only_at_the_stop_is_not_left_behind(project):
     command = "trap 'echo mine > dump; exit' TERM; touch ../$PORT.pid; sleep 600 & wait"
     project.configure(roles={"db": {"command": command, "health": {"ready": "test -e ../$PORT.pid"}}})
@@ -221,18 +168,12 @@ def test_data_that_is_written_only_at_the_stop_is_not_left_behind(project):
 
 def test_a_server_gets_the_code_that_a_job_has_generated(project):
     project.write("words.in", "WORD = 1\n")
-    generate = {"job": True, "command": "sleep 0.5; cp ../words.in ../words.py", "sources": ["words.in"]}
+    generate = {"job": "always", "command": "sleep 0.5; cp ../words.in ../words.py", "sources": ["words.in"]}
     project.configure(roles={"generate": generate, "web": {"after": "generate"}})
     project.say("up")
     project.write("words.in", "WORD = 22\n")
     project.say("up", "--update")
     assert '"word": 22' in project.path("node-2/seen.json").read_text()
-
-
-def test_code_that_a_job_writes_into_a_folder_does_not_run_it_again(filled):
-    change(filled, "generate", job=True, command="mkdir -p ../out; echo $$ > ../out/api.py")
-    filled.say("up")
-    assert "running the job" not in filled.say("up")
 
 
 def test_up_does_not_deny_what_it_has_applied(filled):
@@ -248,7 +189,7 @@ def test_a_copy_on_separate_hosts_reaches_no_real_node_and_names_other_servers(s
     shop.say("up")
     shop.say("add", "db")
     shop.write("dial.py", f"import socket\nfor port in {published}, {outside}: print(socket.socket().connect_ex(('127.0.0.1', port)))")
-    change(shop, "dial", job=True, command="python3 dial.py")
+    change(shop, "dial", job="always", command="python3 dial.py")
     if not has_daemon:
         shop.kill_daemon()
     with socket.create_server(("127.0.0.1", outside)):
@@ -303,19 +244,14 @@ def test_the_jobs_of_the_guide_apply_a_pulled_migration_and_keep_a_row(shop, pos
     shop.write("alembic.ini", "[alembic]\nscript_location = migrations\n")
     shop.write("migrations/env.py", ALEMBIC_ENV)
     shop.write("migrations/versions/1.py", revision(1, "create table orders (item text)"))
-    shop.write("models.py", "import pg8000.native\nrun = pg8000.native.Connection('app', host='db', database='shop').run\n")
-    shop.write("seed.py", "from models import run\nrun('truncate orders')\nrun(\"insert into orders values ('sample')\")\n")
     shop.write(".env", "LOG_LEVEL=info\n")
     shop.configure(worker={"env_file": ".env"}, roles=postgresql | yaml_of_guide("## Migrations and seeds"))
     shop.say("up")
     psql(shop, "db", "insert into orders values ('mine')")
     edits = [
         lambda: shop.write(".env", "LOG_LEVEL=debug\n"),
-        lambda: shop.write("models.py", shop.path("models.py").read_text() + "def greeting(): pass\n"),
-        lambda: shop.write("seed.py", shop.path("seed.py").read_text() + "print('done')\n"),
         lambda: shop.configure(sources=["*.py"]),
         lambda: rename(shop, "seed", "samples"),
-        lambda: change(shop, "samples", command="python3 -u seed.py"),
     ]
     for edit in edits:
         edit()
@@ -328,7 +264,7 @@ def test_the_jobs_of_the_guide_apply_a_pulled_migration_and_keep_a_row(shop, pos
 
 @pytest.mark.long
 def test_a_row_in_the_postgresql_of_the_guide_survives_everything(shop, postgresql):
-    seed = {"job": True, "after": "db", "command": "psql -h db -U app shop -c 'drop table if exists t; create table t (a int)'"}
+    seed = {"job": "once", "after": "db", "command": "psql -h db -U app shop -c 'drop table if exists t; create table t (a int)'"}
     shop.configure(worker={}, roles=postgresql | {"seed": seed})
     shop.say("up")
     psql(shop, "db", "insert into t values (7)")

@@ -16,7 +16,7 @@ def swarm(shop):
     shop.write("tracker.py", (REPOSITORY / "Examples/tracker/tracker.py").read_text())
     shop.write("peer.py", PEER)
     shop.write("hunt.yaml", (REPOSITORY / "Examples/tracker/hunt.yaml").read_text() + "settle: 3s\n")
-    migrate = {"job": True, "command": "touch node-3.txt node-4.txt"}
+    migrate = {"job": "always", "command": "touch node-3.txt node-4.txt"}
     tracker = {"command": "python3 tracker.py {{port}}", "after": "migrate"}
     peer = {"nodes": 2, "command": "python3 peer.py {{host}} {{port}} {{list.trackers}} {{name}}", "after": "tracker"}
     lists = {"trackers": {"role": "tracker", "each": "{{host}}:{{port}}", "join": ","}}

@@ -1,13 +1,13 @@
-"""`job: once` runs only on a new store, and `job: always` at every `up`. changes/test_week.py searches for further cases."""
+"""`job: once` runs only in the `up` that creates the cluster, and `job: always` at every `up`. changes/test_week.py searches for further cases."""
 
-import os
+import contextlib
 import re
 import shutil
+import socket
 
 import pytest
 from control import Control
 from eventually import eventually
-from processes import kill
 
 pytestmark = pytest.mark.guards_data
 
@@ -22,6 +22,7 @@ class Shop:
         self.project, self.say, self.path = project, project.say, project.path
         self.journal = project.cluster.directory.parent / "runs"
         self.failure = self.journal.with_suffix(".fails")
+        self.journal.touch()
         self.store = "node-1"
         self.roles = {
             "db": SERVER | {"keep_data": True},
@@ -76,7 +77,7 @@ def test_no_edit_runs_the_seed_again_and_status_names_the_edit(shop):
     shop.project.write("seed.sh", SEED + "# second\n")
     assert "the job `seed` has been edited (changes to seed.sh)" in shop.project.cluster.do("status")
     shop.change("seed", command='sh ../seed.sh; echo new >> "$RUNS"', env={"LEVEL": "debug"})
-    for verb in "up --update", "restart all", "restart all --update", "stop all", "start all", "down", "up":
+    for verb in "up --update", "restart all", "restart all --update", "restart 1-4", "stop all", "start all", "down", "up":
         shop.say(*verb.split())
     assert "seed" not in shop.runs()
     seed = shop.project.cluster.node(3)
@@ -87,7 +88,7 @@ def test_no_edit_runs_the_seed_again_and_status_names_the_edit(shop):
 
 
 def test_restart_all_leaves_the_job_out_as_soon_as_the_file_says_once(shop):
-    shop.change("seed", job=True)
+    shop.change("seed", job="always")
     shop.fill()
     shop.change("seed", job="once")
     shop.say("restart", "all")
@@ -95,39 +96,169 @@ def test_restart_all_leaves_the_job_out_as_soon_as_the_file_says_once(shop):
     assert shop.rows == "mine"
 
 
-@pytest.mark.parametrize("verb", ["up", "start all"])
-def test_the_seed_runs_until_it_has_succeeded(shop, verb):
-    shop.failure.touch()
-    shop.say("up", code=6)
-    shop.say("down")
-    shop.roles = {{"seed": "samples"}.get(name, name): role for name, role in shop.roles.items()}
-    shop.change("web", after="samples")
-    shop.say("up", code=6)
-    assert shop.project.cluster.node(3)["pending"]
-    shop.failure.unlink()
-    shop.say(*verb.split())
-    assert shop.rows == "samples"
-    assert not shop.path("node-1/.supervisor-pending-jobs").exists()
-
-
-def test_a_requested_run_that_fails_is_not_repeated(shop):
+@pytest.mark.parametrize("marked", [True, None])
+def test_only_down_with_volumes_lets_the_seed_run_again(shop, marked):
+    shop.change("db", keep_data=marked)
     shop.fill()
-    shop.failure.touch()
-    shop.say("start", "seed", code=1)
-    shop.failure.unlink()
-    shop.say("start", "all")
     shop.say("down")
-    assert "not running the job `seed`, because db has run before" in shop.say("up")
+    assert ("supervisor start seed" in shop.say("up")) == (not marked)
+    assert shop.runs() == ["migrate", "web"]
+    shop.say("down")
+    shop.say("down", "--volumes")
+    assert not shop.path(".supervisor").exists()
+    shop.fill()
+
+
+def test_an_up_that_has_made_no_nodes_has_not_created_the_cluster(shop):
+    shop.change("db", command=["no-such-program"])
+    shop.say("up", code=4)
+    shop.change("db", command="sleep 600")
+    shop.fill()
+
+
+@pytest.mark.parametrize("verbs", [["up"], ["up --update"], ["start all"], ["down", "up"]], ids=str)
+def test_a_failed_seed_and_the_later_roles_wait_until_it_is_named(shop, verbs):
+    shop.failure.touch()
+    shop.say("up", code=6)
+    shop.failure.unlink()
+    shop.project.write("node-1/rows", "mine")
+    for verb in verbs:
+        shop.project.cluster.run(*verb.split())
+    assert (shop.rows, shop.project.cluster.node(3)["pending"]) == ("mine", True)
+    assert "web" not in shop.runs()
+    shop.follow_advice(shop.say("up", code=1))
+    shop.say("wait")
+    assert (shop.rows, shop.runs()) == ("samples", ["migrate", "seed", "web"])
+
+
+def test_the_advice_to_go_on_without_a_failed_seed_works(shop):
+    shop.failure.touch()
+    shop.say("up", code=6)
+    for command in re.search(r"without the job.*: (supervisor .*)", shop.say("up", code=1))[1].split(" && "):
+        shop.say(*command.split()[1:])
+    assert shop.runs().count("seed") == 1 and shop.project.cluster.node(4)["state"] == "ready"
+
+
+@pytest.mark.parametrize("verb", ["up", "start migrate"])
+def test_a_seed_that_the_first_up_has_not_reached_waits_too(shop, verb):
+    shop.change("migrate", command='test ! -e "$RUNS.fails"')
+    shop.failure.touch()
+    shop.say("up", code=6)
+    shop.failure.unlink()
+    shop.project.write("node-1/rows", "mine")
+    assert "supervisor start seed" in shop.say(*verb.split())
+    shop.say("wait")
+    assert (shop.runs(), shop.rows) == (["web"], "mine")
+
+
+def test_a_seed_does_not_start_after_the_first_up_has_timed_out(shop):
+    shop.change("migrate", command='while [ -e "$RUNS.fails" ]; do sleep 0.01; done')
+    shop.failure.touch()
+    said = shop.say("up", "--timeout", "2s", code=5)
+    shop.failure.unlink()
+    eventually(lambda: shop.project.cluster.node(2)["done"], "the migration has ended")
+    assert shop.project.cluster.node(3)["state"] == "stopped"
+    shop.follow_advice(said)
+    assert shop.rows == "samples"
+
+
+def test_a_kept_cache_does_not_hide_the_old_data_of_the_database(shop):
+    shop.keep_data_in("data")
+    shop.change("db", keep_data=None)
+    shop.change("cache", **SERVER | {"command": "sleep 700", "keep_data": True})
+    shop.project.write("data/rows", "mine")
+    assert "because db may already have data" in shop.say("up")
+
+
+@pytest.mark.parametrize("is_edited", [False, True])
+def test_the_files_that_git_could_restore_are_not_taken_for_data(shop, is_edited):
+    shop.change("db", directory=".", keep_data=None)
+    shop.project.write("logo.png", "a picture")
+    shop.project.git("init")
+    shop.project.git("add", ".")
+    if is_edited:
+        shop.project.write("logo.png", "another picture")
+    shop.say("up")
+    assert ("seed" in shop.runs()) == (not is_edited)
+
+
+def test_git_clean_leaves_kept_data_alone(shop):
+    shop.fill()
+    shop.say("down")
+    shop.project.git("init")
+    shop.project.git("clean", "-fd")
     assert shop.rows == "mine"
-    assert "skipped" in shop.project.cluster.do("status")
 
 
-def test_a_new_store_gets_the_seed_again(shop):
+def test_a_replaced_database_is_told_of_its_seed_and_the_old_one_is_not(shop):
     shop.fill()
     shop.say("remove", 1, "--force")
-    assert "running the job `seed` again, because db starts with a new folder" in shop.say("add", "db")
-    eventually(lambda: shop.project.cluster.node(3)["done"], "the seed is done")
-    assert (shop.runs(), shop.rows) == (["migrate", "seed"], "samples")
+    for _ in range(2):
+        assert "supervisor start seed" in shop.say("up")
+    assert "skipped" in shop.project.cluster.do("status")
+    shop.say("start", "seed")
+    shop.say("undelete")
+    assert "supervisor start seed" not in shop.say("up")
+    assert shop.rows == "mine"
+
+
+def test_a_copy_runs_the_seed_also_after_a_reset_but_a_real_reset_does_not(shop):
+    shop.change("db", keep_data=None)
+    shop.change("seed", command="echo samples > ../node-1/rows")
+    shop.say("up")
+    reset = 'cd "$SUPERVISOR_CLUSTER"; cat node-1/rows; curl -sfo /dev/null --unix-socket "$SUPERVISOR_SOCKET" -X POST localhost/v1/reset; cat node-1/rows'
+    assert shop.project.cluster.do("run", "--", "sh", "-ec", reset) == "samples\n" * 2
+    with Control(shop.project.cluster.directory) as control:
+        assert control.ask("POST", "/v1/reset")[0] == 200
+    assert not shop.path("node-1/rows").exists()
+
+
+@pytest.mark.parametrize("ending", ["", "; true"], ids=["shown", "hidden"])
+@pytest.mark.parametrize("keys", [{}, {"wire": "off"}, {"hosts": "separate"}], ids=str)
+def test_a_seed_that_points_at_another_server_fails_until_it_is_named(shop, ending, keys):
+    port = shop.project.cluster.outsider_port()
+    shop.project.configure(**keys)
+    shop.change("seed", command=f"python3 -c 'import socket; socket.create_connection((\"127.0.0.1\", {port}))'{ending}")
+    with socket.create_server(("127.0.0.1", port)) as server:
+        server.setblocking(False)
+        said = shop.say("up", code=6)
+        assert f"tried to reach localhost:{port}" in said and "web" not in shop.runs()
+        with pytest.raises(BlockingIOError):
+            server.accept()
+        shop.follow_advice(said)
+        server.accept()[0].close()
+
+
+def test_a_seed_reaches_its_own_nodes_but_no_socket_beside_them(shop):
+    dial = "python3 -c 'import socket, sys; print(socket.socket(socket.AF_UNIX).connect_ex(sys.argv[1]))'"
+    serve = "import socket, time; s = socket.socket(socket.AF_UNIX); s.bind('db.sock'); s.listen(); time.sleep(600)"
+    shop.change("db", command=["python3", "-c", serve], health={"ready": "test -S db.sock"})
+    shop.change("seed", command=f"{dial} ../node-1/db.sock; {dial} ../other.sock")
+    with socket.socket(socket.AF_UNIX) as other, contextlib.chdir(shop.project.cluster.directory):
+        other.bind("other.sock")
+        other.listen()
+        shop.say("up", code=6)
+    assert shop.path("node-3/node.log").read_text().split() == ["0", "111"]
+
+
+@pytest.mark.parametrize("file", ["app.db", "../other/app.db"])
+def test_a_seed_changes_no_file_outside_the_nodes(shop, file):
+    shop.project.write(file, "mine")
+    shop.change("seed", command=f"echo samples > {file}", directory=".")
+    said = shop.say("up", code=6)
+    assert shop.path(file).read_text() == "mine"
+    shop.follow_advice(said)
+    assert shop.path(file).read_text() == "samples\n"
+    assert not list(shop.path(".supervisor").glob("seal.*"))
+
+
+def test_job_true_is_refused_and_down_still_works(shop):
+    shop.fill()
+    shop.change("seed", job=True)
+    said = shop.say("up", "--update", code=4)
+    assert "`once`" in said and "`always`" in said
+    shop.say("down")
+    assert (shop.runs(), shop.rows, shop.project.cluster.processes()) == ([], "mine", [])
 
 
 def test_a_new_job_does_not_run_on_an_old_store_until_it_is_named(shop):
@@ -137,51 +268,6 @@ def test_a_new_job_does_not_run_on_an_old_store_until_it_is_named(shop):
     assert shop.runs() == ["migrate"]
     shop.follow_advice(said)
     assert shop.runs() == ["more"]
-
-
-@pytest.mark.parametrize("way", ["replace", "overlay", "directory"])
-def test_a_backup_is_not_seeded_although_the_store_before_it_still_needed_the_seed(shop, tmp_path, way):
-    if way == "directory":
-        shop.keep_data_in("data")
-    shop.fill()
-    shop.say("down")
-    shutil.copytree(shop.path(shop.store), tmp_path / "backup")
-    shop.say("down", "--volumes")
-    shop.path("data/rows").unlink(missing_ok=True)
-    shop.failure.touch()
-    shop.say("up", code=6)
-    shop.say("down")
-    shop.failure.unlink()
-    if way != "overlay":
-        shutil.rmtree(shop.path(shop.store))
-    shutil.copytree(tmp_path / "backup", shop.path(shop.store), dirs_exist_ok=True)
-    if way != "directory":
-        assert " up --recover" in shop.say("up", code=1)
-        shop.say("down", "--keep")
-    assert "not running the job `seed`" in shop.say("up", *["--recover"] * (way != "directory"))
-    assert shop.rows == "mine"
-
-
-def test_a_job_that_waits_looks_at_its_store_again(shop):
-    shop.change("db", health={"ready": "test -e ../open"})
-    shop.say("up", "--no-wait")
-    shop.path("node-1/.supervisor-pending-jobs").unlink()
-    shop.project.write("node-1/rows", "mine")
-    shop.project.write("open", "")
-    shop.say("wait")
-    assert (shop.runs(), shop.rows) == (["migrate", "web"], "mine")
-
-
-def test_a_store_in_a_directory_finds_it_empty_and_keeps_its_need_through_down(shop):
-    shop.keep_data_in("data")
-    shop.change("db", keep_data=None, command='[ -e schema ] || { [ -z "$(ls -A)" ] && echo 1 > schema; }; exec sleep 600')
-    shop.change("db", health={"ready": "test -s schema"})
-    shop.failure.touch()
-    shop.say("up", code=6)
-    shop.say("down")
-    shop.failure.unlink()
-    shop.say("up")
-    assert sorted(os.listdir(shop.path("data"))) == ["rows", "schema"]
 
 
 @pytest.mark.parametrize(
@@ -198,11 +284,8 @@ def test_data_outside_the_folder_of_the_node_is_not_seeded(shop, folder, keys):
     shop.store = folder
     shop.path(folder).mkdir(exist_ok=True, parents=True)
     shop.change("db", keep_data=None, **keys)
-    shop.fill()
-    with Control(shop.project.cluster.directory) as control:
-        assert control.ask("POST", "/v1/reset")[0] == 200
+    shop.project.write(f"{folder}/rows", "mine")
     assert "the temporary cluster does not run the job `seed`" in shop.say("run", "--", "true")
-    shop.say("down")
     said = shop.say("up")
     assert f"because db may already have data, such as {shop.path(folder) / 'rows'}" in said
     assert shop.rows == "mine"
@@ -224,51 +307,10 @@ def test_data_that_only_another_file_leads_to_is_not_seeded(shop, place):
         "executable": {"directory": "data"},
     }
     shop.change("db", keep_data=None, **keys[place])
-    shop.fill()
+    shop.project.write("data/rows", "mine")
     shop.path("data/rows").chmod(0o777 if place == "executable" else 0o644)
-    shop.say("down")
-    assert "not running the job `seed`" in shop.say("up")
+    assert "because db may already have data" in shop.say("up")
     assert shop.rows == "mine"
-
-
-def test_the_files_that_git_could_restore_are_not_taken_for_data(shop):
-    shop.store = "."
-    shop.change("db", directory=".", keep_data=None)
-    shop.project.write("logo.png", "a picture")
-    shop.project.git("init")
-    shop.project.git("add", ".")
-    shop.fill()
-    shop.project.git("add", "rows")
-    shop.project.write("rows", "mine, and newer")
-    shop.say("down")
-    shop.say("up")
-    assert shop.rows == "mine, and newer"
-
-
-def test_a_reset_and_a_copy_begin_with_the_seed(shop):
-    shop.change("db", keep_data=None)
-    shop.change("seed", command="echo samples > ../node-1/rows")
-    shop.change("migrate", command="true")
-    shop.project.write("web.sh", "touch started; exec sleep 600\n")
-    shop.say("up")
-    shop.project.write("node-1/rows", "mine")
-    assert shop.project.cluster.do("run", "--", "sh", "-c", 'cat "$SUPERVISOR_CLUSTER/node-1/rows"') == "samples\n"
-    with Control(shop.project.cluster.directory) as control:
-        assert control.ask("POST", "/v1/reset")[0] == 200
-    assert shop.rows == "samples"
-
-
-def test_a_job_without_after_belongs_to_the_roles_with_keep_data(shop):
-    shop.change("seed", after=None)
-    shop.change("web", after=["migrate", "seed"])
-    shop.say("up")
-    shop.project.write("node-1/rows", "mine")
-    assert "kept the folders of db, migrate and seed because of `keep_data`, and deleted the others" in shop.say("down")
-    assert "the job `seed`" not in shop.say("up")
-    assert shop.rows == "mine"
-    shop.say("remove", 1, "--force")
-    shop.say("up")
-    assert shop.rows == "samples"
 
 
 def test_a_server_that_becomes_a_job_stops_and_does_not_run(shop):
@@ -280,17 +322,6 @@ def test_a_server_that_becomes_a_job_stops_and_does_not_run(shop):
     assert (shop.runs(), shop.project.cluster.node(5)["pid"]) == (["migrate"], None)
 
 
-def test_a_seed_that_is_killed_with_the_daemon_runs_again(shop):
-    shop.change("seed", command='echo seed >> "$RUNS"; while [ -e "$RUNS.fails" ]; do sleep 0.01; done')
-    shop.failure.touch()
-    shop.say("up", "--no-wait")
-    eventually(lambda: "seed" in shop.runs(), "the seed has begun")
-    eventually(lambda: kill(shop.project.cluster.processes()) or not shop.project.cluster.processes(), "all processes have exited")
-    shop.failure.unlink()
-    shop.say("up")
-    assert shop.runs() == ["migrate", "seed", "web"]
-
-
 def test_a_seed_that_ends_without_a_daemon_is_not_repeated(shop):
     shop.change("seed", command='echo seed >> "$RUNS"; while [ -e "$RUNS.fails" ]; do sleep 0.01; done')
     shop.failure.touch()
@@ -300,22 +331,8 @@ def test_a_seed_that_ends_without_a_daemon_is_not_repeated(shop):
     shop.project.kill_daemon()
     shop.failure.unlink()
     eventually(lambda: pid not in shop.project.cluster.processes(), "the seed has ended")
-    assert "supervisor start seed" in shop.say("up")
-    assert shop.runs() == ["migrate", "web"]
-
-
-@pytest.mark.parametrize(("file", "marked"), [("app.db", None), ("rows", "web"), ("rows", "seed")])
-def test_a_new_cache_does_not_make_the_seed_overwrite_another_store(shop, file, marked):
-    shop.change("db", keep_data=None)
-    shop.change("seed", command=f"echo samples > {file}", directory=".")
-    if marked:
-        shop.change(marked, keep_data=True)
-    shop.say("up")
-    assert shop.path(file).read_text() == "samples\n"
-    shop.project.write(file, "mine")
-    shop.say("down")
-    assert "not running the job `seed`" in shop.say("up")
-    assert shop.path(file).read_text() == "mine"
+    assert "supervisor start seed" in shop.say("up", code=1)
+    assert shop.runs() == ["migrate"]
 
 
 def test_jobs_wait_for_a_new_store_that_needs_the_hook_adding(shop):
@@ -326,16 +343,7 @@ def test_jobs_wait_for_a_new_store_that_needs_the_hook_adding(shop):
     shop.say("down", "--keep")
     shutil.rmtree(shop.path("node-1"))
     shop.say("up")
-    assert shop.runs() == ["migrate", "seed", "web"]
-
-
-def test_a_role_that_has_waited_for_a_skipped_seed_still_waits_for_the_migration(shop):
-    shop.failure.touch()
-    shop.say("up", code=6)
-    shop.path("node-1/.supervisor-pending-jobs").unlink()
-    shop.say("up")
-    started = re.findall(r"(migrate: done|web: started)", shop.project.cluster.do("events"))
-    assert started == ["migrate: done", "migrate: done", "web: started"]
+    assert shop.runs() == ["migrate", "web"]
 
 
 @pytest.mark.parametrize(
@@ -381,60 +389,11 @@ def test_a_save_runs_the_migration_only_before_a_later_role(shop):
         assert shop.runs() == ["migrate", "web"]
 
 
-def test_job_true_beside_kept_data_is_told_of_the_alternatives_once(shop):
-    shop.change("seed", job=True)
-    (line,) = [line for line in shop.say("up").splitlines() if "`job: true`" in line]
-    assert "`seed` has `job: true`, so it runs again whenever you edit it" in line and "`job: once`" in line and "`job: always`" in line
-    assert "`job: true`" not in shop.say("up")
-
-
-def test_a_plain_up_names_the_files_that_job_true_may_need(shop):
-    shop.change("migrate", job=True)
-    shop.fill()
-    shop.say("down")
-    shop.project.write("migrations/2.sql", "two")
-    said = shop.say("up")
-    assert "migrations/2.sql has changed; the supervisor cannot tell whether migrate uses it" in said
-    assert "to `sources` in the role `migrate`" in said
-
-
 def test_down_says_so_if_it_has_kept_all_folders(shop):
     shop.change("web", keep_data=True)
     shop.fill()
     assert "kept all folders, because of `keep_data`" in shop.say("down")
 
 
-def test_recover_says_that_keep_data_protects_a_folder(shop):
-    shop.fill()
-    shop.say("down", "--keep")
-    shutil.rmtree(shop.path(".supervisor"))
-    said = shop.say("up", "--recover")
-    assert "recovered node-1 (role db) with its data. Because of `keep_data`, `down` will not delete its folder" in said
-    assert "recovered node-4 (role web) with its data. As usual, `down` deletes this data" in said
-
-
-def test_a_job_is_offered_before_the_servers(shop):
-    shop.change("migrate", job=True)
-    shop.change("web", sources=None)
-    shop.fill()
-    shop.project.write("migrations/2.sql", "two")
-    assert re.findall(r"supervisor restart (\w+)", shop.say("up", "--update"))[0] == "migrate"
-
-
-def test_the_advice_for_the_servers_runs_no_job(shop):
-    shop.change("migrate", job=True)
-    shop.fill()
-    shop.change("migrate", command='echo migrate >> "$RUNS"; true')
-    shop.change("web", env={"LEVEL": "debug"})
-    said = shop.say("start", "web")
-    shop.say(*re.search(r"To restart only the nodes that are not jobs: supervisor (.*)", said)[1].split())
-    assert shop.runs() == ["web"]
-
-
 def test_run_with_a_role_for_a_command_points_to_exec(shop):
     assert "supervisor exec migrate ls -l" in shop.say("run", "migrate", "ls", "-l", code=127)
-
-
-def test_another_word_is_refused(shop):
-    shop.change("seed", job="twice")
-    assert "roles.seed.job is 'twice'; expected once, always, true or false" in shop.say("up", code=4)

@@ -1,4 +1,4 @@
-"""A job runs to its end before the roles after it, and again only when that is needed."""
+"""A job runs to its end before the roles after it."""
 
 import pytest
 from eventually import eventually
@@ -17,7 +17,7 @@ while os.path.exists("hold.tmp"): time.sleep(0.01)
 @pytest.fixture(autouse=True)
 def roles(shop):
     shop.write("migrate.py", MIGRATION)
-    migrate = {"job": True, "command": "python3 migrate.py", "after": "db"}
+    migrate = {"job": "always", "command": "python3 migrate.py", "after": "db"}
     web = {"command": "echo web >> order.log; exec python3 service.py db:6379", "after": "migrate"}
     shop.configure(roles={"db": {"port": 6379}, "migrate": migrate, "web": web})
 
@@ -31,6 +31,8 @@ def order(shop):
 
 
 def test_a_job_that_is_done_stays_done(shop):
+    roles = shop.settings["roles"]
+    shop.configure(roles=roles | {"migrate": roles["migrate"] | {"job": "once"}}, allow_outside=".")
     assert " done " in shop.cluster.do("up")
     assert order(shop) == ["migrate", "web"]
     shop.kill_daemon()
@@ -38,24 +40,6 @@ def test_a_job_that_is_done_stays_done(shop):
         shop.say(*verb.split())
     assert order(shop) == ["web"] * 3
     assert "crash" not in shop.cluster.do("events", "--json")
-
-
-def test_a_job_runs_again_when_it_is_out_of_date(shop):
-    shop.say("up")
-    order(shop)
-    shop.write("migrate.py", MIGRATION + "# second")
-    assert shop.out_of_date() == [[], ["migrate.py"], []]
-    shop.say("up", "--update")
-    assert order(shop) == ["migrate"]
-    shop.say("down", "--keep")
-    shop.write("migrate.py", MIGRATION + "# third")
-    shop.say("up")
-    assert order(shop) == ["migrate", "web"]
-    shop.say("remove", 1)
-    shop.say("up")
-    assert order(shop) == ["migrate"]
-    shop.say("restart", "all")
-    assert order(shop) == ["migrate", "web"]
 
 
 def test_a_failed_job_holds_back_the_later_roles_until_it_is_mended(shop):
@@ -93,17 +77,6 @@ def test_a_job_gets_no_faults(shop):
 def test_run_waits_for_the_job_and_takes_its_end_for_no_crash(shop):
     assert shop.cluster.do("run", "--fail-on-crash", "--", "printenv", "SUPERVISOR_NODES").count(":") == 2
     assert order(shop) == []
-
-
-def test_the_files_that_a_job_seeds_do_not_make_it_run_again(shop):
-    shop.write("rows.data", "")
-    shop.configure(roles={"seed": {"job": True, "command": "truncate -s 0 db.json rows.data app.conf"}})
-    shop.say("up")
-    for name in ("db.json", "rows.data", "app.conf"):
-        shop.write(name, "an order")
-    shop.say("up", "--update")
-    shop.say("wait")
-    assert shop.path("db.json").read_text() == "an order"
 
 
 def test_a_role_that_ends_is_told_of_jobs(shop):

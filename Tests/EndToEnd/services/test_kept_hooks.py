@@ -43,17 +43,30 @@ def test_neither_a_branch_nor_a_rename_nor_a_lost_state_runs_the_hook(filled):
     assert rows(filled) == "mine"
 
 
-def test_the_hook_runs_for_a_new_store_and_for_a_new_role(filled):
-    filled.say("remove", 1, "--force")
+def test_the_hook_runs_again_only_after_down_with_volumes(filled):
+    filled.configure(roles={"db": DB, "more": WEB | {"command": "sleep 800", "after": []}})
+    assert "supervisor exec more" in filled.say("up")
+    assert rows(filled) == "mine"
+    filled.say("down", "--volumes")
+    filled.configure(roles={"db": DB, "web": WEB})
     filled.say("up")
     assert rows(filled).startswith("samples")
-    filled.configure(roles=filled.settings["roles"] | {"more": WEB | {"command": "sleep 800", "hooks": {"ready": "touch ../joined"}}})
-    filled.say("up")
-    assert filled.path("joined").exists()
 
 
-def test_the_hook_of_the_cluster_does_not_run_over_a_folder_that_is_taken_back(project):
-    project.configure(worker={}, hooks={"ready": "echo samples > rows"}, roles={"db": DB})
+@pytest.mark.parametrize(("db", "verb"), [(SERVER, "down"), (DB, "down --volumes")])
+def test_the_hook_does_not_run_over_the_data_in_a_directory(project, db, verb):
+    project.path("data").mkdir()
+    project.configure(worker={}, hooks={"ready": "echo samples > rows"}, roles={"db": db | {"directory": "data"}})
+    project.say("up")
+    project.write("data/rows", project.path("data/rows").read_text() + "mine")
+    project.say(*verb.split())
+    assert "supervisor exec db" in project.say("up")
+    assert project.path("data/rows").read_text() == "samples\nmine"
+
+
+@pytest.mark.parametrize("db", [DB, SERVER])
+def test_the_hook_of_the_cluster_does_not_run_over_a_folder_that_is_taken_back(project, db):
+    project.configure(worker={}, hooks={"ready": "echo samples > rows"}, roles={"db": db})
     project.say("up")
     project.write("node-1/rows", "mine")
     project.say("remove", 1, "--keep")
@@ -64,13 +77,13 @@ def test_the_hook_of_the_cluster_does_not_run_over_a_folder_that_is_taken_back(p
     assert rows(project) == "samples"
 
 
-def test_a_hook_that_has_failed_runs_again(project):
-    project.configure(worker={}, roles={"db": DB, "web": WEB | {"hooks": {"ready": "test -e ../open && touch ../seeded"}}})
+@pytest.mark.parametrize("db", [DB, SERVER])
+def test_a_hook_that_has_failed_runs_again_unless_data_is_kept(project, db):
+    project.configure(worker={}, roles={"db": db, "web": WEB | {"hooks": {"ready": "test -e ../open && touch ../seeded"}}})
     project.say("up", code=1)
-    project.say("down")
     project.write("open", "")
-    project.say("up")
-    assert project.path("seeded").exists()
+    assert ("supervisor exec web" in project.say("up")) == (db is DB)
+    assert project.path("seeded").exists() == (db is SERVER)
 
 
 @pytest.mark.parametrize("has_ids", [False, True])

@@ -11,7 +11,7 @@ pytestmark = pytest.mark.skipif(CHROMIUM is None, reason="no Chromium here: apt-
 def page(shop, cluster, tmp_path):
     client = {"command": "python3 service.py db:6379", "after": "migrate"}
     web = client | {"port": 8000, "publish": [f"{cluster.port(50)}:8000"]}
-    migrate = {"job": True, "command": "while [ -e hold.tmp ]; do sleep 0.1; done", "after": "db"}
+    migrate = {"job": "always", "command": "while [ -e hold.tmp ]; do sleep 0.1; done", "after": "db"}
     shop.configure(roles={"web": web, "migrate": migrate, "db": {"port": 6379}, "cache": {}, "mailer": client | {"nodes": 0}})
     cluster.do("up")
     with tab(tmp_path / "profile") as opened:

@@ -3,9 +3,9 @@
 The model knows only what the user knows: their files, what they have typed, what the supervisor has printed, and a
 journal that their programs write.
 
-In some weeks all jobs have `job: true`. In the others the user has chosen: the migration has `job: always`, and the jobs
-that overwrite the store have `job: once`. Those weeks also restore backups, lose folders, take the store out of the
-file for a while, and use `up --watch`.
+The migration has `job: always`, and the jobs that overwrite the store have `job: once`. The user also restores backups,
+loses folders, takes the store out of the file for a while, uses `up --watch`, and undoes deletions. Rows may move into the
+bin, but only `down --volumes` and the user's own `rm` may erase them.
 """
 
 from __future__ import annotations
@@ -23,6 +23,7 @@ from cluster import Cluster
 from edited import shell
 from eventually import eventually
 from processes import command_line, kill
+from sudden_death import killed_at_rename
 
 #: Each program notes its start: what it runs, which store it finds, and whether that store is serving.
 PRELUDE = """\
@@ -47,7 +48,7 @@ note begins; sleep 0.05; exec sleep 600
     "extra": "note begins; exec sleep 600\n",
 }
 JOBS = {"migrate", "seed", "refill"}
-CHOSEN_KINDS = {"migrate": "always", "seed": "once", "refill": "once"}
+JOB_KINDS = {"migrate": "always", "seed": "once", "refill": "once"}
 AFTER = {"migrate": "db", "seed": "migrate", "refill": "db", "web": "seed"}
 VERBS = (
     "up|up|up|up --update|up --update|up --update|down|down --keep|down --volumes|down --remove-orphans|add {web}|"
@@ -56,12 +57,12 @@ VERBS = (
 ).split("|")
 EDITS = "comment value code command rename rename order role branch directory path sources page".split()
 MAX_ADVICE_DEPTH = 3
+BIN = ".supervisor/bin/*/node-*"
 
 
 class Week:
-    def __init__(self, cluster: Cluster, seed: int, is_marked: bool, has_chosen: bool) -> None:
+    def __init__(self, cluster: Cluster, seed: int, is_marked: bool) -> None:
         self.cluster, self.chance, self.is_marked = cluster, random.Random(seed), is_marked
-        self.has_chosen = has_chosen
         self.top, self.out = cluster.directory, cluster.directory.parent / "out"
         (self.out / "bin").mkdir(parents=True)
         shutil.copy("/bin/sh", self.out / "bin/sh")
@@ -75,11 +76,12 @@ class Week:
         self.story: list[str] = []
         #: The rows that have to exist, by the id of their store.
         self.rows: dict[str, list[str]] = {}
-        #: The code and the store of each job's last complete run, and the code that each node has last started with.
-        self.done: dict[str, tuple[str, str]] = {}
+        #: The code that each node has last started with.
         self.code: dict[str, str] = {}
         self.requested: set[str] = set()
         self.may_start_empty = True
+        #: Whether the next `up` creates the cluster.
+        self.is_new = True
         self.store = ""
         #: The stores that have had their seed, or of which the supervisor has said that it does not seed them.
         self.seeded: set[str] = set()
@@ -90,8 +92,8 @@ class Week:
         self.save()
         self.type("up")
         weights = {self.edit: 9, self.command: 9, self.crash: 2, self.save_during_job: 1}
-        if self.has_chosen:
-            weights |= {self.back_up_or_restore: 4, self.delete_folder: 2, self.work_without_store: 1, self.watch: 1}
+        weights |= {self.back_up_or_restore: 3, self.delete_folder: 2, self.work_without_store: 1, self.watch: 1}
+        weights |= {self.undelete: 2, self.regret_deletion: 3}
         for _ in range(steps):
             self.chance.choices(list(weights), list(weights.values()))[0]()
         self.type("up --update")
@@ -110,7 +112,7 @@ class Week:
         for kind in self.kinds:
             self.write(f"{kind}.sh", (PRELUDE + PROGRAMS[kind]).replace("KIND", kind).replace("VERSION", str(self.versions[kind])))
             role = {"command": ["env", f"WORD={self.words[kind]}", "sh", f"../{kind}.sh"], "env_file": ".env"}
-            role |= {"job": CHOSEN_KINDS[kind] if self.has_chosen else True} if kind in JOBS else {"health": {"check": "none"}}
+            role |= {"job": JOB_KINDS[kind]} if kind in JOBS else {"health": {"check": "none"}}
             role |= {"nodes": {"web": 2, "refill": 0}.get(kind, 1)} | self.keys[kind]
             if AFTER.get(kind) in self.kinds:
                 role["after"] = [self.names[AFTER[kind]]]
@@ -118,7 +120,7 @@ class Week:
                 role["health"] = {"ready": 'until grep -qs ^sleep "/proc/$(cat .pid)/cmdline"; do sleep 0.01; done'}
                 role |= {"keep_data": True} if self.is_marked else {}
             roles[self.names[kind]] = role
-        common = {"base_port": self.cluster.base_port, "template": "none", "mesh": {"links": "none"}}
+        common = {"base_port": self.cluster.base_port, "template": "none", "mesh": {"links": "none"}, "allow_outside": str(self.out)}
         self.write("cluster.yaml", f"# {self.comment}\n{json.dumps(common | {'roles': roles})}")
         self.write(".env", f"# {self.comment}\nCOLOUR={self.colour}\n")
 
@@ -159,9 +161,36 @@ class Week:
         self.save()
 
     def command(self) -> None:
-        verb = self.chance.choice(VERBS).format(node=self.chance.randint(1, 5), **self.names)
-        if "--volumes" not in verb or self.is_marked:
-            self.type(verb)
+        self.type(self.chance.choice(VERBS).format(node=self.chance.randint(1, 5), **self.names))
+
+    def regret_deletion(self) -> None:
+        self.type(self.chance.choice(["down", f"remove {self.names['db']} --force"]))
+        if self.chance.random() < 0.7:
+            self.type("up")
+        self.undelete()
+
+    def undelete(self) -> None:
+        entries = json.loads(self.cluster.do("undelete", "--list", "--json"))["entries"]
+        if not entries:
+            return
+        entry = self.chance.choice([entries[0], *entries])
+        returning = {file.read_text().strip() for file in Path(entry["path"]).glob("*/.id")}
+        verb = "undelete" if entry is entries[0] else f"undelete {entry['number']}"
+        daemon = json.loads(self.cluster.run("status", "--json").stdout or "{}").get("supervisor")
+        self.may_start_empty = True
+        if daemon and self.chance.random() < 0.5:
+            count = self.chance.randint(1, 14)
+            self.story.append(f"kill -9 of the daemon at rename {count}")
+            with killed_at_rename(daemon["pid"], count):
+                self.run(verb)
+            self.requested.add("migrate")
+            self.type("up")
+            self.require(returning <= set(self.stores()) or returning <= set(self.stores(BIN)), "a store is half restored")
+        elif self.run(verb)[0] == 0:
+            self.require(returning <= set(self.stores()), "the store has not come back")
+        self.check("undelete")
+        # The node that has given way may have been the store.
+        self.may_start_empty = True
 
     def crash(self) -> None:
         victims = self.cluster.processes()
@@ -213,7 +242,7 @@ class Week:
         target = self.top / str(self.keys["db"].get("directory", folder.name))
         shutil.rmtree(target, ignore_errors=True)
         saved.rename(target)
-        self.store, self.rows, self.may_start_empty = store, {store: rows}, False
+        self.store, self.rows, self.may_start_empty, self.is_new = store, {store: rows}, False, True
         # A folder records the name that its role had, so after a rename it would come back as the node of a deleted role.
         if recorded := re.search(r"^role (\S+)", "".join(file.read_text() for file in target.glob(".supervisor-id")), re.MULTILINE):
             self.names["db"] = recorded[1]
@@ -226,9 +255,9 @@ class Week:
         victim = self.chance.choice([*folders, "state"])
         self.story.append(f"delete the folder of {victim}")
         shutil.rmtree(folders.get(victim, self.top / ".supervisor"), ignore_errors=True)
-        if victim == "db":
-            self.rows = {store: rows for store, rows in self.rows.items() if store in self.stores()}
-            self.may_start_empty = True
+        self.forget_erased_rows()
+        self.may_start_empty |= victim == "db"
+        self.is_new |= victim == "state" and not folders
         if victim == "state":
             # Without the state, the supervisor cannot notice a rename or a new `directory`, so the user takes these back.
             self.keys["db"].pop("directory", None)
@@ -287,33 +316,37 @@ class Week:
         chosen = {kind for number, kind in self.folders().items() if {"all", number, f"node-{number}"} & set(words)}
         chosen |= {re.split("[_-]", word)[0] for word in words} & set(PROGRAMS)
         if name in ("start", "restart", "add") and verb != "start all":
-            left_out = {"refill", "seed"} if self.has_chosen else {"refill"}
-            chosen = chosen - (left_out if "all" in words else set()) | {word.split("_")[0] for word in words}
+            chosen = chosen - ({"refill", "seed"} if "all" in words else set()) | {word.split("_")[0] for word in words}
             self.requested |= {job for job in chosen & JOBS if advice is None or re.search(f"runs the job.*{job}", advice)}
-        known_stores = set(self.stores())
+        was_new, known_stores = self.is_new, set(self.stores())
         code, said = self.run(verb)
         is_allowed = not self.is_marked or "--volumes" in words or "--force" in words
         if code == 0 and name in ("down", "remove") and "--keep" not in words and (advice is None or "data" in advice):
-            gone = chosen if name == "remove" else set(PROGRAMS)
-            if is_allowed or not self.rows:
-                self.done = {job: run for job, run in self.done.items() if job not in gone}
-                self.rows = {store: rows for store, rows in self.rows.items() if store in self.stores() or "db" not in gone}
-                self.may_start_empty |= "db" in gone
+            self.may_start_empty |= (name == "down" or "db" in chosen) and (is_allowed or not self.rows)
+            if "--volumes" in words:
+                self.forget_erased_rows()
+                self.is_new = True
+        self.may_start_empty |= name == "undelete"
         self.may_start_empty |= name == "remove" and "--keep" in words and "db" in chosen
         ended = self.check("update" if name != "up" and "--update" in words else name)
-        if self.has_chosen and name == "up" and code == 0 and "seed" in self.kinds and "db" in self.kinds:
-            self.check_work_of_up(ended, said, is_new_store=self.store not in known_stores)
-        if self.has_chosen and re.search("not running the job `seed`", said):
+        if name == "up" and code == 0 and "seed" in self.kinds and "db" in self.kinds:
+            self.check_work_of_up(ended, said, needs_seed=was_new and self.store not in known_stores)
+        if "not running the job `seed`" in said:
             self.seeded.add(self.store)
         if depth < MAX_ADVICE_DEPTH:
             self.follow_advice(verb, said, depth + 1)
         return code
+
+    def forget_erased_rows(self) -> None:
+        self.rows = {store: rows for store, rows in self.rows.items() if store in self.stores() | self.stores(BIN)}
 
     def follow_advice(self, verb: str, said: str, depth: int) -> None:
         """Follows one line of advice, because the lines of a message are often alternatives."""
         if "leave it out" in said and "--keep" not in said:
             self.type(verb.split()[0], said, depth)
         lines = [line for line in said.splitlines() if re.search(r": supervisor [a-z]", line) and "Usage" not in line]
+        # Most deletions are meant.
+        lines = [line for line in lines if not line.endswith(": supervisor undelete") or self.chance.random() < 0.2]
         if not lines:
             return
         line = self.chance.choice(lines)
@@ -342,8 +375,8 @@ class Week:
         nodes = json.loads(state.read_text())["nodes"] if state.exists() else []
         return {str(node["number"]): node["role"].split("_")[0] for node in nodes}
 
-    def stores(self) -> dict[str, Path]:
-        return {file.read_text().strip(): file.parent for file in self.top.glob("*/.id")}
+    def stores(self, folders: str = "*") -> dict[str, Path]:
+        return {file.read_text().strip(): file.parent for file in self.top.glob(f"{folders}/.id")}
 
     def journal(self) -> list[list[str]]:
         return [line.split() for line in (self.out / "journal").read_text().splitlines()[self.lines_read :]]
@@ -374,7 +407,8 @@ class Week:
         self.check_jobs(lines, verb)
         # A request stays open while its job waits for another node, or for the next `up`.
         self.requested -= {line[1] for line in lines} | {node["role"].split("_")[0] for node in nodes if node.get("done")} - {"refill"}
-        stores = self.stores()
+        self.is_new &= not nodes
+        stores = self.stores() | self.stores(BIN)
         for store, rows in self.rows.items():
             self.require(store in stores and (stores[store] / "rows").read_text().split() == rows, "rows are lost")
         is_compared = "your changes have not been applied" not in self.cluster.run("status").stdout
@@ -389,9 +423,9 @@ class Week:
                 (stores[self.store] / "rows").write_text(" ".join(self.rows[self.store]))
         return {line[1] for line in lines if line[0] == "ends"}
 
-    def check_work_of_up(self, ended: set[str], said: str, is_new_store: bool) -> None:
+    def check_work_of_up(self, ended: set[str], said: str, needs_seed: bool) -> None:
         self.require("migrate" in ended, "`up` has not run the migration")
-        self.require("seed" in ended or not is_new_store, "a new store has not got its seed")
+        self.require("seed" in ended or not needs_seed or "may already have data" in said, "a new cluster has not got its seed")
         is_told = "not running the job `seed`" in said and ": supervisor start " in said
         self.require(self.store in self.seeded or is_told, "the store lacks its seed, and nobody has said so")
 
@@ -411,17 +445,13 @@ class Week:
         for job in JOBS:
             events = [line[0] for line in lines if line[1] == job]
             self.require(events.count("begins") == events.count("ends"), "a job was cut short")
-        runs = [(kind, code, store, state) for event, kind, _, code, store, state in lines if event == "ends"]
-        for job, code, store, state in runs:
-            if not self.has_chosen:
-                has_reason = job != "refill" and self.done.get(job) != (code, store)
-            elif job == "migrate":
-                has_reason = verb in ("up", "update", "watch") or store not in self.seeded
+        runs = [(kind, store, state) for event, kind, _, _, store, state in lines if event == "ends"]
+        for job, store, state in runs:
+            if job == "migrate":
+                has_reason = verb in ("up", "update", "watch", "undelete") or store not in self.seeded
             else:
-                # Without any store, the seed belongs to a new cluster, and has nothing to overwrite.
-                has_reason = job == "seed" and (store not in self.seeded or state == "down" and "db" not in self.kinds)
+                has_reason = job == "seed" and self.is_new and verb == "up"
             self.require(has_reason or job in self.requested, f"the job {job} has run without a reason")
-            self.done[job] = (code, store)
             if job == "seed" and state == "up":
                 self.seeded.add(store)
             if job != "migrate" and state == "up" and store in self.rows:

@@ -20,6 +20,7 @@ package final class ConfigSchema {
 
     package enum Scalar {
         case boolean
+        case onlyFalse
         case integer(ClosedRange<Int>)
         case number(ClosedRange<Double>)
         case string(pattern: String?)
@@ -114,6 +115,7 @@ package final class ConfigSchema {
         case .string(nil): return [["type": "string"]]
         case .string(let pattern?): choices = [Self.string(matching: pattern)]
         case .boolean: choices = [["type": "boolean"]]
+        case .onlyFalse: choices = [["enum": [false]]]
         case .integer(let range):
             choices = [Self.bounded("integer", JSONNumber(range.lowerBound), JSONNumber(range.upperBound))]
         case .number(let range):

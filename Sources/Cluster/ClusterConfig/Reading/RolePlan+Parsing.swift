@@ -8,7 +8,7 @@ extension RolePlan {
             ("after", "The roles whose nodes have to be ready before this one first starts."),
             (
                 "job",
-                "The nodes run to their end before later roles start: `once` for a new store, `always` at every `up`."
+                "The nodes run to their end before later roles start: `once` in a new cluster, `always` at every `up`."
             ),
             ("template", "The folder that each node's folder is copied from, or none, or a list of files."),
             (
@@ -101,22 +101,24 @@ extension RolePlan {
         section.reportGaps()
     }
 
-    /// Reads the key `job`, which takes a word or a boolean. Returns nil for a server.
+    /// Reads the key `job`, which takes a word or `false`. Returns nil for a server.
     private static func jobKind(in section: ConfigSection) -> JobKind? {
-        section.record(.scalar(.boolean), of: "job")
+        section.record(.scalar(.onlyFalse), of: "job")
+        let choice =
+            "write `once` for a job that may overwrite data, such as a seed, and it runs only when `up` creates the "
+            + "cluster; write `always` for a job that is safe to repeat, such as a migration, and it runs at every `up`"
         let kinds = ConfigValueKind<JobKind?>(
-            expectation: "once, always, true or false",
+            expectation: "once, always or false",
             schema: { .words([JobKind.once.rawValue, JobKind.always.rawValue]) },
             parse: { scalar in
                 switch scalar.resolved {
-                case .boolean(true): .some(.whenChanged)
                 case .boolean(false): .some(nil)
                 case .string(JobKind.once.rawValue): .some(.once)
                 case .string(JobKind.always.rawValue): .some(.always)
                 default: nil
                 }
             },
-            hint: \.ambiguity
+            hint: { $0.resolved == .boolean(true) ? choice : $0.ambiguity }
         )
         return section.value("job", as: kinds, default: nil)
     }

@@ -15,8 +15,6 @@ package struct NodeTemplate: Equatable, Sendable {
     package static let filesRecord = ".supervisor-files"
     /// The folder in a node's folder that holds the results of the hook `init`.
     package static let initRecord = ".supervisor-init"
-    /// The file in a new store that lists the jobs with `job: once` that the store still needs.
-    package static let pendingJobsFile = ".supervisor-pending-jobs"
     package static let settingsFile = ".env"
 
     private let files: [TemplateFile]
@@ -113,7 +111,7 @@ package struct NodeTemplate: Equatable, Sendable {
         if isLog(file.outputPath) {
             throw TemplateError(file: file.path, message: "is where the node's log goes; choose another name")
         }
-        if [idFile, filesRecord, pendingJobsFile].contains(file.outputPath) || parts[0] == initRecord {
+        if [idFile, filesRecord].contains(file.outputPath) || parts[0] == initRecord {
             throw TemplateError(
                 file: parts[0] == initRecord ? initRecord : file.path,
                 message: "belongs to the node that this template was copied from; delete it"

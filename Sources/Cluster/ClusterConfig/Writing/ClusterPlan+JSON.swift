@@ -61,7 +61,7 @@ extension RolePlan {
     /// Returns the keys in which the role differs from the one that it inherits from.
     fileprivate func json(over base: RolePlan, _ keepsStrictness: Bool) -> JSONValue {
         var members: JSONObject = ["nodes": .number(JSONNumber(nodes))]
-        if let job { members["job"] = job == .whenChanged ? .bool(true) : .string(job.rawValue) }
+        if let job { members["job"] = .string(job.rawValue) }
         if !after.isEmpty { members["after"] = .strings(after) }
         if template != base.template { members["template"] = template.json }
         if sources != base.sources { members["sources"] = sources.map(JSONValue.strings) }

@@ -68,31 +68,9 @@ extension ClusterPlan {
 }
 
 extension Layout {
-    /// Whether the configuration file may have the key `keep_data`, even misspelt. This works for a file with an error, too.
-    package var mentionsKeptData: Bool {
-        guard let bytes = try? File.read(configFile, limitInBytes: 16 << 20) else { return false }
-        let lines = TextDecoder.decode(bytes).split(separator: UInt8(ascii: "\n")).filter { line in
-            line.first { $0 != UInt8(ascii: " ") } != UInt8(ascii: "#")
-        }
-        return lines.contains { line in
-            line.indices.contains { line[$0...].starts(with: "keep_data".utf8) } || Self.hasMisspeltKeepData(line)
-        }
-    }
-
-    /// Returns whether a line has a key for which the parser would ask "did you mean keep_data?".
-    private static func hasMisspeltKeepData(_ line: ArraySlice<UInt8>) -> Bool {
-        let phrases = String(decoding: line, as: UTF8.self).split { ":,{}=\"'".contains($0) }
-            .map { $0.split(whereSeparator: \.isWhitespace).joined(separator: " ") }.filter { !$0.isEmpty }
-        return zip(phrases, phrases.dropFirst() + [""]).contains { key, value in
-            // The valid key `logs.keep` is similar too, but it takes a number.
-            let isKeyOfLogs = key == "keep" && value.first?.isNumber == true
-            return !isKeyOfLogs && NearestName.find(key, in: ["keep_data"]) != nil
-        }
-    }
-
     /// The advice that deletes all nodes of the recorded cluster.
     package var deletion: Advice {
         let isMarked = (try? StateFile.load(self))?.nodes.contains(where: \.isMarked) == true
-        return .down(withMarkedData: isMarked || mentionsKeptData)
+        return .down(withMarkedData: isMarked)
     }
 }

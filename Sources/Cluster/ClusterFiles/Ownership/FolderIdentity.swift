@@ -16,7 +16,6 @@ package enum FolderIdentity: Equatable, Sendable {
     private static let limitInBytes = 1_024
     private static let explanation =
         "Without keep_data, `down` deletes this folder, which it knows by the line above.\n"
-    private static let doneNote = "Its job is done."
 
     /// The host name that the node has had since its folder was made; nil if that is the machine's.
     ///
@@ -40,8 +39,8 @@ package enum FolderIdentity: Equatable, Sendable {
     }
 
     /// Notes in a folder of ours that its node was removed, and the folder kept.
-    package func markAsKept(_ folder: String, role: NodeRole? = nil, isDone: Bool = false) throws(SystemCallError) {
-        try write("\(Self.keptNote(for: folder))\n" + (isDone ? "\(Self.doneNote)\n" : ""), role, in: folder)
+    package func markAsKept(_ folder: String, role: NodeRole? = nil) throws(SystemCallError) {
+        try write("\(Self.keptNote(for: folder))\n", role, in: folder)
     }
 
     /// Notes the new name of a node's role in a folder of ours.
@@ -53,9 +52,6 @@ package enum FolderIdentity: Equatable, Sendable {
         guard case .id(let id) = self else { return }
         try File.replace("\(folder)/\(Self.fileName)", with: Array("\(id)\n\(notes)\(Self.line(for: role))".utf8))
     }
-
-    /// Whether a kept folder is that of a job which had succeeded.
-    package static func isDone(_ folder: String) -> Bool { notes(in: folder).contains(doneNote) }
 
     /// Returns whether `remove --keep` has left this folder. The note in its id file includes the folder's name, so
     /// this is false for a renamed copy.

@@ -10,6 +10,37 @@ extension Seal {
         package var needed: [String]
         /// Returns the user's other data in shared folders, such as the sockets of their running cluster.
         package var inUse: () -> [String]
+        /// Whether the processes may add files to the machine's temporary folders, for nodes outside the seal to read.
+        var sharesTemporaryFolders = false
+    }
+
+    /// The prefix of the folders in `.supervisor` that belong to the seals of jobs.
+    package static let prefixOfJobs = "seal."
+    /// A temporary folder with more entries is not shared, because each entry needs a mount.
+    private static let maxSharedEntries = 1_000
+
+    /// Makes a seal around one job of a cluster that is meant to last.
+    package static func make(
+        aroundJob job: String,
+        opening allowed: [OutsideEntry],
+        and nodeFolders: [String],
+        in layout: Layout
+    ) throws(SystemCallError) -> (seal: Seal, barrier: WriteBarrier?) {
+        let folder = "\(layout.stateFolder)/\(prefixOfJobs)\(job)"
+        try Tree.deleteAny(folder)
+        try Directory.create(folder, mode: 0o700)
+        var openings = Openings(allowed, in: layout)
+        openings.paths += nodeFolders
+        let guarded = [layout.directory, Directory.resolved(CurrentProcess.environment()["HOME"] ?? "/")]
+        let surroundings = Surroundings(guarded: guarded, needed: [], inUse: { [] }, sharesTemporaryFolders: true)
+        return try make(
+            in: folder,
+            around: layout.directory,
+            copyOf: nil,
+            testedBy: nil,
+            opening: openings,
+            surroundings
+        )
     }
 
     /// Makes the private folders in `folder`, and the best barrier that this system offers.
@@ -52,6 +83,11 @@ extension Seal {
         var places: [String: WriteBarrier.Access] = ["/dev": .writable]
         let needed = Set(open + surroundings.guarded + surroundings.needed.flatMap { [$0, Directory.resolved($0)] })
         for temporary in shared.temporary where !isLeftAlone(temporary) {
+            if surroundings.sharesTemporaryFolders, let entries = entries(in: temporary, around: surroundings.guarded) {
+                places[temporary] = .writable
+                for entry in entries where !open.contains(where: entry.isWithin) { places[entry] = .readOnly }
+                continue
+            }
             places[temporary] = .replaced(by: privateFolder(for: temporary, in: folder))
             for entry in Set(needed.compactMap { $0.entry(in: temporary) }) {
                 // A socket or a pipe is that of a running program.
@@ -71,6 +107,22 @@ extension Seal {
             places[path] = .readOnly
         }
         return places
+    }
+
+    /// Returns the files and folders that exist in a temporary folder; nil if there are too many. In place of a folder
+    /// above a guarded path, this returns that folder's entries.
+    private static func entries(in temporary: String, around guarded: [String]) -> [String]? {
+        let above = guarded.flatMap { File.ancestry(of: File.split($0).folder) }.filter { folder in
+            folder.isBelow(temporary) && !guarded.contains(where: folder.isWithin)
+        }
+        var entries: [String] = []
+        for folder in Set(above + [temporary]) {
+            guard let names = try? Directory.list(folder), entries.count + names.count <= maxSharedEntries else {
+                return nil
+            }
+            entries += names.map { "\(folder)/\($0)" }.filter { !above.contains($0) }
+        }
+        return entries.filter { [.folder, .regular].contains(try? FileInfo(at: $0).kind) }
     }
 
     /// Landlock cannot give a process a folder of its own, so a shared one stays open unless it holds something of the user's.

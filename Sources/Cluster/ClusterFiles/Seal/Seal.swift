@@ -56,8 +56,9 @@ package struct Seal: Equatable, Sendable {
         request.barrier = barrier
         let variables = request.environment
         let temporary = Directory.resolved(variables["TMPDIR"] ?? "/tmp")
-        if !temporary.isWithin(folder), !privateFolders.contains(translated(temporary)), !openings.has(path: temporary)
-        {
+        let isPrivate = temporary.isWithin(folder) || privateFolders.contains(translated(temporary))
+        let isSharedWithNodes = original == nil && !isReadOnly(translated(temporary))
+        if !isPrivate, !isSharedWithNodes, !openings.has(path: temporary) {
             request.environment["TMPDIR"] = temporaryFolder
         }
         // A compiler that has never run has to create its cache.

@@ -34,6 +34,12 @@ package struct SealRefusal: Equatable, Sendable {
         self.actor = actor
         self.owner = owner
     }
+
+    /// Words such as `tried to reach localhost:5432 (postgres)`.
+    package var attempt: String {
+        let owner = owner.map { " (\(ReadableText.harmless($0)))" } ?? ""
+        return "tried to \(kind.isWrite ? "write" : "reach") \(ReadableText.harmless(target))\(owner)"
+    }
 }
 
 /// Several processes answer the calls of sealed ones, and yet another reports. So the refusals meet in a file.

@@ -33,8 +33,7 @@ extension Comparison {
     /// Returns the words with which a message tells the user where to write the key `sources`, such as "`sources` in the
     /// role web". The candidates are the nodes that may need the key.
     ///
-    /// With roles, the key belongs in a role. At the top level the jobs would inherit it, and an edit of a server's code
-    /// would then run a job with `job: true` again.
+    /// With roles, the key belongs in a role. At the top level, all other roles would inherit it.
     package func placeOfSources(for candidates: [Node]) -> String {
         let roles = candidates.compactMap(\.role).distinct
         if roles.count == 1 { return "`sources` in the role `\(roles[0])`" }

@@ -32,7 +32,7 @@ package enum NameHint: Sendable {
         let name = File.split(path).name
         let ending = name.utf8.lastIndex(of: UInt8(ascii: ".")).map { name[$0...].dropFirst() } ?? ""
         // Vim tests whether it may write to a folder with a file called 4913.
-        if ["__pycache__", "4913", NodeTemplate.pendingJobsFile].contains(name) || name.hasPrefix(".#")
+        if ["__pycache__", "4913"].contains(name) || name.hasPrefix(".#")
             || name.hasPrefix("#") && name.hasSuffix("#")
             || ["~", "___jb_tmp___", "___jb_old___"].contains(where: name.hasSuffix)
         {

@@ -16,20 +16,18 @@ extension ClusterRecord {
         // The same holds for their inputs, apart from each node's own `.env`.
         var inputs: [RecordedInputs] = []
         for case let shared? in nodes.lazy.map(\.sharedInputs) where !inputs.contains(shared) { inputs.append(shared) }
-        var members: JSONObject = [
+        return [
             "schema": .integer(Self.schema), "version": .string(version), "compatibility": .integer(compatibility),
             "directory": .string(directory),
             "boot_id": .string(bootID), "name": .string(name),
             "nodes": .array(nodes.map { $0.json(among: configurations, inputs) }), "faults": faults.json,
             "page": page?.json ?? .null,
             "hosts": .optional(hosts?.base, JSONValue.integer), "configurations": .strings(configurations),
-            "set_up": .bool(isSetUp),
+            "set_up": .bool(isSetUp), "created": .bool(isCreated),
             "inputs": .array(
                 inputs.map { .variables(Dictionary($0.map { ($0.text, $1.text) }) { first, _ in first }) }
             ),
         ]
-        members["ready_hooks"] = readyHooks.map(JSONValue.variables)
-        return .object(members)
     }
 }
 
@@ -55,6 +53,11 @@ extension NodeRecord {
         members["working_directory"] = workingDirectory.map(JSONValue.string)
         if isMarked { members["keep_data"] = true }
         if isDone { members["done"] = true }
+        if !succeededOn.isEmpty {
+            members["succeeded_on"] = .array(
+                succeededOn.sorted(on: \.key).map { .strings([$0.key] + $0.value.sorted()) }
+            )
+        }
         members["command_of_last_run"] = commandOfLastRun.map(JSONValue.strings)
         return aliases.json(addedTo: members)
     }
@@ -133,7 +136,7 @@ extension ClusterRecord {
         bootID = try reader.string("boot_id")
         name = try reader.string("name")
         isSetUp = try reader.optional("set_up", reader.bool) ?? false
-        readyHooks = try reader.optional("ready_hooks", reader.object)?.variables()
+        isCreated = try reader.optional("created", reader.bool) ?? false
         nodes = []
         let configurations = try reader.optional("configurations", reader.strings) ?? []
         let inputs = try (reader.optional("inputs", reader.objects) ?? []).map { files throws(DocumentError) in
@@ -142,10 +145,19 @@ extension ClusterRecord {
             )
         }
         for node in try reader.objects("nodes") { nodes.append(try NodeRecord(node, configurations, inputs)) }
+        if !reader.has("created") { convertJobsOfEarlierRelease() }
         if reader.has("faults") { faults = try Faults(try reader.object("faults")) }
         if reader.has("page") { page = try PageRecord(try reader.object("page")) }
         if reader.has("hosts") {
             hosts = HostBlock(base: UInt32(try reader.integer("hosts", in: 0x7F00_0000...0x7FFF_FFFF)))
+        }
+    }
+
+    /// Releases before 0.30.0 had `job: true`, and recorded the values of a job's variables among its inputs.
+    private mutating func convertJobsOfEarlierRelease() {
+        for (index, node) in nodes.enumerated() where node.role != nil {
+            nodes[index].configuration = node.configuration?.replacing("\n    job: true\n", with: "\n    job: once\n")
+            if node.isDone { nodes[index].inputs = nil }
         }
     }
 }
@@ -169,6 +181,9 @@ extension NodeRecord {
         aliases = try NodeAliases(reader)
         workingDirectory = try reader.optional("working_directory", reader.string)
         isDone = try reader.optional("done", reader.bool) ?? false
+        for words in try reader.optional("succeeded_on", reader.lists) ?? [] {
+            succeededOn[words.first ?? ""] = Set(words.dropFirst())
+        }
         commandOfLastRun = try reader.optional("command_of_last_run", reader.strings)
         isMarked = try reader.optional("keep_data", reader.bool) ?? false
         port = try reader.integer("port", in: 1...65_535)

@@ -28,8 +28,8 @@ package struct ClusterRecord: Equatable, Sendable {
     package var hosts: HostBlock?
     /// Whether the hook `setup` has succeeded.
     package var isSetUp = false
-    /// The roles whose hook `ready` has succeeded, each with the hook's command; nil in records before 0.26.0.
-    package var readyHooks: [String: String]?
+    /// Whether the cluster counts as created, even if no node is left; see ``CreationMark``.
+    package var isCreated = false
 
     package init(
         directory: String,
@@ -148,6 +148,8 @@ package struct NodeRecord: Equatable, Sendable {
     package var workingDirectory: String?
     /// Whether the node is a job whose latest run has succeeded.
     package var isDone = false
+    /// The ids of the folders on which a job has succeeded, by role.
+    package var succeededOn: [String: Set<String>] = [:]
     /// Whether the node has the mark of `keep_data`.
     package var isMarked = false
     package var port: Int

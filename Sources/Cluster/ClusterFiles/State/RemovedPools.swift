@@ -2,7 +2,8 @@ import Basics
 import ClusterConfig
 import Posix
 
-/// The pool files of removed nodes. Each stays in `.supervisor` until another node has taken it over, or until `down`.
+/// The pool files of removed nodes. Each stays in `.supervisor` until another node has taken it over, or until
+/// `down` moves it into the ``Bin``.
 package struct RemovedPools {
     private static let infix = ".removed-"
     /// The file name prefixes of the edited and rescued pools that a built-in node's `PoolFolder` creates.

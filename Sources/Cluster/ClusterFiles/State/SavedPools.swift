@@ -5,6 +5,7 @@ import Posix
 /// them back.
 package struct SavedPools {
     private static let savedSuffix = ".before-loop.json"
+    /// Releases before 0.30.0 have kept the replaced files under this name.
     private static let replacedSuffix = ".after-loop.json"
     private static let maxBytes = 1 << 30
 
@@ -27,25 +28,21 @@ package struct SavedPools {
         try File.replace(path(node, Self.savedSuffix), with: pool, mode: 0o600, isDurable: false)
     }
 
-    /// Moves the copy into the folder of a node that does not run, and keeps the content that it replaces.
-    package func restore(_ node: String) throws(SystemCallError) {
-        let (saved, pool) = (path(node, Self.savedSuffix), layout.poolPath(of: node))
-        let present = try FileInfo.ifExists(at: pool, followingLinks: true)
-        if present != nil { try copy(pool, to: path(node, Self.replacedSuffix), mode: 0o600) }
-        try copy(saved, to: Directory.resolved(pool), mode: present?.mode ?? 0o600)
+    /// Moves the copy into the folder of a node that does not run. The entry of the bin gets the file that it replaces.
+    package func restore(_ node: String, keepingPresentIn entry: BinEntry) throws(SystemCallError) {
+        let saved = path(node, Self.savedSuffix)
+        let pool = Directory.resolved(layout.poolPath(of: node))
+        let present = try FileInfo.ifExists(at: pool)
+        if present != nil { try File.share(pool, as: entry.path(of: .pool(ofNode: node))) }
+        try File.replace(pool, with: try File.read(saved, limitInBytes: Self.maxBytes), mode: present?.mode ?? 0o600)
         try File.remove(saved)
     }
 
-    /// Deletes all files but the copies that can still be restored, such as that of the user's own node-1.
-    package func removeUseless() throws(SystemCallError) {
-        for node in try names(before: Self.replacedSuffix) { try File.remove(path(node, Self.replacedSuffix)) }
-        for node in Set(try names(before: Self.savedSuffix)).subtracting(try nodes()) {
-            try File.remove(path(node, Self.savedSuffix))
-        }
-    }
-
-    private func copy(_ source: String, to target: String, mode: UInt32) throws(SystemCallError) {
-        try File.replace(target, with: try File.read(source, limitInBytes: Self.maxBytes), mode: mode)
+    /// Returns the paths of the files that cannot be restored, because their nodes have no folders any more.
+    package func orphans() throws(SystemCallError) -> [String] {
+        let gone = Set(try names(before: Self.savedSuffix)).subtracting(try nodes())
+        let replaced = try names(before: Self.replacedSuffix)
+        return gone.map { path($0, Self.savedSuffix) } + replaced.map { path($0, Self.replacedSuffix) }
     }
 
     private func path(_ node: String, _ suffix: String) -> String { "\(layout.stateFolder)/\(node)\(suffix)" }

@@ -8,13 +8,21 @@ import Posix
 package enum StateFile {
     /// The largest state file that is read: far more than a thousand nodes need.
     private static let limitInBytes = 16 << 20
+    private static let adviceOnDamage =
+        "\nTo rebuild it from the nodes' folders without losing their data, type: supervisor up --recover"
 
     /// Returns the state of an earlier daemon, or nil if there is none.
     ///
     /// - Parameter ignoringDamage: whether a damaged file counts as none.
     /// - Throws: if the file cannot be read. It is not deleted: the processes and folders that it names would be lost.
     package static func load(_ layout: Layout, ignoringDamage: Bool = false) throws(APIError) -> ClusterRecord? {
-        let path = layout.statePath
+        try load(at: layout.statePath, ignoringDamage: ignoringDamage, advice: adviceOnDamage)
+    }
+
+    /// Loads a state file in any place, such as an entry of the bin.
+    static func load(at path: String, ignoringDamage: Bool = false, advice: String = "") throws(APIError)
+        -> ClusterRecord?
+    {
         let bytes: [UInt8]
         do {
             guard try FileInfo.ifExists(at: path, followingLinks: true) != nil else { return nil }
@@ -27,11 +35,7 @@ package enum StateFile {
         } catch {
             if let refusal = refusal(ofNewer: bytes, at: path) { throw refusal }
             if ignoringDamage { return nil }
-            throw APIError(
-                .internalError,
-                "invalid state file \(path): \(error)\n"
-                    + "To rebuild it from the nodes' folders without losing their data, type: supervisor up --recover"
-            )
+            throw APIError(.internalError, "invalid state file \(path): \(error)\(advice)")
         }
     }
 
@@ -51,9 +55,13 @@ package enum StateFile {
 
     /// Replaces the state file atomically and syncs it to the disk.
     package static func save(_ record: ClusterRecord, _ layout: Layout) throws(SystemCallError) {
+        try save(record, at: layout.statePath)
+    }
+
+    static func save(_ record: ClusterRecord, at path: String) throws(SystemCallError) {
         var bytes = record.json.bytes(.pretty)
         bytes.append(UInt8(ascii: "\n"))
-        try File.replace(layout.statePath, with: bytes, mode: 0o600)
+        try File.replace(path, with: bytes, mode: 0o600)
     }
 }
 

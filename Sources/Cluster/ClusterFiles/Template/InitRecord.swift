@@ -67,9 +67,7 @@ package struct InitRecord {
     /// Copies the node's files that are not as the template has made them.
     package func saveFiles(besides template: [NodeFile]) throws(SystemCallError) {
         let originals = Dictionary(template.map { ($0.path, $0) }) { first, _ in first }
-        let own = [
-            NodeTemplate.idFile, NodeTemplate.filesRecord, NodeTemplate.initRecord, NodeTemplate.pendingJobsFile,
-        ]
+        let own = [NodeTemplate.idFile, NodeTemplate.filesRecord, NodeTemplate.initRecord]
         try Tree.deleteAny(copies)
         try Directory.create(copies, mode: 0o700)
         try Self.copy(from: folder, to: copies) { file throws(SystemCallError) in

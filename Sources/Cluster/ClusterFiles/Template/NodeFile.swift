@@ -5,6 +5,8 @@ import Posix
 /// A file for a node's folder.
 package struct NodeFile: Equatable, Sendable {
     package static let ordinaryMode: UInt32 = 0o644
+    /// Makes git ignore the whole folder.
+    package static let gitIgnore = NodeFile(path: ".gitignore", contents: Array("*\n".utf8))
 
     package enum Kind: Equatable, Sendable {
         case regular

@@ -21,6 +21,9 @@ package struct AddNodes: Equatable, Sendable {
     package var isPublic: Bool
     /// The variables of the user's shell; nil for those that the cluster has.
     package var environment: [String: String]?
+    /// The numbers of the nodes that start although the amount is ``Amount/present``. Only `undelete` sets this, inside
+    /// the daemon.
+    package var stoppedNodesToStart: Set<Int> = []
 
     package init(_ amount: Amount, role: String? = nil, isPublic: Bool = true, environment: [String: String]? = nil) {
         self.role = role

@@ -36,6 +36,10 @@ package struct DownResult: Equatable, Sendable {
     package var crashed: [String] = []
     /// The nodes that stay because of `keep_data`.
     package var kept: [String] = []
+    /// The number of the bin's entry with the deleted folders; nil if they had no data, or were erased.
+    package var binEntry: Int?
+    /// Whether folders with data are still in their places, because the disk has no room for an entry of the bin.
+    package var lacksRoom = false
 
     package init(stopped: [String], left: [String], failed: [String] = []) {
         self.stopped = stopped
@@ -54,5 +58,7 @@ extension DownResult: APIDocument {
         fields.defaulted("killed", &killed, .texts, default: [])
         fields.defaulted("crashed", &crashed, .texts, default: [])
         fields.optional("kept", &kept, .texts, default: [])
+        fields.optional("bin_entry", &binEntry, .count)
+        fields.optional("disk_full", &lacksRoom, .flag, default: false)
     }
 }

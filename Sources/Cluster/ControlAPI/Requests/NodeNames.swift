@@ -10,7 +10,7 @@ package struct NodeNames: Equatable, Sendable {
     package var keptPools: [KeptPool]
     /// Sentences for the user: which jobs run and why, and which nodes wait for them.
     package var notes: [Sentence] = []
-    /// The roles with `job: once` that do not run, because their stores may have data.
+    /// The roles with `job: once` that are skipped.
     package var skippedJobs: [String] = []
 
     package init(

@@ -15,9 +15,9 @@ package struct NodeStatus: Equatable, Sendable {
     package var isJob = false
     /// When the job runs; nil for a server.
     package var jobKind: JobKind?
-    /// Whether the latest run of a job has succeeded, or the job was skipped because its store is not new.
+    /// Whether the latest run of a job has succeeded, or the job was skipped.
     package var isDone = false
-    /// Whether the node is a job with `job: once` that has not succeeded yet, and that its new store still needs.
+    /// Whether the node is a job with `job: once` that has not succeeded on the present nodes.
     package var isPending = false
     /// What has changed since a job with `job: once` has finished.
     package var edited: [String] = []

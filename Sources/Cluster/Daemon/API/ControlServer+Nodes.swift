@@ -12,17 +12,29 @@ extension ControlServer {
         reply(.success(NodeNames([network.makeWay(forDebuggerOf: thread)].compactMap(\.self)).json))
     }
 
-    /// If this fails before any node has run under this daemon, the daemon exits: it was started for this request, and a
-    /// failed start leaves nothing behind except the data of earlier nodes, including removed ones.
     func addNodes(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
         parts.nodes.forgetLabelsOfRemovedNodes()
-        cluster.up.begin(try request.addNodes(), try request.startMode()) { [self] result in
-            guard case .failure = result, !parts.nodes.hasRunNodes, parts.activity.current != .goingDown else {
-                return reply(result.map(reply.json))
-            }
-            goDown(keepingData: !parts.nodes.all.isEmpty || parts.pools.hasRemovedPools) { _ in
-                reply(result.map(reply.json))
-            }
+        cluster.up.begin(try request.addNodes(), try request.startMode()) { [self] in answerStart($0, reply) }
+    }
+
+    func undelete(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
+        let (entry, shell) = (try request.count("entry"), try request.shell())
+        parts.nodes.forgetLabelsOfRemovedNodes()
+        do {
+            try cluster.undeletion.begin(entry, shell: shell) { [self] in answerStart($0, reply) }
+        } catch {
+            answerStart(.failure(error), reply)
+        }
+    }
+
+    /// If a start fails before any node has run under this daemon, the daemon exits: it was started for this request, and
+    /// a failed start leaves nothing behind except the data of earlier nodes, including removed ones.
+    private func answerStart(_ result: Result<NodeNames, APIError>, _ reply: Reply) {
+        guard case .failure = result, !parts.nodes.hasRunNodes, parts.activity.current != .goingDown else {
+            return reply(result.map(reply.json))
+        }
+        goDown(keepingData: !parts.nodes.all.isEmpty || parts.pools.hasRemovedPools) { _ in
+            reply(result.map(reply.json))
         }
     }
 

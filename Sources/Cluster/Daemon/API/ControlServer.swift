@@ -174,6 +174,7 @@ final class ControlServer: ConnectionDelegate {
         case .nodes: status.ofCluster { reply(.success(["nodes": .array($0.nodes.map(reply.json))])) }
         case .addNodes: try addNodes(request, reply)
         case .removeNode: try remove(name, request, reply)
+        case .undelete: try undelete(request, reply)
         case .cutPower: try cutPower(request, reply)
         case .fileCalls: reply(.success(network.traps.files.takeCalls()))
         case .writeBack: try writeBack(request, reply)

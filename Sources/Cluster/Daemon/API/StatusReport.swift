@@ -88,7 +88,6 @@ final class StatusReport {
 
     private func status(of node: Node) -> NodeStatus {
         var status = node.status()
-        if node.jobKind == .once, !node.isDone { status.isPending = parts.onceJobs.isPending(node) }
         if node.role != nil { status.label = parts.nodes.labels.label(of: node.name) }
         let admission = parts.nodes.admission
         if let reason = admission.reasonToWait(of: node) {

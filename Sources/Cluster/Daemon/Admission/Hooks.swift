@@ -35,13 +35,15 @@ final class Hooks {
     private var failures: [String: Sentence] = [:]
     /// How far the hook `removed` has come in the nodes that have begun it ahead of their removal.
     private var departures: [String: Departure] = [:]
-    /// Whether the next run of the cluster's hook `ready` is left out, because it could overwrite kept data.
-    private var skipsReadyOfCluster = false
+    private let isCopy: Bool
+    /// Whether the latest new nodes have begun with the data of earlier ones.
+    var mayFindOldData = false
 
     init(_ parts: SharedParts, _ gate: StartGate, _ ids: any IDStore, _ saver: StateSaver) {
         nodes = parts.nodes
         events = parts.events
         waiters = parts.waiters
+        isCopy = parts.copy != nil
         self.gate = gate
         self.ids = ids
         self.saver = saver
@@ -86,7 +88,6 @@ final class Hooks {
             if problem == nil { for node in admitted { node.advance(to: membership) } }
             saver.changed()
             guard hook == .readyOfRole else { return }
-            if problem == nil { nodes.readyHooks.noteSuccess(of: node.wanted) }
             // If this daemon is killed while the next role starts, the next one must not run the hook again.
             saver.saveChanges()
             gate.reconsider()
@@ -141,37 +142,9 @@ final class Hooks {
 
     // MARK: Kept data
 
-    /// Skips each hook `ready` that would run again over kept data because of these new nodes. Returns a note for each.
-    func skipHooksOverKeptData(for new: [Node], _ changes: UpPlan, in plan: ClusterPlan) -> [Sentence] {
-        let marked = nodes.all.filter(\.isMarked)
-        if marked.isEmpty { return [] }
-        let roles = StoreRoles(of: changes.all, marked: marked.map(\.wanted))
-        var notes: [Sentence] = []
-        for members in Dictionary(grouping: new, by: \.role).values.sorted(on: \.[0].number) {
-            let first = members[0]
-            guard nodes.admission.awaitsHookOfRole(first), nodes.admission.role(of: first).count == members.count,
-                let store = nodes.readyHooks.keptStore(ofHookIn: first.wanted, changes, roles, in: plan)
-            else { continue }
-            let membership: Membership = nodes.admission.hasMembers ? .member : .founder
-            for member in members { member.advance(to: membership) }
-            nodes.readyHooks.noteSuccess(of: first.wanted)
-            saver.changed()
-            notes.append(
-                GrowthNotes.onSkipped(.readyOfRole, in: first.wanted, keptStore: Sentence(store), among: nodes.wanted)
-            )
-        }
-        // After `remove --keep` of all members, the cluster looks new although it gets its data back.
-        let takenBack = Set(changes.create.filter { $0.folder != .fromTemplate }.map(\.settings.number))
-        if !nodes.admission.hasMembers, plan.hooks.commands[.ready] != nil,
-            let store = marked.first(where: { takenBack.contains($0.number) }),
-            let first = nodes.all.first(where: { !$0.isJob })
-        {
-            skipsReadyOfCluster = true
-            notes.append(
-                GrowthNotes.onSkipped(.ready, in: first.wanted, keptStore: .node(store.name), among: nodes.wanted)
-            )
-        }
-        return notes
+    /// Whether a hook `ready` could overwrite kept data. It then follows the rule of `job: once`.
+    private var skipsReady: Bool {
+        mayFindOldData || !isCopy && !nodes.isBeingCreated && nodes.all.contains(where: \.isMarked)
     }
 
     /// Warns of new nodes that lack the files which the hook `setup` gave to the first nodes.
@@ -304,11 +277,11 @@ final class Hooks {
         if job.hook == .removed, job.node.membership == .new || departure(of: job.node) == .complete { return nil }
         // A second request to remove a node may have waited behind the first.
         if job.hook == .removed, job.node.lifecycle.record.intent == .removed { return nil }
-        if job.hook == .ready, skipsReadyOfCluster {
-            skipsReadyOfCluster = false
-            return nil
-        }
-        return job.node.wanted.hooks.commands[job.hook]
+        guard let command = job.node.wanted.hooks.commands[job.hook] else { return nil }
+        guard [.ready, .readyOfRole].contains(job.hook), skipsReady else { return command }
+        let note = GrowthNotes.onSkipped(job.hook, in: job.node.wanted, among: nodes.wanted)
+        events.record(.warning, node: job.node.name, message: note)
+        return nil
     }
 
     private func ended(_ result: NodeCommand.Result) {

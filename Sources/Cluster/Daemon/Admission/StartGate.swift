@@ -20,7 +20,7 @@ final class StartGate {
 
     private let nodes: NodeRegistry
     private let loop: EventLoop
-    private let onceJobs: OnceJobs
+    private let events: EventLog
     private var waiting: [(node: Node, id: SpawnID)] = []
     private lazy var portCheck = DeadlineTimer(loop) { [unowned self] in reconsider() }
     /// The nodes whose old processes hold ports that others may need.
@@ -34,10 +34,10 @@ final class StartGate {
     /// False once the cluster is going down.
     var isOpen = true
 
-    init(_ nodes: NodeRegistry, _ loop: EventLoop, _ onceJobs: OnceJobs, reconsider: @escaping () -> Void) {
+    init(_ nodes: NodeRegistry, _ loop: EventLoop, _ events: EventLog, reconsider: @escaping () -> Void) {
         self.nodes = nodes
         self.loop = loop
-        self.onceJobs = onceJobs
+        self.events = events
         self.reconsider = reconsider
     }
 
@@ -94,11 +94,18 @@ final class StartGate {
         node.follow(.refuse(reason: reason), for: waiting.remove(at: index).id)
     }
 
-    /// Returns `.skipJob` for a job with `job: once` that must not run again, and otherwise `.start`.
+    /// Gives a job with `job: once` a process only if it has a permit.
     ///
     /// Every kind of start calls this method: a request by the user, an automatic restart and a reset. So this one
     /// check covers all of them.
-    private func startOrSkip(_ node: Node) -> Answer { onceJobs.admit(node) ? .start : .skipJob }
+    private func startOrSkip(_ node: Node) -> Answer {
+        guard node.settings.job == .once, node.permit == nil else { return .start }
+        if node.hasFailedJob { return .refuse(reason: JobObstacle.failure.announcement(of: node)) }
+        if !node.wanted.runsOnRequest {
+            events.record(.warning, node: node.name, message: JobObstacle.existingCluster.announcement(of: node))
+        }
+        return .skipJob
+    }
 
     private func mayStart(_ node: Node) -> Bool {
         if held.contains(where: { $0 === node }) { return false }

@@ -63,13 +63,15 @@ struct ChangeFinder {
         }
         facts.program = programFacts(of: node, wanted, in: latest)
         facts.otherShellVariables = otherShellVariables(of: node, wanted, in: latest)
-        if wanted.isJob { facts.job = jobFacts(of: node, facts.folder, latest.renames) }
+        if wanted.isJob {
+            facts.job = JobFacts(wasServer: !start.settings.isJob, commandOfLastRun: start.commandOfLastRun)
+        }
         return facts
     }
 
     private func programFacts(of node: Node, _ wanted: NodeSettings, in latest: LoadedConfiguration) -> ProgramFacts {
         let now = platform.inputs(of: wanted, environment: latest.environment)
-        let atStart = wanted.isJob ? node.inputsOfLastRun(asOf: wanted, now, latest.renames) : node.knownStart?.inputs
+        let atStart = node.knownStart?.inputs
         let outputs = now.possibleOutputs.keys.filter { name in
             nodes.all.contains { $0.knownStart?.inputs?[name] == .output }
         }
@@ -81,18 +83,6 @@ struct ChangeFinder {
         // If a file of `env_file` cannot be read, the node's next start reports that.
         let complete = (try? wanted.withVariablesOfFiles(in: layout, inheriting: latest.environment)) ?? wanted
         return NodeEnvironment(inherited: node.environment).names(differingIn: latest.environment, for: complete)
-    }
-
-    private func jobFacts(of node: Node, _ folder: FileChanges, _ renames: RoleRenames) -> JobFacts {
-        var job = JobFacts(
-            hasRun: node.lastStart.settings.isJob && (node.isDone || node.isRunningJob),
-            commandOfLastRun: node.knownStart?.commandOfLastRun,
-            renames: renames
-        )
-        if folder.edited.contains(where: { $0.path == NodeTemplate.settingsFile }) {
-            job.variablesInFolder = (try? DotEnv.load(from: node.folderPath))?.environment
-        }
-        return job
     }
 }
 

@@ -195,7 +195,7 @@ final class ChangeReporter {
 
     /// Returns what has changed since a job with `job: once` has finished; nothing if the files cannot be compared.
     func edits(ofFinished job: Node) -> [String] {
-        guard job.isDone, job.jobKind == .once, let latest = readForStatus() else { return [] }
+        guard job.isDone, job.jobKind == .once, !job.isPendingJob, let latest = readForStatus() else { return [] }
         do {
             try finder.store.reloadTemplate(latest.settings(for: job).template, for: .sources)
             return try finder.compare([job], with: latest).flatMap(\.diff.editsOfOnceJob.names)

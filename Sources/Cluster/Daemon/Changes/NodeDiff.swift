@@ -36,15 +36,12 @@ extension NodeDiff {
             program: program,
             otherShellVariables: facts.otherShellVariables.filter { !facts.program.reads(variable: $0) }
         )
-        if let job = facts.job { applyRules(of: job, facts) }
+        if let job = facts.job { applyRules(of: job) }
     }
 
     private static func changedSettings(_ facts: NodeFacts) -> [Change] {
         guard let filled = facts.filled else { return [] }
-        var wanted = filled.wanted
-        // A job has no new work if its store has only been renamed.
-        if let job = facts.job { wanted = job.renames.undone(in: wanted, towards: filled.started) }
-        return wanted.keys(needingRestartAfter: filled.started).map { .setting(SettingKey(path: $0)) }
+        return filled.wanted.keys(needingRestartAfter: filled.started).map { .setting(SettingKey(path: $0)) }
     }
 
     /// Returns whether the node now runs something else altogether. All of its files differ then, and naming them would

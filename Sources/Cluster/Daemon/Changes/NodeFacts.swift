@@ -32,11 +32,8 @@ struct ProgramFacts {
 
 /// The further facts about a job.
 struct JobFacts {
-    /// Whether the node has run as a job, or is running as one now.
-    var hasRun = false
+    /// Whether the latest process of the node was a server.
+    var wasServer = false
     /// The command that a job with `job: once` has run, if cluster.yaml has had another command since.
     var commandOfLastRun: [String]?
-    var renames = RoleRenames()
-    /// The variables of the `.env` in the job's folder. They are read only if the template's `.env` has changed.
-    var variablesInFolder: [String: String]?
 }

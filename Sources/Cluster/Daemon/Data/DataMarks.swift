@@ -3,14 +3,10 @@ import ClusterFiles
 import ControlAPI
 import Supervision
 
-// This folder protects the user's data from three losses: a command deletes it, a job runs again and overwrites it, or
-// a node restarts in an empty folder after an edit of cluster.yaml.
+// This folder protects the user's data from two losses: a command deletes it, or a node restarts in an empty folder
+// after an edit of cluster.yaml.
 //
 //     DataMarks    says which nodes `keep_data` protects from `down`, `remove` and a reset
-//     JobRules     says when a job runs; JobInputs narrows the files and variables that count for it
-//     OnceRule     says whether a job with `job: once` is due; StoreRoles finds the roles that it works on
-//     OnceJobs     applies that rule, with the list of PendingJobs that each new store keeps beside its data
-//     ReadyHooks   keeps the hook `ready` of a role from running again over kept data
 //     RoleRenames  gives the nodes of a renamed role their new name, or refuses to start it empty
 //     FolderData   finds what a program has stored, and refuses a `directory` that lacks it
 
@@ -19,17 +15,19 @@ import Supervision
 struct DataMarks {
     let nodes: NodeRegistry
     let reader: ConfigurationReader
-    let layout: Layout
 
     /// Returns the protected nodes. It reads cluster.yaml first, so that a new mark needs no `up --update`.
     func protectedNodes() -> [Node] {
-        if layout.mentionsKeptData {
-            // If cluster.yaml cannot be parsed, we cannot tell which roles have `keep_data`, so all nodes are
-            // protected.
-            guard let latest = try? reader.read() else { return nodes.all }
+        // If cluster.yaml has an error, the nodes keep the marks that they have.
+        if let latest = try? reader.read() {
             for node in nodes.all { node.updateKeepDataMark(from: latest) }
         }
-        return nodes.all.filter(\.keepsData)
+        return nodes.all.filter(\.isMarked)
+    }
+
+    /// Returns the nodes that a plain `down` keeps. The jobs stay with the data, because they record how they have ended.
+    func nodesOutlastingDown() -> [Node] {
+        protectedNodes().isEmpty ? [] : nodes.all.filter { $0.isMarked || $0.isJob && !$0.wanted.runsOnRequest }
     }
 
     /// Throws if `remove` without `--force` would delete a protected folder.
@@ -52,21 +50,5 @@ extension Node: AdvisedNode {
     var isJob: Bool { wanted.isJob }
     var jobKind: JobKind? { wanted.job }
     var comesWithSupervisor: Bool { wanted.traits.comesWithSupervisor }
-    var laterJobs: [any AdvisedNode] {
-        isJob ? [] : services.allNodes().filter { $0.mayHaveFilled(self) && !wanted.comesAfter($0.wanted) }
-    }
-
-    /// Whether `down` and `remove` must keep this node. A job is kept if it comes before or after a role with
-    /// `keep_data`. Otherwise the next `up` would take it for a new job, run it, and overwrite that role's data.
-    var keepsData: Bool { isMarked || isJob && services.allNodes().contains { $0.isMarked && mayHaveFilled($0) } }
-
-    func mayHaveFilled(_ other: Node) -> Bool {
-        guard isJob, !wanted.runsOnRequest else { return false }
-        if jobKind != .whenChanged, other.isMarked, !other.isJob, !comesAfterServer { return true }
-        // After a rename, only the settings of the last start may still agree on the names.
-        let pairs = [(wanted, other.wanted), (lastStart.settings, other.lastStart.settings)]
-        return pairs.contains { $0.comesAfter($1) || $1.comesAfter($0) }
-    }
-
-    private var comesAfterServer: Bool { services.allNodes().contains { !$0.isJob && wanted.comesAfter($0.wanted) } }
+    var keepsData: Bool { isMarked }
 }

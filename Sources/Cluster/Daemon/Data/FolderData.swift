@@ -31,13 +31,6 @@ struct FolderData {
         return ((try? Directory.list(folder)) ?? []).filter { isStored("\(folder)/\($0)") }.sorted()
     }
 
-    /// Returns whether a node's `directory` already contains data. This is false for the project's own folder, whose
-    /// files say nothing about the node.
-    func isInDirectory(of node: NodeSettings) -> Bool {
-        node.worksOutsideItsFolder(in: layout) && !layout.directory.isWithin(node.workingPath(in: layout))
-            && entries(of: node).contains { !NameHint($0).isProgramOrSettings }
-    }
-
     /// Throws if a configuration would start a role or one of the covered nodes without its data.
     func check(_ latest: LoadedConfiguration, for covered: [Node], among all: [Node]) throws(APIError) {
         if let refusal = latest.renames.refusal { throw refusal }

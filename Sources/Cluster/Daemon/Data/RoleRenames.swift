@@ -54,28 +54,6 @@ struct RoleRenames {
         }
     }
 
-    /// Returns a text, and what it may have been before the renames. A job names its store as a host, and has no new work
-    /// if only that name has changed. The name may also stand for something else, as in `postgres://postgres`.
-    func earlierForms(of text: String) -> [String] {
-        let single = names.flatMap { old, new in
-            text.ranges(of: new).map { "\(text[..<$0.lowerBound])\(old)\(text[$0.upperBound...])" }
-        }
-        return [text, names.reduce(text) { $0.replacing($1.value, with: $1.key) }] + single
-    }
-
-    /// Returns a job's settings with the earlier texts where only a rename has changed them.
-    func undone(in job: NodeSettings, towards earlier: NodeSettings) -> NodeSettings {
-        var job = job
-        if job.worker.command.elementsEqual(earlier.worker.command, by: { earlierForms(of: $0).contains($1) }) {
-            job.worker.command = earlier.worker.command
-        }
-        for (name, value) in earlier.environment where job.environment[name].map(earlierForms)?.contains(value) == true
-        {
-            job.worker.environment[name] = value
-        }
-        return job
-    }
-
     /// Returns the only new role with the old command. Among several, all keys of `worker` have to agree.
     private static func successor(of old: NodeSettings, among candidates: [NodeSettings], rivals: [NodeSettings])
         -> NodeSettings?

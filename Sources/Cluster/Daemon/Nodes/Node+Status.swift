@@ -11,6 +11,9 @@ extension Node {
     /// Whether the node is to have a process, now or after a stop or a backoff.
     var isWanted: Bool { lifecycle.record.intent == .running }
 
+    /// Whether the node runs a program or a hook of the user's, which may store data anywhere.
+    var runsUsersCode: Bool { !wanted.traits.comesWithSupervisor || !wanted.hooks.commands.isEmpty }
+
     /// Whether the node is stopped because its program exited with code 0 by itself, and not because a user stopped it.
     var hasFinished: Bool { state == .stopped && (history.hasEndedByItself || isDone) }
 
@@ -39,7 +42,8 @@ extension Node {
         status.jobKind = settings.job
         status.runsOnRequest = wanted.runsOnRequest
         status.isDone = isDone
-        status.keepsData = keepsData
+        status.isPending = isPendingJob
+        status.keepsData = isMarked
         status.published = settings.published
         status.host = settings.host
         status.nat = settings.place.nat
@@ -112,6 +116,7 @@ extension Node {
         // The role has to be one of the recorded configuration. After a crash, the next daemon repeats the rename.
         if wanted.role != nil { record.role = lastStart.settings.role ?? wanted.role }
         record.isDone = isDone
+        record.succeededOn = succeededOn
         record.isMarked = isMarked
         if settings.worker.directory != nil { record.workingDirectory = settings.workingDirectory }
         // Membership matters only to hooks and roles. Without them, a constant saves a write when the nodes get ready.

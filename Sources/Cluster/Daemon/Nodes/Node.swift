@@ -21,8 +21,6 @@ final class Node {
         /// The driver has news for somebody who waits.
         case answered
         case exited(ExitStatus)
-        /// The node is a job, and has just finished its work.
-        case succeeded
         /// Its last process has exited, so nothing uses its folder.
         case vacated
         /// The node is removed, and its last process has exited.
@@ -83,9 +81,10 @@ final class Node {
     private(set) var hasRun = false
     /// Whether the node is a job, and its latest run has succeeded.
     private(set) var isDone = false
-    /// Whether the user has asked for this job by its name, as in `supervisor start seed`. A job with `job: once` needs
-    /// such a request to run on a store that already exists.
-    private(set) var isRequestedByName = false
+    /// The ids of the folders on which the job has succeeded, by role.
+    private(set) var succeededOn: [String: Set<String>] = [:]
+    /// Nil unless the job may get a process although it has `job: once`.
+    private(set) var permit: JobPermit?
     /// How far the node has joined the cluster, according to the hooks.
     private(set) var membership = Membership.new
     /// Whether the hook `removed` was begun ahead of the removal.
@@ -155,7 +154,7 @@ final class Node {
 
     func stop(for purpose: StopPurpose) {
         stopPurpose = purpose
-        isRequestedByName = false
+        permit = nil
         history.stopMishaps = []
         history.hasEndedByItself = false
         handle { $0.stopRequested(at: loop.now) }
@@ -208,7 +207,7 @@ final class Node {
         membership = recorded.membership
         isDone = recorded.isDone
         isMarked = isMarked || recorded.isMarked
-        if earlier == nil, isDone { assumeDone() }
+        succeededOn = recorded.succeededOn
         guard let earlier else { return }
         var settings = earlier.plan.node(recorded)
         settings.id = wanted.id
@@ -218,13 +217,10 @@ final class Node {
             inputs: recorded.inputs,
             commandOfLastRun: recorded.commandOfLastRun
         )
-        refitInputs(to: settings, from: configuration)
     }
 
-    /// Marks a job as done without running it, and records its current files as those of its last run.
-    ///
-    /// This is for a job whose earlier run is no longer recorded, and for one that is skipped. The job must have no process.
-    func assumeDone() {
+    /// Marks a job as done without running it, so that the later roles start. The job must have no process.
+    func skip() {
         isDone = true
         let past = LifecycleRecord(intent: .stopped, lastSpawn: lifecycle.record.lastSpawn)
         lifecycle = NodeLifecycle(policy: lifecycle.policy, record: past)
@@ -232,7 +228,7 @@ final class Node {
         report(.changed)
     }
 
-    func setRequestedByName(_ isRequested: Bool) { isRequestedByName = isRequested }
+    func setPermit(_ permit: JobPermit?) { self.permit = permit }
 
     /// Takes the value of `keep_data` from cluster.yaml. Only an explicit `false` removes the mark.
     func updateKeepDataMark(from latest: LoadedConfiguration) {
@@ -243,8 +239,6 @@ final class Node {
             isMarked = true
         }
     }
-
-    func mark() { isMarked = true }
 
     /// Takes the id that the hook `init` has printed.
     func identify(as id: String) { setID(.known(id)) }
@@ -290,7 +284,6 @@ final class Node {
         let inherited = environment
         setWanted(new, from: configuration)
         environment = inherited
-        refitInputs(to: new, from: configuration)
         knownStart?.follow(new, from: configuration)
         guard new != settings else { return }
         let old = exchange(&settings, with: new)
@@ -357,13 +350,6 @@ final class Node {
         knownStart?.members = members
     }
 
-    private func refitInputs(to job: NodeSettings, from configuration: LoadedConfiguration) {
-        guard job.isJob, services.mayStart else { return }
-        let now = services.platform.inputs(of: job, environment: configuration.environment)
-        let refitted = inputsOfLastRun(asOf: job, now, configuration.renames)
-        knownStart?.inputs = refitted
-    }
-
     private func recordAdoption(ofStartAt time: Timestamp) {
         var start = lastStart
         start.complete(with: scanInputs(), startedAt: time)
@@ -406,7 +392,7 @@ final class Node {
         }
         // A job that exits with 0 at the stop signal has not finished its work.
         isDone = settings.isJob && status.isSuccess && state != .stopping
-        if isDone { report(.succeeded) }
+        if isDone { succeededOn.merge(foldersWithData) { $0.union($1) } }
         if state != .stopping, wasWatched { recordOutputs() }
         history.exited(at: Timestamp.now())
         handle { $0.exited(id, status: status, at: loop.now, using: &random) }

@@ -23,7 +23,10 @@ final class NodeRegistry {
     var hasRunNodes = false
     /// Whether the hook `setup` has succeeded for these nodes.
     var isSetUp = false
-    var readyHooks = ReadyHooks()
+    /// Whether the cluster counts as created, even if no node is left; see ``CreationMark``.
+    var isCreated = false
+    /// Whether the `up` that has created the cluster is the latest request to have started nodes.
+    var isBeingCreated = false
     /// The stops and starts that wait for other nodes.
     var pendingSteps = PendingSteps()
     /// The ``Cluster`` sets these two before any node is added.
@@ -90,6 +93,13 @@ final class NodeRegistry {
         name(node)
         report(node, .added)
         return node
+    }
+
+    /// Notes that another request starts nodes. The user may have stored data by now, so the jobs with `job: once` and
+    /// the hooks `ready` that are still waiting must no longer start by themselves.
+    func endCreation() {
+        guard exchange(&isBeingCreated, with: false) else { return }
+        for job in all where job.permit == .newCluster { job.setPermit(nil) }
     }
 
     /// Enters the node's name and its present address.

@@ -22,6 +22,8 @@ struct StartRecord {
         if new.job == .once, settings.worker.command != new.worker.command, commandOfLastRun == nil {
             commandOfLastRun = settings.worker.command
         }
+        // The recorded files of a job are those of its old `sources`, and would look like edits.
+        if new.isJob, settings.sources != new.sources { inputs = nil }
         settings = new
         self.configuration = configuration
     }

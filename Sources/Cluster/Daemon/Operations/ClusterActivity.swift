@@ -18,7 +18,8 @@ final class ClusterActivity {
     func check(_ operation: Route.Operation) throws(APIError) {
         switch (current, operation) {
         case (.resetting, .reset): throw APIError(.conflict, "another reset is in progress")
-        case (.resetting, .cutPower), (.resetting, .writeBack): throw APIError(.conflict, "a reset is in progress")
+        case (.resetting, .cutPower), (.resetting, .writeBack), (.resetting, .undelete):
+            throw APIError(.conflict, "a reset is in progress")
         case (.onlyStopping, _) where operation.startsNodes:
             throw APIError(
                 .unavailable,
@@ -33,7 +34,7 @@ final class ClusterActivity {
 
 extension Route.Operation {
     fileprivate var startsNodes: Bool {
-        [.addNodes, .start, .restart, .reset, .join, .leave, .wipe, .setCommand].contains(self)
+        [.addNodes, .start, .restart, .reset, .join, .leave, .wipe, .setCommand, .undelete].contains(self)
     }
 
     fileprivate var changesNodesOrFaults: Bool {

@@ -14,6 +14,7 @@ struct NodeRequests {
     let activity: ClusterActivity
     let waiters: Waiters
     let hooks: Hooks
+    let isCopy: Bool
     let saver: StateSaver
     let updater: NodeUpdater
     let executor: StepExecutor
@@ -38,6 +39,7 @@ struct NodeRequests {
             // `start` does nothing to a running program.
             let spawning = chosen.filter { operation == .restart || !$0.hasProcess }
             try updater.prepareStart(of: spawning, startMode, in: shell)
+            if !isCopy { nodes.endCreation() }
         }
         var accepted: [Node] = []
         for node in chosen {
@@ -46,7 +48,7 @@ struct NodeRequests {
             } else {
                 accepted.append(node)
                 if node.isJob, operation == .restart || operation == .start && !node.hasProcess {
-                    node.setRequestedByName(true)
+                    node.setPermit(.request)
                     updater.events.record(
                         .nodeState,
                         node: node.name,
@@ -136,6 +138,17 @@ struct NodeRequests {
     /// Removes nodes one at a time, each before the roles that it comes after.
     func remove(_ chosen: [Node], keepingFolders: Bool, isForced: Bool, done: @escaping Answers) {
         if keepingFolders { for node in chosen { node.keepFolder() } }
+        let removal = Disposal.Removal(ofSeveralNodes: chosen.count > 1)
+        disposal.begin(removal, of: chosen)
+        var remaining = chosen.count
+        removeInTurn(chosen, keepingFolders: keepingFolders, isForced: isForced) { node, result in
+            remaining -= 1
+            if remaining == 0 { disposal.end(removal) }
+            done(node, result)
+        }
+    }
+
+    private func removeInTurn(_ chosen: [Node], keepingFolders: Bool, isForced: Bool, done: @escaping Answers) {
         let numbers = Set(chosen.map(\.number))
         let free = Set(
             executor.plan(.remove, for: chosen).filter { $0.awaitedExits.isDisjoint(with: numbers) }.map(\.node)
@@ -151,7 +164,7 @@ struct NodeRequests {
             // The event loop has already checked its waiters in this iteration. The timer wakes it again, so that it
             // also checks the waiter of the next removal.
             waiters.loop.schedule(at: waiters.loop.now) { waiters.hasChanged = true }
-            remove(rest, keepingFolders: keepingFolders, isForced: isForced, done: done)
+            removeInTurn(rest, keepingFolders: keepingFolders, isForced: isForced, done: done)
         }
     }
 

@@ -42,13 +42,14 @@ struct Reset: Operation {
 
     let request: Request
     let parts: SharedParts
-    let store: any NodeStore
-    let platform: any Platform
+    let disposal: Disposal
     let hooks: Hooks
     let faults: ClusterFaults
     let saver: StateSaver
     let done: (Result<ResetResult, APIError>) -> Void
     private var nodes: [Node] { parts.nodes.all }
+    private var store: any NodeStore { disposal.store }
+    private var platform: any Platform { disposal.platform }
     private var plan: ClusterPlan { parts.plan }
 
     /// - Throws: if the reset is refused. Nothing has changed then, and ``done`` is not called.
@@ -158,13 +159,16 @@ struct Reset: Operation {
         parts.network.prepareDisks(forTraps: request.allowsFileTraps, forErrors: request.allowsDiskErrors)
         try onDisk(parts.copy?.restore())
         let all = parts.nodes.wanted
+        let hasData = store.bin != nil && nodes.contains { store.holdsData($0.stored) }
+        let entry = hasData ? try onDisk(disposal.makeEntry(for: .reset)) : nil
+        defer { disposal.trimBin() }
         for node in nodes {
             platform.forgetLog(of: node)
+            if let entry { try onDisk(store.moveFiles(of: node.stored, into: entry)) }
             try store.renew(node.stored, among: all)
             node.forgetPast(continuingWith: parts.nodes.options)
             parts.network.disk(of: node.name)?.reset()
         }
-        try onDisk(parts.onceJobs.listPendingJobsAfterReset())
         // The next daemon must not take the emptied nodes for members.
         saver.changed()
         saver.saveChanges()
@@ -172,8 +176,16 @@ struct Reset: Operation {
 
     private func start() -> Step {
         let start = (parts.loop.now, parts.messages.lastCursor, parts.events.count)
+        hooks.mayFindOldData = false
         hooks.retry()
-        for node in nodes { node.start() }
+        // The reset of a real cluster leaves the data outside the nodes' folders, so it runs no job with `job: once`.
+        let oldData = parts.copy == nil ? nil : OldData.search(among: parts.nodes.wanted, in: parts.layout)
+        for node in nodes {
+            if let oldData, node.jobKind == .once, !node.wanted.runsOnRequest {
+                if oldData[node.role ?? ""] == nil { node.setPermit(.newCluster) } else { node.skip() }
+            }
+            if !node.isDone { node.start() }
+        }
         return .starting(start)
     }
 

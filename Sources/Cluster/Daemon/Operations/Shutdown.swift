@@ -1,3 +1,4 @@
+import ClusterFiles
 import ControlAPI
 
 /// Takes the cluster down: stops every node before those that it comes after, ends what they have left, and deletes
@@ -32,6 +33,8 @@ final class Shutdown: Operation {
     private var keepsData = false
     /// The nodes that `keep_data` protects, unless all requests have said `--volumes`.
     private var protected: [Node] = []
+    /// Whether all requests have said `--volumes`, so that nothing goes into the bin.
+    private var erases = true
     private var answers: [(DownResult) -> Void] = []
     private var result: DownResult?
 
@@ -61,7 +64,10 @@ final class Shutdown: Operation {
         if let result { return answer(result) }
         answers.append(answer)
         if keepingData { keepsData = true }
-        if !withVolumes { protected = marks.protectedNodes() }
+        if !withVolumes {
+            erases = false
+            protected = marks.nodesOutlastingDown()
+        }
         guard stopping == nil else { return }
         stopping = nodes.filter { !$0.lifecycle.isAtRest }
         platform.stopWatchingLogs(areToBeDeleted: !keepingData && protected.isEmpty)
@@ -93,11 +99,24 @@ final class Shutdown: Operation {
         result.crashed = stopped.filter { $0.history.stopMishaps.contains(.crashed) }.map(\.name)
         if !keepsData {
             result.kept = protected.filter { !$0.lifecycle.isRemoved }.map(\.name)
-            (result.left, result.failed) = disposal.deleteAll(besides: Set(result.kept))
+            disposal.deleteAll(erasing: erases, &result)
         }
-        report(.ended(keepingState: keepsData || !result.failed.isEmpty || !nodes.isEmpty))
+        let isGone = !keepsData && result.failed.isEmpty && !result.lacksRoom && nodes.isEmpty
+        report(.ended(keepingState: !isGone || !recordCreation()))
         self.result = result
         for done in exchange(&answers, with: []) { done(result) }
         return nil
+    }
+
+    /// Tells the next `up` whether it creates the cluster. Returns false if the state file has to stay for that.
+    private func recordCreation() -> Bool {
+        guard erases || disposal.nodes.isCreated else { return true }
+        do {
+            try disposal.store.recordCreation(!erases)
+            return true
+        } catch {
+            DaemonLog.write("\(error)")
+            return false
+        }
     }
 }

@@ -24,8 +24,14 @@ final class Launcher {
         self.templates = templates
     }
 
+    /// Returns a seal for a job that starts by itself, and nil for any other node. A copy is sealed as a whole.
+    func seal(for node: Node) throws(SpawnFailure) -> JobSeal? {
+        guard node.permit == .newCluster, copy == nil else { return nil }
+        return try JobSeal(around: node, among: nodes.all, canIntercept: network.intercepts)
+    }
+
     /// Spawns the node's program.
-    func spawn(_ node: Node, writingTo log: ProgramLog) throws(SpawnFailure) -> ProcessHandle {
+    func spawn(_ node: Node, behind seal: JobSeal?, writingTo log: ProgramLog) throws(SpawnFailure) -> ProcessHandle {
         try requireOwnFolder(of: node)
         var request: SpawnRequest
         do {
@@ -41,7 +47,9 @@ final class Launcher {
             // Keeps colours and cursor movements out of the log.
             if node.driver.usesTerminal { request.environment["TERM"] = "dumb" }
             try node.driver.willSpawn(&request)
-            return try network.spawn(request, for: node.name)
+            guard let seal else { return try network.spawn(request, for: node.name) }
+            seal.close(around: &request)
+            return try network.spawnCommand(request, in: node.number, behind: seal.seal)
         } catch {
             throw error.failure
         }

@@ -26,6 +26,7 @@ extension LinuxSpawner {
         main = nil
         lost = nil
         detached = []
+        seal = nil
         return true
     }
 
@@ -35,6 +36,7 @@ extension LinuxSpawner {
 
     private func reportExit(_ id: SpawnID, _ status: ExitStatus) {
         if lost == nil { log.finish() }
+        seal?.finish(after: status, of: node)
         node.mainProcessExited(id, status)
     }
 
@@ -61,7 +63,7 @@ extension LinuxSpawner {
     /// so a restart after a crash does without it if possible.
     private func mayHaveLeftGroup(_ group: Int32) -> Bool {
         let mayHaveProcesses = !node.settings.traits.isSingleProcess && launcher.network.mayHaveProcesses(under: group)
-        if isMainProcessAlive || lost != nil { return true }
+        if isMainProcessAlive || lost != nil || seal != nil { return true }
         return mayHaveProcesses && node.history.explanation != .wentIntoBackground
     }
 

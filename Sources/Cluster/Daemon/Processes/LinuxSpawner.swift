@@ -23,6 +23,8 @@ final class LinuxSpawner: Spawner {
     var detached: [ProcessStat] = []
     /// A process that exited while no daemon was running, and whose group has to be cleared.
     var lost: NodeRecord.Process?
+    /// The seal around the latest process, if that is a job which has started by itself.
+    var seal: JobSeal?
     var layout: Layout { node.services.layout }
 
     init(_ node: Node, _ launcher: Launcher, _ census: ProcessCensus, _ log: ProgramLog) {
@@ -40,7 +42,8 @@ final class LinuxSpawner: Spawner {
     }
 
     func spawn(_ id: SpawnID) throws(SpawnFailure) {
-        let handle = try launcher.spawn(node, writingTo: log)
+        seal = try launcher.seal(for: node)
+        let handle = try launcher.spawn(node, behind: seal, writingTo: log)
         do {
             try watch(handle, id, startedAt: Timestamp.now())
         } catch {

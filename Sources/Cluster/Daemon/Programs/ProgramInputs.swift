@@ -9,8 +9,6 @@ struct ProgramInputs {
         var path: String?
         var modifiedMilliseconds: Int64 = 0
         var evidence: FileEvidence = []
-        /// The value of a job's variable.
-        var value: String?
 
         var kind: FileKind { path.map { FileKind($0, evidence) } ?? .source }
         /// Whether the file counts as data once a node is seen to write it.

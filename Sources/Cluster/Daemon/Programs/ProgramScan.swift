@@ -53,7 +53,10 @@ final class ProgramScan {
         }
         if let sources = node.sources { walk.replaceGuesses(by: sources) }
         var inputs = walk.inputs
-        if node.isJob { return inputs.narrowed(toJob: complete, environment, facts) }
+        if node.isJob {
+            inputs.all = inputs.all.filter { isSourceOfJob($0, $1) }
+            return inputs
+        }
         // A linked folder is left out, because the node's start may yet have to create it.
         if let directory = node.worker.directory.map({ _ in node.workingPath(in: layout) }),
             !node.links(in: layout).contains(where: { directory.isWithin($0.place) }),
@@ -74,6 +77,14 @@ final class ProgramScan {
         var mapped = node.ledger.mapped
         mapped.observe(pids.map(ProcessFiles.init), since: start.milliseconds, facts)
         return mapped
+    }
+
+    /// A new version of an installed tool is no edit of a job, and a file of unknown kind may be the job's output.
+    private func isSourceOfJob(_ name: InputName, _ input: ProgramInputs.Input) -> Bool {
+        guard let path = input.path else { return false }
+        if input.evidence.contains(.declared) { return true }
+        let isFromSearchPath = !name.text.contains("/") && !layout.isInNodeFolder(path)
+        return !isFromSearchPath && !facts.isTool(path) && input.kind != .unknown && !NameHint.isIgnoredByJobs(path)
     }
 
     private static func words(of node: NodeSettings) -> Set<String> {

@@ -9,12 +9,11 @@ struct DaemonFiles {
     /// Deletes the socket and the lock; without `keepingState` also the state, the logs and the folder.
     func remove(keepingState: Bool) {
         DaemonLog.noting { try SocketPlace(layout).remove() }
+        removeAll { $0.hasPrefix(Seal.prefixOfJobs) }
         if !keepingState {
             // Interrupted writes leave temporary files.
             removeAll { $0.hasPrefix(".") && $0.hasSuffix(".tmp") }
             DaemonLog.noting { try SavedSetups(layout: layout).deleteAll() }
-            DaemonLog.noting { try SavedPools(layout).removeUseless() }
-            DaemonLog.noting { try RemovedPools(layout).paths().forEach(remove) }
             DaemonLog.noting {
                 for path in try OwnLogFiles(of: layout.daemonLogPath).paths { try File.remove(path) }
             }
@@ -33,7 +32,7 @@ struct DaemonFiles {
     private func removeAll(named matches: (String) -> Bool) {
         DaemonLog.noting {
             for name in try Directory.list(layout.stateFolder) where matches(name) {
-                try File.remove("\(layout.stateFolder)/\(name)")
+                try Tree.deleteAny("\(layout.stateFolder)/\(name)")
             }
         }
     }

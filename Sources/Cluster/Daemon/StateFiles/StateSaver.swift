@@ -45,7 +45,7 @@ final class StateSaver {
         saved = record
     }
 
-    /// Saves the state again, because its file was deleted.
+    /// Saves the state even if it seems unchanged, because its file may have been deleted or replaced.
     func restore() {
         saved = nil
         saveOrRetry()

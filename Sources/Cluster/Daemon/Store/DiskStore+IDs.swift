@@ -94,8 +94,7 @@ extension DiskStore: IDStore {
         for (node, index, _, stage) in found {
             let files = try templates.files(of: all[index], among: all)
             if stage == .reset {
-                let kept = [NodeTemplate.initRecord, NodeTemplate.pendingJobsFile]
-                try onDisk(node, maker.refill(node.name, with: files, keeping: kept.contains))
+                try onDisk(node, maker.refill(node.name, with: files) { $0 == NodeTemplate.initRecord })
                 try onDisk(node, initRecord(of: node.name).restoreFiles())
             }
             if stage != .complete {

@@ -67,7 +67,6 @@ final class DiskStore: NodeStore {
         for node in unknown.map(plan.node) {
             survey.entries[node.number] = try examine(folderOf: node, asCloneAmong: family)
             guard case .kept = survey.entries[node.number] else { continue }
-            if FolderIdentity.isDone(layout.nodePath(node.name)) { survey.doneJobs.insert(node.number) }
             survey.keptRoles[node.number] = FolderIdentity.role(in: layout.nodePath(node.name))
         }
         return survey
@@ -285,8 +284,24 @@ final class DiskStore: NodeStore {
 
     // MARK: The end
 
-    func delete(_ node: StoredNode) throws(SystemCallError) -> NodeFolders.Deletion {
-        try folders.delete(node.name, node.folder)
+    var bin: Bin? { copy == nil ? Bin(layout) : nil }
+
+    func holdsData(_ node: StoredNode) -> Bool { folders.holdsData(node.name, node.folder) }
+
+    func delete(_ node: StoredNode, into entry: BinEntry?) throws(SystemCallError) -> NodeFolders.Deletion {
+        try folders.delete(node.name, node.folder, into: entry)
+    }
+
+    func moveFiles(of node: StoredNode, into entry: BinEntry) throws(SystemCallError) {
+        try maker.replaceByEmptyFolder(node.name, movingInto: entry)
+    }
+
+    func loosePools() throws(SystemCallError) -> [String] {
+        try RemovedPools(layout).paths() + SavedPools(layout).orphans()
+    }
+
+    func recordCreation(_ isCreated: Bool) throws(SystemCallError) {
+        if isCreated, copy == nil { try CreationMark(layout).set() } else { try CreationMark(layout).remove() }
     }
 
     func saveSetup(of node: StoredNode) throws(SystemCallError) {
@@ -294,9 +309,9 @@ final class DiskStore: NodeStore {
         try SavedSetups(layout: layout).save(node.settings)
     }
 
-    func markAsKept(_ node: StoredNode, isDone: Bool) throws(SystemCallError) {
+    func markAsKept(_ node: StoredNode) throws(SystemCallError) {
         guard try folders.isOurs(node.name, node.folder) else { return }
-        try node.folder.markAsKept(layout.nodePath(node.name), role: node.settings.role, isDone: isDone)
+        try node.folder.markAsKept(layout.nodePath(node.name), role: node.settings.role)
     }
 
     func recordRole(of node: StoredNode) throws(SystemCallError) {

@@ -15,8 +15,6 @@ struct FolderSurvey {
     var entries: [Int: Entry] = [:]
     /// The roles of the nodes whose folders were kept.
     var keptRoles: [Int: NodeRole] = [:]
-    /// The kept folders of jobs that had succeeded.
-    var doneJobs: Set<Int> = []
     /// How the user could run a foreign node-1.
     var advice: String?
 }

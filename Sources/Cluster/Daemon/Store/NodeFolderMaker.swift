@@ -47,7 +47,7 @@ struct NodeFolderMaker {
                 new.append(NewFolder(node: stored, isFromTemplate: folder == .fromTemplate, addedFiles: added))
             }
             let made = new.filter(\.isFromTemplate).map(\.node.settings)
-            let usedSetups = try addRecords(to: made, plan, cluster)
+            let usedSetups = try restoreSetups(of: made, plan, cluster)
             try record(new)
             for node in made { try moveIntoPlace(node.name) }
             for path in usedSetups { DaemonLog.noting { try Tree.deleteAny(path) } }
@@ -61,7 +61,12 @@ struct NodeFolderMaker {
 
     /// Returns the template's files with the node's values in place of the placeholders.
     private func render(_ node: NodeSettings, among all: [NodeSettings]) throws(APIError) -> [NodeFile] {
-        try templates.files(of: node, among: all) + (node.awaitsID ? [InitRecord.empty] : [])
+        var files = try templates.files(of: node, among: all) + (node.awaitsID ? [InitRecord.empty] : [])
+        // `git clean` and `git stash -u` would delete a folder that git does not ignore.
+        if node.keepsData == true, !files.contains(where: { $0.path == NodeFile.gitIgnore.path }) {
+            files.append(NodeFile.gitIgnore)
+        }
+        return files
     }
 
     private func prepare(_ node: NodeSettings, _ folder: UpPlan.Folder, with files: [NodeFile], in cluster: ClusterPlan)
@@ -107,6 +112,17 @@ struct NodeFolderMaker {
         try File.rename(layout.unfinishedNodePath(name), to: path)
     }
 
+    /// Moves a node's folder into the bin. An empty folder with the same id and the same ``InitRecord`` takes its place.
+    func replaceByEmptyFolder(_ name: String, movingInto entry: BinEntry) throws(SystemCallError) {
+        let (old, new) = (layout.nodePath(name), layout.unfinishedNodePath(name))
+        try folders.deleteLeftover(new)
+        try Directory.create(new, mode: FolderAccess.closedMode)
+        try File.copy("\(old)/\(FolderIdentity.fileName)", to: "\(new)/\(FolderIdentity.fileName)")
+        if try InitRecord(in: old).exists() { try InitRecord(in: old).copy(over: InitRecord(in: new)) }
+        try entry.take(.folder(ofNode: name), from: layout)
+        try moveIntoPlace(name)
+    }
+
     /// Replaces everything in a node's folder with `files`, as a reset does. The folder's id stays, so it is known as
     /// ours at every moment.
     func refill(_ name: String, with files: [NodeFile], keeping isKept: (String) -> Bool = { _ in false })
@@ -127,19 +143,15 @@ struct NodeFolderMaker {
         try installed.write(in: path)
     }
 
-    /// Gives the prepared folders their lists of pending jobs, and the files of the hook `setup` that `down` has saved.
+    /// Gives the prepared folders the files of the hook `setup` that `down` has saved.
     /// Returns the saved folders that are no longer needed then.
-    private func addRecords(to made: [NodeSettings], _ plan: UpPlan, _ cluster: ClusterPlan) throws(SystemCallError)
+    private func restoreSetups(of made: [NodeSettings], _ plan: UpPlan, _ cluster: ClusterPlan) throws(SystemCallError)
         -> [String]
     {
         if cluster.roles.isEmpty { return [] }
         let setups = SavedSetups(layout: layout)
         // In a new cluster the hook `setup` runs again, and what was saved belongs to an earlier one.
         if made.count == plan.all.count { try setups.deleteAll() }
-        for node in made {
-            guard let jobs = plan.pendingJobs[node.number] else { continue }
-            try PendingJobs(in: layout.unfinishedNodePath(node.name)).write(jobs)
-        }
         return try setups.restore(made, of: cluster)
     }
 

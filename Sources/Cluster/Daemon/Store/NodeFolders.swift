@@ -8,7 +8,7 @@ import Posix
 /// A folder is moved under `.supervisor/` before it is deleted, so a half-deleted folder never has a node's name.
 /// Whatever a crash leaves is under `.supervisor/`, where ``clearLeftovers()`` finds it.
 struct NodeFolders {
-    /// The result of ``delete(_:_:)``.
+    /// The result of ``delete(_:_:into:)``.
     enum Deletion: Equatable {
         case deleted
         /// The supervisor did not make the folder, so it was kept.
@@ -45,7 +45,11 @@ struct NodeFolders {
     }
 
     /// Deletes a node's folder if it is the recorded one; of the original, only the log. A missing folder counts as deleted.
-    func delete(_ name: String, _ identity: FolderIdentity) throws(SystemCallError) -> Deletion {
+    ///
+    /// - Parameter entry: gets the folder; nil to erase the folder.
+    func delete(_ name: String, _ identity: FolderIdentity, into entry: BinEntry? = nil) throws(SystemCallError)
+        -> Deletion
+    {
         let path = layout.nodePath(name)
         guard try FileInfo.ifExists(at: path) != nil else { return .deleted }
         if identity == .original {
@@ -53,6 +57,10 @@ struct NodeFolders {
             return .deleted
         }
         guard try isOurs(name, identity) else { return .foreign }
+        if let entry {
+            try entry.take(.folder(ofNode: name), from: layout)
+            return .deleted
+        }
         let discarded = layout.discardedNodePath(name)
         try deleteLeftover(discarded)
         // Moving a folder changes its entry `..`.

@@ -68,11 +68,22 @@ protocol NodeStore: AnyObject {
     /// Returns whether a node's folder was deleted. One that was only moved may come back.
     func isLost(_ node: StoredNode, inUseBy pid: Int32?) throws(SystemCallError) -> Bool
 
-    func delete(_ node: StoredNode) throws(SystemCallError) -> NodeFolders.Deletion
+    /// Nil if deleted folders are erased, as in a temporary cluster.
+    var bin: Bin? { get }
+    /// Returns whether a node's folder has anything that the supervisor cannot make again.
+    func holdsData(_ node: StoredNode) -> Bool
+    /// - Parameter entry: gets the folder; nil to erase the folder.
+    func delete(_ node: StoredNode, into entry: BinEntry?) throws(SystemCallError) -> NodeFolders.Deletion
+    /// Moves a node's files into the bin, ahead of ``renew(_:among:)``.
+    func moveFiles(of node: StoredNode, into entry: BinEntry) throws(SystemCallError)
+    /// Returns the paths of the pools in `.supervisor` that belong to no node's folder.
+    func loosePools() throws(SystemCallError) -> [String]
+    /// Sets or removes the ``CreationMark``.
+    func recordCreation(_ isCreated: Bool) throws(SystemCallError)
     /// Saves the files of the hook `setup` before a node is deleted, for the node that a later `up` makes in its place.
     func saveSetup(of node: StoredNode) throws(SystemCallError)
     /// Notes in the folder of a removed node that it was kept, so that a later `up` can take it back.
-    func markAsKept(_ node: StoredNode, isDone: Bool) throws(SystemCallError)
+    func markAsKept(_ node: StoredNode) throws(SystemCallError)
     /// Notes the new name of a node's role in its folder.
     func recordRole(of node: StoredNode) throws(SystemCallError)
     /// Deletes what crashes and failed deletions have left. Returns the paths that remain, with the reasons.

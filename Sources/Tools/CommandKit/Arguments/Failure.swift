@@ -214,3 +214,12 @@ package func reporting<Result: ~Copyable>(
         throw Failure(error)
     }
 }
+
+/// Turns an error of the files that the daemon and the commands share into the failure of a command.
+package func converting<Value>(_ body: @autoclosure () throws(APIError) -> Value) throws(Failure) -> Value {
+    do {
+        return try body()
+    } catch {
+        throw Failure(error)
+    }
+}

@@ -70,6 +70,18 @@ package enum NodeSelection: Equatable, Sendable {
         return (first...last).map(NodeName.name)
     }
 
+    /// Returns the nodes that the command line selects with a range, and does not name by themselves as well.
+    package static func namesOnlyInRanges(of invocation: Invocation) throws(Failure) -> Set<String> {
+        var (inRanges, single) = (Set<String>(), Set<String>())
+        for operand in try invocation.expandingRoles(in: invocation.arguments.operands) {
+            for word in operand.split(whereSeparator: ", ".contains).map(String.init) where word != "all" {
+                let names = try names(word, of: invocation.verb)
+                if ends(of: word) == nil { single.formUnion(names) } else { inRanges.formUnion(names) }
+            }
+        }
+        return inRanges.subtracting(single)
+    }
+
     /// Returns the digits on both sides of a range; nil if the text is none.
     private static func ends(of text: String) -> (first: String, last: String)? {
         let rest = text.trimmingPrefix("node-")

@@ -140,6 +140,14 @@ package final class ControlClient {
         return try Self.read(PageAddress(parsing: bytes))
     }
 
+    /// Brings back an entry of the bin, and returns the nodes that are being started.
+    package func undelete(_ entry: Int?, shell: [String: String]?) throws(Failure) -> NodeNames {
+        let body = shell.map { ShellVariables(environment: $0).json.bytes() } ?? []
+        let call = APICall(.undelete, ["entry": entry], body: body)
+        let bytes = try request(call, lacking: "the nodes in the way have not exited")
+        return try Self.read(NodeNames(parsing: bytes))
+    }
+
     /// Stops every node, then the daemon; returns when the daemon has exited.
     ///
     /// - Parameter meanwhile: runs while the nodes stop, with a descriptor that gets readable when the daemon exits.

@@ -89,13 +89,19 @@ package struct Formation {
         if let failure = failure(halted: halted, added, cluster.status) { throw failure }
         if let node = cluster.status.nodes.first(where: { !$0.waitsFor.isEmpty && added?.contains($0.name) ?? true }) {
             let awaited = cluster.status.nodes.filter { node.waitsFor.contains($0.name) }
-            let jobs = awaited.filter(\.runsOnRequest)
-            let verb = awaited.contains { $0.state == .paused } ? "resume all" : "up"
-            let purpose: Sentence = "To start the nodes that it is waiting for"
-            let advice: Sentence = jobs.isEmpty ? "\(purpose): supervisor \(verb)" : Advice.start(jobs).offered(purpose)
-            throw Failure(.failed, node.stateText, advice: advice)
+            throw Failure(.failed, node.stateText, advice: Self.advice(toStart: awaited))
         }
         return cluster
+    }
+
+    private static func advice(toStart awaited: [NodeStatus]) -> Sentence {
+        let purpose: Sentence = "To start the nodes that it is waiting for"
+        let jobs = awaited.filter { $0.runsOnRequest || $0.jobKind == .once && [.failed, .stopped].contains($0.state) }
+        if jobs.isEmpty {
+            return "\(purpose): supervisor \(awaited.contains { $0.state == .paused } ? "resume all" : "up")"
+        }
+        let without = Advice.remove(jobs).then("supervisor up").offered("To go on without the job")
+        return "\(Advice.start(jobs).offered(purpose))\n\(without)"
     }
 
     /// Waits until these nodes of a formed mesh have caught up, or until the deadline, and returns the cluster's status then.

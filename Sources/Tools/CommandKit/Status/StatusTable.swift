@@ -161,7 +161,7 @@ package struct StatusTable {
         if !node.isPublic { remarks.append("private") }
         if !node.speaksWebSocket { remarks.append("HTTP only") }
         if !node.outOfDate.isEmpty { remarks.append("out of date") }
-        if node.isDone, node.jobKind == .once, node.lastExit?.cause != .code(0) { remarks.append("skipped") }
+        if node.isDone, node.isPending { remarks.append("skipped") }
         if !node.edited.isEmpty { remarks.append("edited") }
         if let reason = node.reason {
             remarks.append(reason)

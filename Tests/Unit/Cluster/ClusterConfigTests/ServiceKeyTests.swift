@@ -48,7 +48,7 @@ struct ServiceKeyTests {
             worker: {command: a, directory: ., env_file: .env, publish: 4000, hostname: "{{role}}{{index}}"}
             roles:
               db: {directory: "{{name}}", publish: []}
-              migrate: {job: true, env_file: [b.env, .env]}
+              migrate: {job: always, env_file: [b.env, .env]}
               web: {nodes: 2, port: 80, ports: {admin: 90}, publish: ["127.0.0.1:8004:80/tcp", "9000:{{port.admin}}"]}
               front: {}
             """
@@ -67,7 +67,7 @@ struct ServiceKeyTests {
         ("publish: [9000, '9000:1']", "twice"), ("nodes: 2, publish: [9000, 9001]", "which node-1 (a) publishes"),
         ("publish: '8000:8000'", "already uses"), ("nodes: 2, publish: 65535", "too high"),
         ("directory: ./node-2/data", "which `down` deletes"), ("hostname: a", "hosts: separate"),
-        ("job: true, restart: {policy: always}", "must not restart"), ("job: true, publish: 1", "cannot publish"),
+        ("job: always, restart: {policy: always}", "must not restart"), ("job: always, publish: 1", "cannot publish"),
         ("todo: [name the program]", "roles.a still has a `todo`: name the program"),
     ])
     func aMistakeIsAnswered(keys: String, answer: String) {

@@ -97,6 +97,8 @@ import Testing
         names.skippedJobs = ["seed"]
         var down = DownResult(stopped: [], left: [])
         down.kept = ["node-1"]
+        down.binEntry = 1
+        down.lacksRoom = true
         var comparison = Comparison(file: "", configuredNodes: 1, template: "", build: nil, buildSeconds: 1)
         comparison.problem = labelled
         comparison.roles = [Comparison.Role(name: "peer", nodes: 1, template: "")]

@@ -13,7 +13,7 @@ import Testing
         let wanted = try ClusterPlan.parse(new ?? old, file: "cluster.yaml", variables: [:]).node(1)
         var facts = NodeFacts(started: started, wanted: wanted, filled: (started, wanted))
         facts.program.atStart = [:]
-        if wanted.isJob { facts.job = JobFacts(hasRun: true) }
+        if wanted.isJob { facts.job = JobFacts() }
         return facts
     }
 
@@ -32,7 +32,7 @@ import Testing
 
     private let server = "worker: {command: [python3, app.py]}"
 
-    private func job(_ keys: String = "", kind: String = "true", command: String = "seed") -> String {
+    private func job(_ keys: String = "", kind: String = "always", command: String = "seed") -> String {
         "roles: {seed: {job: \(kind), command: [\(command)], \(keys)}, web: {command: [web]}}"
     }
 
@@ -103,23 +103,10 @@ import Testing
 
     // MARK: Jobs
 
-    @Test func aJobRunsAgainForItsCommandButNotForItsPort() throws {
+    @Test func onlyAJobThatRunsAlwaysGetsOutOfDate() throws {
         #expect(changes(try facts(from: job(), to: job(command: "fill"))) == [.setting(.command)])
-        #expect(changes(try facts(from: job(), to: job() + "\nbase_port: 5000")) == [])
-    }
-
-    @Test func aVariableThatHasOnlyMovedToAFileGivesAJobNoWork() throws {
-        #expect(changes(try facts(from: job("env: {A: one, B: two}"), to: job("env: {B: two}"))) == [])
-        #expect(changes(try facts(from: job("env: {A: one}"), to: job("env: {A: two}"))) == [.setting(.variable("A"))])
-    }
-
-    @Test func onlyTheValuesOfTheTemplatesDotEnvCountForAJob() throws {
-        var facts = try facts(from: job())
-        facts.job?.variablesInFolder = ["PORT": "1", "A": "one"]
-        facts.folder.edited = [NodeFile(path: ".env", contents: Array("# new\nPORT=2\nA=one\n".utf8))]
-        #expect(changes(facts) == [])
-        facts.folder.edited = [NodeFile(path: ".env", contents: Array("PORT=1\nA=two\n".utf8))]
-        #expect(changes(facts).names == [".env"])
+        #expect(changes(try facts(from: job(kind: "once"), to: job(kind: "once", command: "fill"))) == [])
+        #expect(changes(try facts(from: job("nodes: 0"), to: job("nodes: 0", command: "fill"))) == [])
     }
 
     @Test func theEditsOfAJobThatRunsOnceAreOnlyShown() throws {

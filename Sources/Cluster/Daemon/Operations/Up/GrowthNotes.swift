@@ -94,16 +94,14 @@ enum GrowthNotes {
     }
 
     /// Says that a hook `ready` does not run again in a node, and how to run it by hand.
-    static func onSkipped(_ name: HookPlan.Name, in node: NodeSettings, keptStore: Sentence, among all: [NodeSettings])
-        -> Sentence
-    {
+    static func onSkipped(_ name: HookPlan.Name, in node: NodeSettings, among all: [NodeSettings]) -> Sentence {
         var hook = node
         hook.program = NodeProgram(command: node.hooks.commands[name] ?? [], key: "hooks.ready")
         // Filling in the placeholders cannot fail here, because `Preflight` has already done it for this command.
         let command = ((try? hook.filled(among: all)) ?? hook).program.command.map(ReadableText.forShell)
         let owner = name == .readyOfRole ? "the role \(node.role?.name ?? "")" : "the cluster"
         return
-            "skipped the `ready` hook of \(owner). It has run before, and could overwrite the data of \(keptStore)\n"
+            "skipped the `ready` hook of \(owner), because it could overwrite data that the nodes have kept\n"
             + "To run the hook anyway, type: supervisor exec \(node: node.name) -- \(command.joined(separator: " "))"
     }
 

@@ -32,7 +32,9 @@ extension UpOperation {
         let compared = try compare(changeable, with: latest, besides: additions, mode)
 
         // Step 3: make a plan. Nothing is written yet, and no node is started or stopped.
-        planner.noteChanges(reasonsToRestart(among: compared, mode))
+        if mode == .update {
+            planner.noteChanges(Dictionary(uniqueKeysWithValues: compared.map { ($0.node.number, $0.diff.changes) }))
+        }
         let reachesAllNodes = changeable.count == nodes.all.count
         let decision = try planAndCheck(
             request,
@@ -49,7 +51,6 @@ extension UpOperation {
     private func carryOut(_ decision: UpDecision, for compared: [ComparedNode], _ mode: StartMode) throws(APIError)
         -> NodeNames
     {
-        try dropJobsThatAreNotDue(decision)
         let new = try createNodes(decision)
         let notStarting = compared.filter { !decision.plan.starts($0.node.number) }
         if mode == .update { try updater.forgetSparedFilesAndWarn(of: notStarting.filter { !$0.diff.isOutOfDate }) }
@@ -73,7 +74,6 @@ extension UpOperation {
         guard additions.create.isEmpty, !nodes.all.allSatisfy({ $0.state == .failed }) else { throw problem }
         let decision = try planAndCheck(request, by: planner, adding: additions, current, reachesAllNodes: false)
 
-        try dropJobsThatAreNotDue(decision)
         for node in decision.existingToStart { node.clearAppliedChanges() }
         try updater.prepareWithPresentSettings(decision.existingToStart)
         return beginStartsAndRestarts(decision, new: [])
@@ -108,8 +108,8 @@ extension UpOperation {
                 membership: node.membership,
                 hasFinished: node.hasFinished,
                 isDone: node.isDone,
-                isMarked: node.isMarked,
-                lastPrerequisites: node.lastStart.settings.prerequisites
+                hasFailed: node.hasFailedJob,
+                rolesOfSuccess: node.hasSucceededOnPresentNodes ? Set(node.succeededOn.keys) : nil
             )
         }
     }
@@ -132,20 +132,6 @@ extension UpOperation {
         let compared = try updater.finder.compare(chosen, with: latest, joinedBy: firstOfTheirRoles)
         if mode == .update { try updater.requirePrograms(of: compared) }
         return compared
-    }
-
-    /// Returns the changes that the request acts on, by node number.
-    private func reasonsToRestart(among compared: [ComparedNode], _ mode: StartMode) -> [Int: [Change]] {
-        var reasons: [Int: [Change]] = [:]
-        for each in compared {
-            if mode == .update {
-                reasons[each.node.number] = each.diff.changes
-            } else if each.diff.wanted.isJob {
-                // An edited job runs again even without --update, because the starting nodes may need its migration.
-                reasons[each.node.number] = each.diff.changes.filter { $0.origin != .template }
-            }
-        }
-        return reasons
     }
 
     // MARK: Acting

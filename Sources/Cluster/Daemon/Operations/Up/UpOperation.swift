@@ -10,7 +10,7 @@ import Supervision
 //
 // `UpOperation` carries out the request. It has `UpPlanner` decide which nodes to create and to start, which gives an
 // `UpPlan`. An update, and any request in a cluster that has nodes, takes the longer way in
-// UpOperation+ExistingNodes.swift. `UpNotes`, `JobNotes` and `GrowthNotes` have the remarks for the user.
+// UpOperation+ExistingNodes.swift. `UpNotes` and `GrowthNotes` have the remarks for the user.
 
 /// Carries out `up` and `add`: creates the missing nodes, and starts those that do not run.
 final class UpOperation {
@@ -23,7 +23,7 @@ final class UpOperation {
     private let waiters: Waiters
     private let hooks: Hooks
     private let executor: StepExecutor
-    private let onceJobs: OnceJobs
+    private let isCopy: Bool
     private let deleted: DeletedNodes
     /// Whether this daemon has got an `up` or an `add` yet.
     private(set) var hasHadRequest = false
@@ -44,7 +44,7 @@ final class UpOperation {
         activity = parts.activity
         events = parts.events
         waiters = parts.waiters
-        onceJobs = parts.onceJobs
+        isCopy = parts.copy != nil
         self.updater = updater
         self.hooks = hooks
         self.executor = executor
@@ -99,7 +99,8 @@ final class UpOperation {
             nodes: existing,
             folders: try store.survey(besides: Set(nodes.all.map(\.number)), by: configuration.plan),
             deleted: deleted.seats,
-            applied: updater.applied.current.plan
+            applied: updater.applied.current.plan,
+            isCreated: nodes.isCreated || CreationMark(layout).exists
         )
     }
 
@@ -116,11 +117,7 @@ final class UpOperation {
         reachesAllNodes: Bool
     ) throws(APIError) -> UpDecision {
         var planner = planner
-        planner.withData = Set(additions.create.map(\.settings).filter(updater.data.isInDirectory).map(\.number))
-        if configuration.plan.roles.contains(where: { $0.job == .once }) {
-            let existing = planner.nodes.map(\.settings)
-            planner.once = onceJobs.rule(for: existing, and: additions, renames: configuration.renames)
-        }
+        if additions.createsCluster { planner.oldData = OldData.search(among: additions.all, in: layout) }
         var plan = planner.plan(for: request, with: additions)
         // The page moves only when all nodes get the new configuration. A node may then take its old port.
         let pagePort = updater.applied.current.plan.pagePort
@@ -141,11 +138,6 @@ final class UpOperation {
 
     // MARK: Acting
 
-    /// Takes the jobs with `job: once` that are no longer due off the lists of the existing stores.
-    func dropJobsThatAreNotDue(_ decision: UpDecision) throws(APIError) {
-        try onceJobs.keepOnly(decision.plan.dueJobs, renames: decision.configuration.renames)
-    }
-
     /// Makes the folders of the new nodes, and adds the nodes to the cluster: all of them, or none.
     func createNodes(_ decision: UpDecision) throws(APIError) -> [Node] {
         let plan = decision.plan
@@ -154,7 +146,7 @@ final class UpOperation {
         var new: [Node] = []
         do throws(APIError) {
             try store.createFolders(for: plan, by: configuration.plan) { folders throws(SystemCallError) in
-                new = folders.map { add($0, of: plan, from: configuration) }
+                new = folders.map { add($0, from: configuration) }
                 try saver.saveNow()
             }
         } catch {
@@ -162,19 +154,19 @@ final class UpOperation {
             throw error
         }
         deleted.forget(new)
+        if new.contains(where: \.runsUsersCode) { nodes.isCreated = true }
         for node in new {
             events.record(.nodeAdded, node: node.name, message: "\(node: node.name): created", state: .created)
         }
         return new
     }
 
-    private func add(_ folder: NewFolder, of plan: UpPlan, from configuration: LoadedConfiguration) -> Node {
+    private func add(_ folder: NewFolder, from configuration: LoadedConfiguration) -> Node {
         let node = nodes.add(folder.node, from: configuration)
         let added = folder.addedFiles
         node.recordAppliedChanges(
             AppliedChanges(changes: added.map { .templateFile($0, hasPlaceholders: false) }, copiedFiles: added)
         )
-        if node.isJob, plan.jobs[node.number] == nil { node.assumeDone() }
         return node
     }
 
@@ -189,20 +181,22 @@ final class UpOperation {
         executor.begin(decision.plan.steps)
         // Marking a skipped job as done releases the roles that wait for it. That comes after the steps have begun, so
         // that those roles still wait for the jobs that do run.
-        for job in skippedJobs(of: decision.plan) where !job.isDone { job.assumeDone() }
+        for job in skippedJobs(of: decision.plan) where !job.isDone { job.skip() }
         hooks.retry()
         saver.saveChanges()
         return answer(to: decision, new: new, notesOnJobsAndHooks: notes)
     }
 
-    /// Marks the jobs that the user has asked for, and the hooks that must not run again. Returns notes about both.
+    /// Gives the jobs that run their permits, and returns the notes about jobs and hooks.
     private func prepareJobsAndHooks(_ decision: UpDecision, new: [Node]) -> [Sentence] {
         let plan = decision.plan
-        for job in nodes.all where job.jobKind == .once {
-            if let reason = plan.jobs[job.number] { job.setRequestedByName(reason == .requested) }
+        if !isCopy { nodes.endCreation() }
+        if plan.createsCluster { nodes.isBeingCreated = true }
+        for job in nodes.all where job.jobKind == .once && plan.jobs[job.number] != nil {
+            job.setPermit(plan.jobs[job.number] == .requested ? .request : .newCluster)
         }
+        if !isCopy, !plan.create.isEmpty { hooks.mayFindOldData = OldData.existsForHooks(in: plan, layout) }
         var notes = JobNotes(nodes: nodes, events: events, plan: plan).announce()
-        notes += hooks.skipHooksOverKeptData(for: new, plan, in: decision.configuration.plan)
         // `add` promises an empty node, so it warns of old files. The other requests warn of missing files.
         if decision.request.isAdd {
             notes += GrowthNotes.onLinkedData(of: new.map(\.wanted), among: nodes.wanted, in: layout)
@@ -212,7 +206,7 @@ final class UpOperation {
         return notes
     }
 
-    private func skippedJobs(of plan: UpPlan) -> [Node] { nodes.all.filter { plan.skippedJobs[$0.number] != nil } }
+    private func skippedJobs(of plan: UpPlan) -> [Node] { nodes.all.filter { plan.skips($0.number) } }
 
     private func answer(to decision: UpDecision, new: [Node], notesOnJobsAndHooks: [Sentence]) -> NodeNames {
         let plan = decision.plan

@@ -29,31 +29,39 @@ struct UpPlan {
     var skipped: [Int] = []
     /// All nodes afterwards, by number.
     var all: [NodeSettings] = []
-    /// The reason for each job that this request runs, by node number. A job in ``create`` without an entry counts as
-    /// done.
+    /// The reason for each job that this request runs, by node number.
     var jobs: [Int: JobReason] = [:]
-    /// The jobs with `job: once` that the user may expect to run, each with the reason why it does not, by node number.
-    var skippedJobs: [Int: OnceRule.Obstacle] = [:]
-    /// The jobs with `job: once` that each new store needs, by node number.
-    var pendingJobs: [Int: Set<String>] = [:]
-    /// The roles with `job: once` that any store still needs.
-    var dueJobs: Set<String> = []
+    /// The jobs with `job: once` that have not succeeded and do not run, each with the reason, by node number.
+    var heldJobs: [Int: JobObstacle] = [:]
+    /// Whether this is the first `up` in the directory, or the first after `down --volumes`.
+    var createsCluster = false
     /// The starts and restarts, also of the new nodes, and what each waits for.
     var steps: [NodeStep] = []
 
     /// Whether an existing node is started or restarted.
     func starts(_ number: Int) -> Bool { start.contains(number) || restart.contains(number) }
 
+    /// Whether a job counts as done without a run, so that the later roles start.
+    func skips(_ number: Int) -> Bool { heldJobs[number].map { $0 != .failure } ?? false }
+
     /// The new nodes that get a kept folder back.
     var takenBack: [NodeSettings] {
         create.filter { if case .kept = $0.folder { true } else { false } }.map(\.settings)
     }
 
-    /// The new nodes that get a process, which are all but the jobs that count as done.
+    /// The new nodes that get a process, which are all but the skipped jobs.
     var startingNewNodes: [NodeSettings] { create.map(\.settings).filter { !$0.isJob || jobs[$0.number] != nil } }
 
     /// The existing and the new nodes that get a new process.
     var startingNodes: [NodeSettings] { all.filter { starts($0.number) } + startingNewNodes }
+
+    mutating func note(_ decision: JobRules.Decision, on job: Int) {
+        switch decision {
+        case .run(let reason): jobs[job] = reason
+        case .holdBack(let obstacle): heldJobs[job] = obstacle
+        case .leaveAlone: break
+        }
+    }
 
     /// Notes that nodes get new processes with new settings.
     mutating func replace(_ nodes: [(old: NodeSettings, new: NodeSettings)]) {

@@ -19,10 +19,11 @@ struct UpPlanner {
         var hasFinished = false
         /// Whether it is a job that has succeeded.
         var isDone = false
-        var isMarked = false
-        /// The roles that its latest process came after.
-        var lastPrerequisites: Set<String> = []
-        /// The changes that the request acts on. For a server, this is empty without --update.
+        /// Whether it is a job whose latest run has failed or was interrupted.
+        var hasFailed = false
+        /// The roles on whose present nodes a job has succeeded; nil if it has not.
+        var rolesOfSuccess: Set<String>?
+        /// The changes that the request acts on. Without --update, there are none.
         var changes: [Change] = []
     }
 
@@ -39,10 +40,10 @@ struct UpPlanner {
     var deleted: [Seat] = []
     /// The plan that the daemon has applied last, to tell which roles have grown since.
     var applied: ClusterPlan?
-    /// The new nodes that will find data in their `directory`, which outlasts `remove`.
-    var withData: Set<Int> = []
-    /// What the stores say about the jobs with `job: once`.
-    var once = OnceRule([])
+    /// Whether an earlier request has created the cluster, even if `down` has deleted its nodes since.
+    var isCreated = false
+    /// What the search has found for each role with `job: once`.
+    var oldData: [String: OldData] = [:]
 
     /// Returns the nodes that a request creates. Whether the others are out of date may depend on them.
     ///
@@ -71,6 +72,7 @@ struct UpPlanner {
             throw APIError(.configuration, "\(layout.configFile): \(clash)")
         }
         if !new.isEmpty { try checkReach(of: plan.all) }
+        plan.createsCluster = !isCreated && nodes.isEmpty && plan.takenBack.isEmpty
         return plan
     }
 
@@ -87,13 +89,12 @@ struct UpPlanner {
             chooseJobs(&plan, for: .add)
         case .present:
             // `up --watch` asks for the present nodes when the user saves a file.
-            chooseServers(&plan, startsStopped: false)
-            chooseJobs(&plan, for: .save)
+            chooseServers(&plan, startingStopped: request.stoppedNodesToStart.contains)
+            chooseJobs(&plan, for: .save, asForUp: request.stoppedNodesToStart)
         case .configured, .upTo:
-            chooseServers(&plan, startsStopped: true)
+            chooseServers(&plan) { _ in true }
             chooseJobs(&plan, for: .up)
         }
-        plan.dueJobs = once.dueJobs
         let new = plan.startingNewNodes
         var actions: [Int: NodeStep.Action] = [:]
         for number in plan.start + new.map(\.number) { actions[number] = .start }
@@ -200,11 +201,12 @@ struct UpPlanner {
     // MARK: Existing nodes
 
     /// Chooses the existing servers to start and to restart.
-    private func chooseServers(_ plan: inout UpPlan, startsStopped: Bool) {
+    private func chooseServers(_ plan: inout UpPlan, startingStopped: (_ number: Int) -> Bool) {
         plan.existing = nodes.map(\.settings).filter(cluster.hasRole(of:))
         for node in nodes where cluster.hasRole(of: node.settings) && !node.settings.isJob {
             let number = node.settings.number
             let isOutOfDate = !node.changes.isEmpty
+            let startsStopped = startingStopped(number)
             switch node.state {
             case .starting, .ready, .unready:
                 // A node that has not spawned yet will start with the new settings anyway.
@@ -223,50 +225,28 @@ struct UpPlanner {
         }
     }
 
-    private func chooseJobs(_ plan: inout UpPlan, for request: JobRules.Request) {
+    /// - Parameter asForUp: the numbers of the jobs that follow the rules of `up`, whatever the request.
+    private func chooseJobs(_ plan: inout UpPlan, for request: JobRules.Request, asForUp: Set<Int> = []) {
         guard cluster.roles.contains(where: \.isJob) else { return }
-        let rules = jobRules(for: request, plan)
-        for (job, _) in plan.create where job.isJob {
-            let isDone = folders.doneJobs.contains(job.number)
-            plan.jobs[job.number] = rules.reason(toRunNew: job, isDone: isDone)
-            if plan.jobs[job.number] == nil { noteSkipped(job, isDone: isDone, in: &plan) }
-        }
+        let newRoles = plan.create.filter { $0.folder == .fromTemplate }.compactMap(\.settings.role?.name)
+        var rules = JobRules(
+            request: request,
+            createsCluster: plan.createsCluster,
+            newRoles: Set(newRoles).subtracting(nodes.compactMap(\.settings.role?.name)),
+            oldData: oldData
+        )
+        for (job, _) in plan.create where job.isJob { plan.note(rules.decision(onNew: job), on: job.number) }
         // The later jobs come first, because a job with `job: always` runs if one of them does.
         let jobs = nodes.filter { $0.settings.isJob && cluster.hasRole(of: $0.settings) }
         for job in jobs.sorted(on: { -$0.settings.prerequisites.count }) {
             let number = job.settings.number
-            let siblings = jobs.filter { $0.settings.role?.name == job.settings.role?.name }
-            if let reason = rules.reason(toRun: job, among: siblings, starting: plan.startingNodes) {
-                plan.jobs[number] = reason
-                if job.activity == .running { plan.restart.insert(number) } else { plan.start.insert(number) }
-            } else if [.created, .stopped, .failed].contains(job.state), request == .up || job.isDone {
-                noteSkipped(job.settings, isDone: job.isDone, in: &plan)
-            } else if job.settings.job == .once, job.activity == .running, job.changes.contains(.setting(.job)) {
-                // The role was a server until now, so its process has to stop. The job then starts only if it is due.
-                plan.restart.insert(number)
-            }
+            rules.request = asForUp.contains(number) ? .up : request
+            plan.note(rules.decision(on: job, starting: plan.startingNodes), on: number)
+            // The process of a role that was a server until now has to stop. The `StartGate` then skips the job.
+            let wasServer = job.activity == .running && job.changes.contains(.setting(.job))
+            guard plan.jobs[number] != nil || wasServer else { continue }
+            if job.activity == .running { plan.restart.insert(number) } else { plan.start.insert(number) }
         }
-        plan.pendingJobs = once.pendingJobsOfNewNodes
-    }
-
-    private func jobRules(for request: JobRules.Request, _ plan: UpPlan) -> JobRules {
-        let roles = { (nodes: [NodeSettings]) in Set(nodes.filter { !$0.isJob }.compactMap(\.role?.name)) }
-        let filled =
-            nodes.map(\.settings)
-            + plan.create.filter { $0.folder != .fromTemplate || withData.contains($0.settings.number) }.map(\.settings)
-        let marked = nodes.filter(\.isMarked).map(\.settings) + plan.all.filter { $0.keepsData == true }
-        return JobRules(
-            request: request,
-            roles: StoreRoles(of: plan.all, marked: marked),
-            fresh: roles(plan.all).subtracting(roles(filled)),
-            once: once
-        )
-    }
-
-    /// Notes why a job with `job: once` does not run. A job that is done needs no mention, unless it has a new store.
-    private func noteSkipped(_ job: NodeSettings, isDone: Bool, in plan: inout UpPlan) {
-        guard job.job == .once, !job.runsOnRequest, !isDone || once.newStore(of: job) != nil else { return }
-        plan.skippedJobs[job.number] = once.obstacle(to: job)
     }
 
     private func numbers(where matches: (FolderSurvey.Entry) -> Bool) -> Set<Int> {

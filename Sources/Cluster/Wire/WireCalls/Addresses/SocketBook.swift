@@ -179,7 +179,9 @@ package final class SocketBook {
         }
         guard loopback.copy == nil else { return destination(outside: wanted, transport, gate, closed: wanted) }
         if let node = expectedNode(at: wanted) {
-            return Destination(node: node, address: loopback.actual(wanted), binding: nil)
+            // Another program may hold the port of a node that does not listen yet.
+            let actual = loopback.actual(wanted)
+            return Destination(node: node, address: actual, binding: nil, verdict: gate?.verdict(on: actual, transport))
         }
         return destination(outside: loopback.actual(wanted), transport, gate, closed: loopback.actual(wanted))
     }

@@ -1,7 +1,9 @@
+import ClusterFiles
 import EventLoop
 import Posix
 
-/// Shows a command the loopback of a cluster: a hook, a readiness check, a client of the hunt, or what `exec` runs.
+/// Shows a command the loopback of a cluster: a hook, a readiness check, a sealed job, a client of the hunt, or
+/// what `exec` runs.
 package final class CommandCalls: EventSource {
     /// Takes a command's sync of a file, or of all files if the path is nil. The command waits until `done` is called.
     package typealias SyncObserver = (_ path: String?, _ done: @escaping () -> Void) -> Void
@@ -35,6 +37,7 @@ package final class CommandCalls: EventSource {
     ///
     /// - Parameters:
     ///   - host: the node whose `localhost` the command has; nil for none.
+    ///   - seal: a seal around this command alone.
     ///   - ended: called when no process is left whose calls are intercepted.
     package static func spawn(
         _ request: SpawnRequest,
@@ -42,13 +45,15 @@ package final class CommandCalls: EventSource {
         _ book: SocketBook,
         _ loop: EventLoop,
         _ observers: Observers = Observers(),
+        in seal: Seal? = nil,
         ended: @escaping () -> Void = {}
     ) throws(SpawnError) -> ProcessHandle {
-        let kinds = (book.loopback.isPlain ? [] : book.loopback.interceptedCalls) + observers.kinds
+        var kinds = (book.loopback.isPlain && seal == nil ? [] : book.loopback.interceptedCalls) + observers.kinds
+        if seal != nil { kinds += [.kill, .outputMode] }
         if kinds.isEmpty { return try request.spawn() }
         var source: CommandCalls?
         let process = try request.spawn(intercepting: kinds) { _, calls in
-            source = CommandCalls(SocketCalls(calls, on: host, book), loop, observers, ended)
+            source = CommandCalls(SocketCalls(calls, on: host, book, in: seal), loop, observers, ended)
         }
         guard let source else { return process }
         do {

@@ -49,7 +49,9 @@ final class SealGate {
 
     /// - Parameter name: a canonical path, or an abstract name with its `@`.
     func verdict(onUnixSocket name: String) -> Verdict {
-        if name.isWithin(seal.folder) || name.isWithin(seal.cluster) { return .inside }
+        // The directory of a real cluster may also hold the socket of a server that the user has started by hand.
+        let own = seal.original == nil ? Layout(directory: seal.cluster).stateFolder : seal.cluster
+        if name.isWithin(seal.folder) || name.isWithin(own) { return .inside }
         let isAbstract = name.hasPrefix("@")
         guard isAbstract || NamedUnixSocket.exists(at: name) else { return .vacant }
         if seal.openings.has(unixSocket: name) || Self.systemSockets.contains(where: name.isWithin) { return .open }
@@ -87,7 +89,8 @@ final class SealGate {
             return directory == seal.cluster ? nil : "\(name), which belongs to the running cluster in \(directory)"
         case .test: return nil
         case .program, nil:
-            return process.startTicks < Self.ownStart ? "\(name), which runs outside the temporary cluster" : nil
+            return process.startTicks < Self.ownStart
+                ? "\(name), which runs outside the \(seal.original == nil ? "" : "temporary ")cluster" : nil
         }
     }
 

@@ -10,7 +10,8 @@ extension SocketCalls {
     /// `pkill` finds them by their names. To a sealed process, they seem to have exited.
     func guardSignal(_ call: InterceptedCall) -> InterceptedCall.Result? {
         guard let pid = call.signalledProcess, let target = gate?.outsider(pid) else { return nil }
-        book.remark("the temporary nodes were not allowed to send a signal to \(target)", on: [], limitsFaults: false)
+        let subject = loopback.seal == nil ? "a job was" : "the temporary nodes were"
+        book.remark("\(subject) not allowed to send a signal to \(target)", on: [], limitsFaults: false)
         return .noSuchProcess
     }
 

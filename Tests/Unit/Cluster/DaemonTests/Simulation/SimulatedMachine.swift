@@ -191,7 +191,13 @@ extension SimulatedMachine: NodeStore {
         }
     }
 
-    func delete(_ node: StoredNode) -> NodeFolders.Deletion {
+    var bin: Bin? { nil }
+    func holdsData(_ node: StoredNode) -> Bool { false }
+    func moveFiles(of node: StoredNode, into entry: BinEntry) {}
+    func loosePools() -> [String] { [] }
+    func recordCreation(_ isCreated: Bool) {}
+
+    func delete(_ node: StoredNode, into entry: BinEntry?) -> NodeFolders.Deletion {
         let number = node.settings.number
         require(!runs(number), "the folder of \(node.name) is deleted under its processes")
         require(!toKeep.contains(number), "the folder of \(node.name) is deleted, although it was to be kept")
@@ -214,7 +220,7 @@ extension SimulatedMachine: NodeStore {
 
     func saveSetup(of node: StoredNode) {}
 
-    func markAsKept(_ node: StoredNode, isDone: Bool) {
+    func markAsKept(_ node: StoredNode) {
         folders[node.settings.number]?.isKept = true
         isFounded = false
     }

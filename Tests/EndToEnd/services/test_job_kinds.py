@@ -202,6 +202,19 @@ def test_a_replaced_database_is_told_of_its_seed_and_the_old_one_is_not(shop):
     assert shop.rows == "mine"
 
 
+def test_a_renamed_database_has_its_seed_until_it_is_replaced(shop):
+    shop.change("db", keep_data=None)
+    shop.fill()
+    shop.roles["store"] = shop.roles.pop("db")
+    shop.change("migrate", after="store")
+    assert "supervisor start seed" not in shop.say("up", "--update")
+    shop.change("cache", **SERVER)
+    assert "supervisor start seed" not in shop.say("up", "--update")
+    shop.say("remove", "store")
+    for _ in range(2):
+        assert "supervisor start seed" in shop.say("up")
+
+
 def test_a_copy_runs_the_seed_also_after_a_reset_but_a_real_reset_does_not(shop):
     shop.change("db", keep_data=None)
     shop.change("seed", command="echo samples > ../node-1/rows")

@@ -57,6 +57,8 @@ VERBS = (
 ).split("|")
 EDITS = "comment value code command rename rename order role branch directory path sources page".split()
 MAX_ADVICE_DEPTH = 3
+#: The seed may have been renamed, for example to seed_14.
+HELD_BACK = "not running the job `seed"
 BIN = ".supervisor/bin/*/node-*"
 
 
@@ -329,9 +331,12 @@ class Week:
         self.may_start_empty |= name == "undelete"
         self.may_start_empty |= name == "remove" and "--keep" in words and "db" in chosen
         ended = self.check("update" if name != "up" and "--update" in words else name)
+        # The supervisor knows a store by its node's folder, also if the role has got another `directory` meanwhile.
+        if re.search(r"db\S* starts with the data that was kept", said) and "directory" in self.keys["db"]:
+            self.seeded.add(self.store)
         if name == "up" and code == 0 and "seed" in self.kinds and "db" in self.kinds:
             self.check_work_of_up(ended, said, needs_seed=was_new and self.store not in known_stores)
-        if "not running the job `seed`" in said:
+        if HELD_BACK in said:
             self.seeded.add(self.store)
         if depth < MAX_ADVICE_DEPTH:
             self.follow_advice(verb, said, depth + 1)
@@ -425,8 +430,9 @@ class Week:
 
     def check_work_of_up(self, ended: set[str], said: str, needs_seed: bool) -> None:
         self.require("migrate" in ended, "`up` has not run the migration")
-        self.require("seed" in ended or not needs_seed or "may already have data" in said, "a new cluster has not got its seed")
-        is_told = "not running the job `seed`" in said and ": supervisor start " in said
+        has_old_data = "may already have data" in said or "with the data that was kept" in said
+        self.require("seed" in ended or not needs_seed or has_old_data, "a new cluster has not got its seed")
+        is_told = HELD_BACK in said and ": supervisor start " in said
         self.require(self.store in self.seeded or is_told, "the store lacks its seed, and nobody has said so")
 
     def check_starts(self, lines: list[list[str]], is_ordered: bool) -> None:
@@ -449,6 +455,7 @@ class Week:
         for job, store, state in runs:
             if job == "migrate":
                 has_reason = verb in ("up", "update", "watch", "undelete") or store not in self.seeded
+                has_reason |= verb == "add" and any(line[1] == "db" for line in lines)
             else:
                 has_reason = job == "seed" and self.is_new and verb == "up"
             self.require(has_reason or job in self.requested, f"the job {job} has run without a reason")

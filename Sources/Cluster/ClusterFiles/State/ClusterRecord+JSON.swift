@@ -53,11 +53,7 @@ extension NodeRecord {
         members["working_directory"] = workingDirectory.map(JSONValue.string)
         if isMarked { members["keep_data"] = true }
         if isDone { members["done"] = true }
-        if !succeededOn.isEmpty {
-            members["succeeded_on"] = .array(
-                succeededOn.sorted(on: \.key).map { .strings([$0.key] + $0.value.sorted()) }
-            )
-        }
+        if !succeededOn.isEmpty { members["succeeded_on"] = .strings(succeededOn.sorted()) }
         members["command_of_last_run"] = commandOfLastRun.map(JSONValue.strings)
         return aliases.json(addedTo: members)
     }
@@ -181,9 +177,7 @@ extension NodeRecord {
         aliases = try NodeAliases(reader)
         workingDirectory = try reader.optional("working_directory", reader.string)
         isDone = try reader.optional("done", reader.bool) ?? false
-        for words in try reader.optional("succeeded_on", reader.lists) ?? [] {
-            succeededOn[words.first ?? ""] = Set(words.dropFirst())
-        }
+        succeededOn = Set(try reader.optional("succeeded_on", reader.strings) ?? [])
         commandOfLastRun = try reader.optional("command_of_last_run", reader.strings)
         isMarked = try reader.optional("keep_data", reader.bool) ?? false
         port = try reader.integer("port", in: 1...65_535)

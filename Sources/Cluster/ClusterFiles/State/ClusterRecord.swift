@@ -148,8 +148,8 @@ package struct NodeRecord: Equatable, Sendable {
     package var workingDirectory: String?
     /// Whether the node is a job whose latest run has succeeded.
     package var isDone = false
-    /// The ids of the folders on which a job has succeeded, by role.
-    package var succeededOn: [String: Set<String>] = [:]
+    /// The ids of the folders on which a job has succeeded.
+    package var succeededOn: Set<String> = []
     /// Whether the node has the mark of `keep_data`.
     package var isMarked = false
     package var port: Int

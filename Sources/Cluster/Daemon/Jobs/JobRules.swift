@@ -31,6 +31,8 @@ struct JobRules {
     var request: Request
     /// Whether the request is the `up` that creates the cluster.
     let createsCluster: Bool
+    /// The nodes of the cluster after the request.
+    let all: [NodeSettings]
     /// The roles that get their first nodes.
     let newRoles: Set<String>
     /// What the search has found for each role with `job: once`.
@@ -49,8 +51,9 @@ struct JobRules {
         if job.settings.runsOnRequest || job.state == .paused { return .leaveAlone }
         if job.settings.job == .always { return reason(toRunAlways: job, starting).map(Decision.run) ?? .leaveAlone }
         guard [.created, .stopped, .failed].contains(job.state) else { return .leaveAlone }
-        if let roles = job.rolesOfSuccess {
-            return roles.isDisjoint(with: newRoles) ? .leaveAlone : .holdBack(.existingCluster)
+        if job.hasSucceeded {
+            let keepsResults = job.settings.rolesWithResults(among: all).isDisjoint(with: newRoles)
+            return keepsResults ? .leaveAlone : .holdBack(.existingCluster)
         }
         guard request == .up else { return .leaveAlone }
         return .holdBack(job.hasFailed ? .failure : .existingCluster)

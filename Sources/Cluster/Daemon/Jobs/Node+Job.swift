@@ -1,3 +1,4 @@
+import ClusterConfig
 import ClusterFiles
 
 /// The outcome of a job's latest run.
@@ -10,23 +11,27 @@ extension Node {
 
     var hasSucceededOnPresentNodes: Bool {
         guard isDone, lifecycle.lastExit?.status.isSuccess == true else { return false }
-        let present = foldersWithData
-        let isReplaced = succeededOn.contains { role, folders in present[role]?.isDisjoint(with: folders) == true }
-        // A renamed role has its old folders under a new name.
-        let isAllGone =
-            !succeededOn.isEmpty && Set(succeededOn.values.joined()).isDisjoint(with: present.values.joined())
-        return !isReplaced && !isAllGone
+        let roles = wanted.rolesWithResults(among: services.allNodes().map(\.wanted))
+        return succeededOn.isEmpty
+            || foldersOfServers.allSatisfy { !roles.contains($0) || !$1.isDisjoint(with: succeededOn) }
     }
 
-    /// The ids of the folders in which the results of a job may lie, by role. These are the folders of the servers with
-    /// `keep_data`, or else those of all servers. Only messages depend on this guess.
-    var foldersWithData: [String: Set<String>] {
-        let servers = services.allNodes().filter { !$0.isJob }
-        let marked = servers.filter(\.isMarked)
+    /// The ids of the folders of all servers, by role.
+    var foldersOfServers: [String: Set<String>] {
         var folders: [String: Set<String>] = [:]
-        for server in marked.isEmpty ? servers : marked {
+        for server in services.allNodes() where !server.isJob {
             if case .id(let id) = server.folder { folders[server.role ?? "", default: []].insert(id) }
         }
         return folders
+    }
+}
+
+extension NodeSettings {
+    /// Returns the roles that may hold the results of this job. Only messages depend on this guess.
+    func rolesWithResults(among all: [NodeSettings]) -> Set<String> {
+        let servers = all.filter { !$0.isJob }
+        let earlier = servers.contains(where: comesAfter) ? servers.filter(comesAfter) : servers
+        let kept = earlier.filter { $0.keepsData == true }
+        return Set((kept.isEmpty ? earlier : kept).map { $0.role?.name ?? "" })
     }
 }

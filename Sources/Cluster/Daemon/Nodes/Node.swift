@@ -81,8 +81,8 @@ final class Node {
     private(set) var hasRun = false
     /// Whether the node is a job, and its latest run has succeeded.
     private(set) var isDone = false
-    /// The ids of the folders on which the job has succeeded, by role.
-    private(set) var succeededOn: [String: Set<String>] = [:]
+    /// The ids of the folders on which the job has succeeded.
+    private(set) var succeededOn: Set<String> = []
     /// Nil unless the job may get a process although it has `job: once`.
     private(set) var permit: JobPermit?
     /// How far the node has joined the cluster, according to the hooks.
@@ -392,7 +392,7 @@ final class Node {
         }
         // A job that exits with 0 at the stop signal has not finished its work.
         isDone = settings.isJob && status.isSuccess && state != .stopping
-        if isDone { succeededOn.merge(foldersWithData) { $0.union($1) } }
+        if isDone { succeededOn.formUnion(foldersOfServers.values.joined()) }
         if state != .stopping, wasWatched { recordOutputs() }
         history.exited(at: Timestamp.now())
         handle { $0.exited(id, status: status, at: loop.now, using: &random) }

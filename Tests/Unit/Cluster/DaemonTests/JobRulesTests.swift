@@ -62,7 +62,7 @@ import Testing
     @Test func aSeedIsMentionedAgainOnlyIfItsDatabaseIsReplaced() throws {
         var done = node(seed, .stopped)
         done.isDone = true
-        done.rolesOfSuccess = ["db"]
+        done.hasSucceeded = true
         #expect(try decide(among: [node(db, .ready), node(migrate, .stopped), done]).heldJobs.isEmpty)
         let replaced = try decide(among: [node(migrate, .stopped), done])
         #expect(replaced.heldJobs == [seed: .existingCluster] && replaced.jobs[seed] == nil)

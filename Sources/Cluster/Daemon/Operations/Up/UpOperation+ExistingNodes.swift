@@ -109,7 +109,7 @@ extension UpOperation {
                 hasFinished: node.hasFinished,
                 isDone: node.isDone,
                 hasFailed: node.hasFailedJob,
-                rolesOfSuccess: node.hasSucceededOnPresentNodes ? Set(node.succeededOn.keys) : nil
+                hasSucceeded: node.hasSucceededOnPresentNodes
             )
         }
     }

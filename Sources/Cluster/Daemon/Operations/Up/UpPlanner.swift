@@ -21,8 +21,8 @@ struct UpPlanner {
         var isDone = false
         /// Whether it is a job whose latest run has failed or was interrupted.
         var hasFailed = false
-        /// The roles on whose present nodes a job has succeeded; nil if it has not.
-        var rolesOfSuccess: Set<String>?
+        /// Whether it is a job that has succeeded on the present nodes.
+        var hasSucceeded = false
         /// The changes that the request acts on. Without --update, there are none.
         var changes: [Change] = []
     }
@@ -232,6 +232,7 @@ struct UpPlanner {
         var rules = JobRules(
             request: request,
             createsCluster: plan.createsCluster,
+            all: plan.all,
             newRoles: Set(newRoles).subtracting(nodes.compactMap(\.settings.role?.name)),
             oldData: oldData
         )

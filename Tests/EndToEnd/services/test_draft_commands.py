@@ -75,7 +75,8 @@ COMMANDS = [
     ("down --keep", 0),
     ("up", 0),
     ("down", 0),
-    ("undelete", 0),
+    # The bin stays empty if the nodes store all their data in mounted folders.
+    ("undelete", 0, 1),
     ("down --volumes", 0),
     ("run 5 -- true", 0),
     ("check", 4),

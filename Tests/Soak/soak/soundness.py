@@ -62,9 +62,18 @@ def assert_sound(cluster: Cluster, bystander: Bystander) -> dict:
     return status
 
 
+def erase_bin(cluster: Cluster) -> None:
+    """Call this after `down`. Fails if the daemon has left any other files."""
+    left = {path.name for path in cluster.directory.glob(".supervisor/*")}
+    assert left <= {"bin", "created", ".gitignore"}, f"left in .supervisor: {left}"
+    if left:
+        cluster.do("down", "--volumes")
+
+
 def assert_gone(cluster: Cluster, bystander: Bystander) -> None:
-    """Fails when `down` has left anything but what was there before."""
+    """Fails when `down` has left anything but the bin and what was there before."""
     wait_for_processes(cluster, bystander, set())
+    erase_bin(cluster)
     left = {path.name for path in cluster.directory.iterdir()} - {"cluster.yaml", bystander.folder.name}
     assert not left, f"left in the directory: {left}"
     bystander.assert_untouched()

@@ -15,6 +15,7 @@ from cluster import Cluster
 from eventually import eventually
 from processes import kill_and_wait
 
+from .soundness import erase_bin
 from .tracing import Step, Trace
 
 NODES = range(1, 5)
@@ -143,6 +144,7 @@ class TalkingMesh:
         """Ends the cluster, and fails if anything is left."""
         self.cluster.do("down")
         eventually(lambda: not self.cluster.processes(), "no process is left")
+        erase_bin(self.cluster)
         names = {path.name for path in self.cluster.directory.iterdir()} - {"cluster.yaml", "templates"}
         assert not names, f"left in the directory: {names}"
 

@@ -4,8 +4,8 @@ import Posix
 
 /// Looks for data that a node may find although its own folder is new.
 ///
-/// A new folder does not prove that a database is empty. It may work in a `directory`, its template may link a
-/// folder, or it may be told to use another path, as with `--dir ../data`. `down` deletes none of these. We cannot know
+/// A database in a new node can still have old data. The data may be in the role's `directory`, behind a symbolic link
+/// of the template, or at a path such as `--dir ../data`. `down` deletes none of these. We cannot know
 /// which files a program reads in those places, so the search treats every file as possible data. The exceptions are
 /// programs, files whose names show another purpose, and files that git could restore.
 ///

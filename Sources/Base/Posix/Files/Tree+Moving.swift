@@ -14,7 +14,7 @@ extension Tree {
         try File.rename(path, to: newPath)
     }
 
-    /// Returns the space that a file or a folder takes on the disk, as `du` does. Leaves out what cannot be read.
+    /// Returns the disk usage of a file or a folder, as `du` does. Skips unreadable files and folders.
     package static func allocatedBytes(under path: String) -> Int {
         var total = 0
         var pending = [path]

@@ -3,12 +3,12 @@ import Posix
 
 /// Swaps the contents of an entry with whatever is in their place.
 ///
-/// A swap takes many renames, and the daemon may be killed between any two of them. So the entry first gets the state
-/// file that will be right afterwards. The next daemon completes a swap whose entry still has that file.
+/// A swap takes many renames, and the daemon may be killed between any two of them. So the daemon first writes the
+/// new state to next-state.json in the entry, as a journal. A daemon that finds this file at its start finishes the swap.
 extension Bin {
     private func nextStatePath(in entry: BinEntry) -> String { "\(entry.path)/next-state.json" }
 
-    /// The state file has to be up to date, and the nodes that give way must have no processes.
+    /// Before you call this, save the state file and stop the nodes that the entry replaces.
     ///
     /// - Parameters:
     ///   - displaced: a new entry, which gets the folders of the nodes that `next` lacks, and whatever is in the way.
@@ -40,7 +40,7 @@ extension Bin {
             if try FileInfo.ifExists(at: item.place(in: layout)) != nil { try displaced.take(item, from: layout) }
         }
         try withAPIError(.internalError, "cannot bring back all of \(entry.path)") {
-            // After an error, the daemon goes on with other changes, and this state would be out of date.
+            // Delete the journal after an error too. Replaying it later would undo newer changes to the cluster.
             defer { DaemonLog.noting { try File.remove(nextStatePath(in: entry)) } }
             for node in leaving { try makeWay(for: .folder(ofNode: node)) }
             for item in try entry.items() {

@@ -1,7 +1,7 @@
 import ControlAPI
 import Posix
 
-// Nobody can know whether a folder is still wanted. So commands move what they delete into `.supervisor/bin`.
+// Commands move deleted data into `.supervisor/bin`, so that `supervisor undelete` can restore it.
 //
 //     Bin            makes, lists and erases the entries
 //     BinEntry       is a folder with what one command has deleted
@@ -67,7 +67,7 @@ package struct Bin {
         return entry
     }
 
-    /// Erases the entries that have expired, and the oldest ones beyond the size limit.
+    /// Erases expired entries, and then the oldest entries until the bin fits its size limit. The limit spares the newest.
     package func trim(at now: Timestamp = .now(), toBytes limit: Int = maxBytes) throws(SystemCallError) {
         for name in try folderNames() where name.hasPrefix(Self.erasedPrefix) { try Tree.delete("\(path)/\(name)") }
         let expiry = now.milliseconds - Int64(Self.maxAgeInDays) * 86_400_000

@@ -89,7 +89,7 @@ package struct BinEntry: Equatable, Sendable {
         try File.remove(sizePath)
     }
 
-    /// Returns the space that the entry takes on the disk. Measuring reads every folder, so the result is kept.
+    /// Returns the entry's disk usage. The result is cached in a file, because measuring walks the whole tree.
     package func sizeInBytes() -> Int {
         let noted = try? File.read(sizePath, limitInBytes: 16)
         if let size = noted.flatMap({ Int(String(decoding: $0, as: UTF8.self)) }) { return size }

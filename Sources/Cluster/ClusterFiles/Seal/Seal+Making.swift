@@ -10,7 +10,7 @@ extension Seal {
         package var needed: [String]
         /// Returns the user's other data in shared folders, such as the sockets of their running cluster.
         package var inUse: () -> [String]
-        /// Whether the processes may add files to the machine's temporary folders, for nodes outside the seal to read.
+        /// Whether sealed processes may create files in shared folders such as /tmp, where unsealed nodes can read them.
         var sharesTemporaryFolders = false
     }
 

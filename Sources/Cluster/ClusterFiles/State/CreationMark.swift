@@ -2,8 +2,8 @@ import Posix
 
 /// An empty file that tells the next `up` that it does not create the cluster, so that no job with `job: once` runs.
 ///
-/// `down` leaves the mark when it deletes the state file, and `down --volumes` deletes the mark too. A cluster of nothing
-/// but built-in nodes leaves no mark, because it has no data outside the nodes' folders.
+/// `down` leaves the mark when it deletes the state file, and `down --volumes` deletes the mark too. If all nodes are
+/// built-in nodes, `down` leaves no mark, because they store no data outside their folders.
 package struct CreationMark {
     private let path: String
 

@@ -8,7 +8,7 @@ struct JobNotes {
     let events: EventLog
     let plan: UpPlan
 
-    /// Records an event for each job that runs or is skipped, and returns the notes for the command.
+    /// Records an event for each job that runs or is skipped, and returns the messages that the command prints.
     func announce() -> [Sentence] {
         let awaited = Set(plan.steps.flatMap(\.awaitedJobs))
         var notes: [Sentence] = []

@@ -1,8 +1,8 @@
 import ClusterConfig
 import ClusterFiles
 
-// A job is a node that runs to its end. One with `job: once` may overwrite the user's data, and only the database knows
-// whether there is any. So such a job starts by itself only in the `up` that creates the cluster, and inside a seal.
+// A job is a node that does some work and exits. A job with `job: once` may overwrite a database, and the supervisor
+// cannot tell whether a database is empty. So it starts such a job only in the `up` that creates the cluster, in a seal.
 //
 //     JobRules   decides which jobs a request runs
 //     JobNotes   tells the user which jobs run, and which do not
@@ -23,7 +23,7 @@ struct JobRules {
 
     enum Decision: Equatable {
         case run(JobReason)
-        /// The job has `job: once`, and the user has to be told that it does not run.
+        /// The request does not run this `job: once`, and prints the reason.
         case holdBack(JobObstacle)
         case leaveAlone
     }

@@ -95,8 +95,8 @@ final class NodeRegistry {
         return node
     }
 
-    /// Notes that another request starts nodes. The user may have stored data by now, so the jobs with `job: once` and
-    /// the hooks `ready` that are still waiting must no longer start by themselves.
+    /// Call this when a request after the first `up` starts nodes. The user may have stored data by then, so waiting
+    /// `ready` hooks and jobs with `job: once` no longer start automatically.
     func endCreation() {
         guard exchange(&isBeingCreated, with: false) else { return }
         for job in all where job.permit == .newCluster { job.setPermit(nil) }

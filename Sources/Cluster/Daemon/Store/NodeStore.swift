@@ -76,7 +76,7 @@ protocol NodeStore: AnyObject {
     func delete(_ node: StoredNode, into entry: BinEntry?) throws(SystemCallError) -> NodeFolders.Deletion
     /// Moves a node's files into the bin, ahead of ``renew(_:among:)``.
     func moveFiles(of node: StoredNode, into entry: BinEntry) throws(SystemCallError)
-    /// Returns the paths of the pools in `.supervisor` that belong to no node's folder.
+    /// Returns the paths of the files of transactions that the supervisor has saved in `.supervisor`.
     func loosePools() throws(SystemCallError) -> [String]
     /// Sets or removes the ``CreationMark``.
     func recordCreation(_ isCreated: Bool) throws(SystemCallError)

@@ -140,7 +140,7 @@ package final class ControlClient {
         return try Self.read(PageAddress(parsing: bytes))
     }
 
-    /// Brings back an entry of the bin, and returns the nodes that are being started.
+    /// Restores an entry of the bin. Returns the nodes that the daemon starts, without waiting until they are ready.
     package func undelete(_ entry: Int?, shell: [String: String]?) throws(Failure) -> NodeNames {
         let body = shell.map { ShellVariables(environment: $0).json.bytes() } ?? []
         let call = APICall(.undelete, ["entry": entry], body: body)

@@ -35,7 +35,7 @@ struct Evidence {
 
     /// The ``sentences`` for files, in which each node is called `node-N`.
     var plainSentences: [String] { sentences.map(\.plain) }
-    /// The sentences with their secrets masked, for the comment at the top of a story file. The story's steps are not
+    /// The description of the finding with secrets masked, for the header of a story file. The story's steps are not
     /// masked, because `hunt again` has to run them.
     var comments: [String] { plainSentences.map { secrets.masked($0) } }
 

@@ -41,8 +41,8 @@ struct StoryFile {
         base = "\(folder)/\(stem)" + (needsSuffix ? "-\(String(resolved.stableHash, radix: 16).suffix(6))" : "")
     }
 
-    /// Returns the same story with names for its evidence that no file has yet, such as `1.2.html`. The earlier evidence
-    /// may show a rare failure, or hold the user's notes.
+    /// Returns a copy that saves its evidence under unused file names, such as `1.2.html`. The existing files are kept,
+    /// because they may show a rare failure or hold the user's notes.
     func withUnusedNames() -> StoryFile {
         var file = self
         var number = 1

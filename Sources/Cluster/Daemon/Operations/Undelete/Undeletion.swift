@@ -50,7 +50,7 @@ struct Undeletion {
             } catch {
                 done(.failure(error))
             }
-            // The conditions of this turn have been checked already, so the starts need another turn.
+            // The event loop has already checked its waiters in this iteration, so wake it again for the nodes' starts.
             parts.loop.schedule(at: parts.loop.now) { parts.waiters.hasChanged = true }
         }
     }

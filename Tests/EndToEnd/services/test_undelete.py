@@ -114,6 +114,7 @@ def test_the_control_api_deletes_into_the_bin(stores, call):
         assert control.ask(*call)[0] == 200
         assert not stores.path("node-1/rows").exists()
         assert control.ask("POST", "/v1/undelete?entyr=1")[0] == 400
+        assert control.ask("POST", "/v1/undelete?entry=all")[0] == 400
         assert "node-1" in control.ask("POST", "/v1/undelete")[1]["taken_back"]
     stores.say("wait")
     assert stores.path("node-1/rows").read_text() == "mine"

@@ -167,6 +167,13 @@ struct ControlRequest {
         return count
     }
 
+    /// Returns a whole number from the query, or nil if it is missing.
+    func number(_ name: String) throws(APIError) -> Int? {
+        guard let text = head.query(name) else { return nil }
+        guard let number = Int(text) else { throw APIError(.badRequest, "\(name) is \"\(text)\"; expected a number") }
+        return number
+    }
+
     /// Returns seconds from the query, at most a day, or nil if they are missing.
     func seconds(_ name: String) throws(APIError) -> Duration? {
         guard let text = head.query(name) else { return nil }

@@ -18,7 +18,7 @@ extension ControlServer {
     }
 
     func undelete(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
-        let (entry, shell) = (try request.count("entry"), try request.shell())
+        let (entry, shell) = (try request.number("entry"), try request.shell())
         parts.nodes.forgetLabelsOfRemovedNodes()
         do {
             try cluster.undeletion.begin(entry, shell: shell) { [self] in answerStart($0, reply) }

@@ -157,8 +157,7 @@ final class Handovers {
             }
             done(failure)
             end(progress)
-            // The request that waits for this may have been checked already in this turn.
-            waiters.loop.schedule(at: waiters.loop.now) { [waiters] in waiters.hasChanged = true }
+            waiters.checkInNextTurn()
         }
     }
 

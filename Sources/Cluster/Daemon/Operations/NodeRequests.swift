@@ -161,9 +161,7 @@ struct NodeRequests {
                 for node in rest { done(node, .failure(.goingDown)) }
                 return
             }
-            // The event loop has already checked its waiters in this iteration. The timer wakes it again, so that it
-            // also checks the waiter of the next removal.
-            waiters.loop.schedule(at: waiters.loop.now) { waiters.hasChanged = true }
+            waiters.checkInNextTurn()
             removeInTurn(rest, keepingFolders: keepingFolders, isForced: isForced, done: done)
         }
     }

@@ -11,6 +11,11 @@ final class Waiters {
         self.loop = loop
     }
 
+    /// Wakes the event loop for another check. Call this after a change that may come later than this turn's check.
+    func checkInNextTurn() {
+        loop.schedule(at: loop.now) { [self] in hasChanged = true }
+    }
+
     /// Runs an action once a condition holds, which is checked at the end of each turn with changes.
     func once(_ isDue: @escaping () -> Bool, then action: @escaping () -> Void) {
         waiters.append((isDue, action))
@@ -59,7 +64,6 @@ extension Operation {
             return hasEnded
         }
         waiters.once(isDue, orAfter: limit, then: proceed)
-        // Conditions are checked at the end of a turn, where this step runs, too. So its changes need another turn.
-        waiters.loop.schedule(at: waiters.loop.now) { waiters.hasChanged = true }
+        waiters.checkInNextTurn()
     }
 }

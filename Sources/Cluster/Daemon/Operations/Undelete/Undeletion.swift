@@ -50,8 +50,7 @@ struct Undeletion {
             } catch {
                 done(.failure(error))
             }
-            // The event loop has already checked its waiters in this iteration, so wake it again for the nodes' starts.
-            parts.loop.schedule(at: parts.loop.now) { parts.waiters.hasChanged = true }
+            parts.waiters.checkInNextTurn()
         }
     }
 

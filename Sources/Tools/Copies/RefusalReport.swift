@@ -99,9 +99,9 @@ package struct RefusalReport {
     /// The line for cluster.yaml, with the entries that it has already.
     private var adviceOnOpening: String? {
         guard hasTarget else { return nil }
-        let places = shown.map(place)
+        let places = shown.map(\.place)
         let outermost = places.filter { !places.contains(where: $0.isBelow) }
-        let new = outermost.filter { !seal.openings.has(path: $0) }.map(entry)
+        let new = outermost.filter { !seal.openings.has(path: $0) }.map(seal.entry)
         let entries = (allowed.map(\.text) + new).distinct.map(YAMLText.quoted).joined(separator: ", ")
         let line = new.isEmpty ? [] : ["put this line into cluster.yaml: allow_outside: [\(entries)]"]
         // A barrier can open only what exists.
@@ -114,20 +114,5 @@ package struct RefusalReport {
         let steps = line + (commands.isEmpty ? [] : ["create what is missing: " + commands.joined(separator: "; ")])
         let lead = "To let the nodes use the real \(shown.count == 1 ? "one" : "ones"), "
         return steps.isEmpty ? nil : lead + steps.joined(separator: "\nThen ")
-    }
-
-    private var home: String? { CurrentProcess.environment()["HOME"].map(Directory.resolved) }
-
-    /// Returns what has to be open for the attempt to succeed. One new file is no reason to open the whole home folder.
-    private func place(of refusal: SealRefusal) -> String {
-        let folder = File.split(refusal.target).folder
-        return refusal.kind == .removal || refusal.kind == .newFile && folder != home ? folder : refusal.target
-    }
-
-    /// Writes a path so that it is right for other users of the project, too.
-    private func entry(for place: String) -> String {
-        if let directory = seal.original, place.isWithin(directory) { return "." + place.dropFirst(directory.count) }
-        guard let home, home != "/", place.isWithin(home) else { return place }
-        return "~" + place.dropFirst(home.count)
     }
 }

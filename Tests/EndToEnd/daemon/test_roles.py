@@ -130,7 +130,7 @@ def test_a_link_may_end_at_a_role_of_one_node(running):
 def test_a_role_waits_for_the_hook_of_an_earlier_one(cluster):
     both = swarm()
     both["tracker"]["hooks"] = {"ready": shell("test -e ../mended && echo hook >> ../notes")}
-    configure(cluster, roles=both)
+    configure(cluster, roles=both, allow_outside=["./notes"])
     assert "the hook `ready` failed" in refusal(cluster, "up", "--timeout", "1h")
     assert "waits for the hook `ready` of tracker" in refusal(cluster, "restart", "peer", "--timeout", "1h")
     assert cluster.node(2)["waits_for"] == ["node-1"] and "waits for" in cluster.do("status")

@@ -2,6 +2,7 @@
 
 import re
 import shlex
+import socket
 
 import pytest
 
@@ -79,11 +80,52 @@ def test_the_hook_of_the_cluster_does_not_run_over_a_folder_that_is_taken_back(p
 
 @pytest.mark.parametrize("db", [DB, SERVER])
 def test_a_hook_that_has_failed_runs_again_unless_data_is_kept(project, db):
-    project.configure(worker={}, roles={"db": db, "web": WEB | {"hooks": {"ready": "test -e ../open && touch ../seeded"}}})
+    project.configure(worker={}, roles={"db": db, "web": WEB | {"hooks": {"ready": "test -e ../open && touch seeded"}}})
     project.say("up", code=1)
     project.write("open", "")
     assert ("supervisor exec web" in project.say("up")) == (db is DB)
-    assert project.path("seeded").exists() == (db is SERVER)
+    assert project.path("node-2/seeded").exists() == (db is SERVER)
+
+
+def follow_advice_to_open(project, said):
+    entry = re.search(r'add "?(\S+?)"? to `allow_outside`', said)[1]
+    project.configure(allow_outside=[entry])
+    project.say("up", "--update")
+
+
+@pytest.mark.parametrize("ending", ["", "; true"], ids=["shown", "hidden"])
+@pytest.mark.parametrize("keys", [{}, {"wire": "off"}], ids=str)
+def test_a_hook_that_runs_again_reaches_no_other_server(project, ending, keys):
+    port = project.cluster.outsider_port()
+    dial = f"python3 -c 'import socket; socket.create_connection((\"127.0.0.1\", {port}))'{ending}"
+    project.configure(worker={}, roles={"web": SERVER | {"hooks": {"ready": dial}}}, **keys)
+    with socket.create_server(("127.0.0.1", port)) as server:
+        server.setblocking(False)
+        project.say("up")
+        server.accept()[0].close()
+        project.say("down")
+        said = project.say("up", code=1)
+        with pytest.raises(BlockingIOError):
+            server.accept()
+        follow_advice_to_open(project, said)
+        server.accept()[0].close()
+
+
+@pytest.mark.parametrize("is_deleted", [False, True])
+def test_a_hook_that_runs_again_changes_no_file_of_the_project(project, is_deleted):
+    project.configure(worker={}, hooks={"ready": "echo samples > ../data/rows"}, roles={"web": SERVER})
+    project.path("data").mkdir()
+    project.say("up")
+    project.write("data/rows", "mine")
+    project.say("down")
+    said = project.say("up", code=1)
+    assert project.path("data/rows").read_text() == "mine"
+    if is_deleted:
+        project.path("data/rows").unlink()
+        said = project.say("up", code=1)
+    follow_advice_to_open(project, said)
+    assert project.path("data/rows").read_text() == "samples\n"
+    assert not list(project.path(".supervisor").glob("seal.*"))
 
 
 @pytest.mark.parametrize("has_ids", [False, True])

@@ -133,7 +133,7 @@ extension ClusterPlan {
         ("overrides", "Settings of single nodes, under names such as node-4."),
         ("power_cuts", "Allows `kill --power`, which loses what a node has not synchronised."),
         ("signal_guard", "Which programs are traced, so that signals cannot make their intercepted calls fail."),
-        ("allow_outside", "The paths and addresses outside the cluster that sealed nodes and jobs may use."),
+        ("allow_outside", "The paths and addresses outside the cluster that sealed nodes, jobs and hooks may use."),
         ("maelstrom", "The nodes speak Maelstrom's protocol on standard input and output."),
         ConfigSection.gapKey,
     ]

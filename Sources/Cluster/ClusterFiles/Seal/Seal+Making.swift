@@ -14,19 +14,19 @@ extension Seal {
         var sharesTemporaryFolders = false
     }
 
-    /// The prefix of the folders in `.supervisor` that belong to the seals of jobs.
-    package static let prefixOfJobs = "seal."
+    /// The prefix of the folders in `.supervisor` that belong to the seals of single commands.
+    package static let prefixOfCommands = "seal."
     /// A temporary folder with more entries is not shared, because each entry needs a mount.
     private static let maxSharedEntries = 1_000
 
-    /// Makes a seal around one job of a cluster that is meant to last.
+    /// Makes a seal around one job or hook of a cluster that is meant to last.
     package static func make(
-        aroundJob job: String,
+        aroundCommand name: String,
         opening allowed: [OutsideEntry],
         and nodeFolders: [String],
         in layout: Layout
     ) throws(SystemCallError) -> (seal: Seal, barrier: WriteBarrier?) {
-        let folder = "\(layout.stateFolder)/\(prefixOfJobs)\(job)"
+        let folder = "\(layout.stateFolder)/\(prefixOfCommands)\(name)"
         try Tree.deleteAny(folder)
         try Directory.create(folder, mode: 0o700)
         var openings = Openings(allowed, in: layout)

@@ -35,10 +35,28 @@ package struct SealRefusal: Equatable, Sendable {
         self.owner = owner
     }
 
+    /// What has to be open for the attempt to succeed. One new file is no reason to open the whole home folder.
+    package var place: String {
+        let folder = File.split(target).folder
+        return kind == .removal || kind == .newFile && folder != Seal.home ? folder : target
+    }
+
     /// Words such as `tried to reach localhost:5432 (postgres)`.
     package var attempt: String {
         let owner = owner.map { " (\(ReadableText.harmless($0)))" } ?? ""
         return "tried to \(kind.isWrite ? "write" : "reach") \(ReadableText.harmless(target))\(owner)"
+    }
+}
+
+extension Seal {
+    fileprivate static var home: String? { CurrentProcess.environment()["HOME"].map(Directory.resolved) }
+
+    /// Returns the entry of `allow_outside` for a place, written so that it is right for other users of the project too.
+    package func entry(for place: String) -> String {
+        let directory = original ?? cluster
+        if place.isWithin(directory) { return "." + place.dropFirst(directory.count) }
+        guard let home = Self.home, home != "/", place.isWithin(home) else { return place }
+        return "~" + place.dropFirst(home.count)
     }
 }
 

@@ -142,10 +142,11 @@ final class Hooks {
 
     // MARK: Kept data
 
+    /// Whether a hook `ready` may have run before. It is then sealed, because data outside the cluster outlives `down`.
+    private var mayRepeatReady: Bool { !isCopy && !nodes.isBeingCreated }
+
     /// Whether a hook `ready` could overwrite kept data. It then follows the rule of `job: once`.
-    private var skipsReady: Bool {
-        mayFindOldData || !isCopy && !nodes.isBeingCreated && nodes.all.contains(where: \.isMarked)
-    }
+    private var skipsReady: Bool { mayFindOldData || mayRepeatReady && nodes.all.contains(where: \.isMarked) }
 
     /// Warns of new nodes that lack the files which the hook `setup` gave to the first nodes.
     func notesOnMissingSetup(in new: [Node]) -> [Sentence] {
@@ -256,18 +257,25 @@ final class Hooks {
     private func startNext() {
         while cancelCommand == nil, let job = jobs.first {
             if let command = takeCommand(of: job) {
-                let (spawner, plan) = (job.node.spawner, job.node.configuration.plan)
-                let timeout = ([.setup, .ready].contains(job.hook) ? plan.hooks : job.node.wanted.hooks).timeout
-                let done = { [unowned self] in ended($0) }
-                cancelCommand =
-                    job.hook == .setup
-                    ? spawner.setUp(command, timeout: timeout, done: done)
-                    : spawner.run(command, timeout: timeout, splitsOutput: job.hook == .initialise, done: done)
+                cancelCommand = start(command, of: job)
             } else {
                 jobs.removeFirst()
                 job.done(nil)
             }
             waiters.hasChanged = true
+        }
+    }
+
+    /// Returns a function that kills the command.
+    private func start(_ command: [String], of job: Job) -> () -> Void {
+        let (spawner, plan) = (job.node.spawner, job.node.configuration.plan)
+        let timeout = ([.setup, .ready].contains(job.hook) ? plan.hooks : job.node.wanted.hooks).timeout
+        let done = { [unowned self] in ended($0, refused: nil) }
+        switch job.hook {
+        case .setup: return spawner.setUp(command, timeout: timeout, done: done)
+        case .ready where mayRepeatReady, .readyOfRole where mayRepeatReady:
+            return spawner.runSealed(command, timeout: timeout) { [unowned self] in ended($0, refused: $1) }
+        default: return spawner.run(command, timeout: timeout, splitsOutput: job.hook == .initialise, done: done)
         }
     }
 
@@ -284,7 +292,7 @@ final class Hooks {
         return nil
     }
 
-    private func ended(_ result: NodeCommand.Result) {
+    private func ended(_ result: NodeCommand.Result, refused attempt: CommandSeal.Attempt?) {
         cancelCommand = nil
         let job = jobs.removeFirst()
         let omitted = result.lines.count - Self.maxLines
@@ -294,7 +302,7 @@ final class Hooks {
             switch job.hook {
             case .initialise: acceptID(from: result, of: job.node).map { Sentence($0) }
             case .setup: acceptSetup(result)
-            default: result.complaint.map { Sentence($0) }
+            default: Self.complaint(about: result, refused: attempt)
             }
         let place: Sentence = job.hook == .setup ? "" : " in \(node: job.node.name)"
         let problem: Sentence? = complaint.map { "the hook `\(job.hook.key)` failed\(place): \($0)" }
@@ -302,6 +310,19 @@ final class Hooks {
         job.done(problem)
         startNext()
         waiters.hasChanged = true
+    }
+
+    private static func complaint(about result: NodeCommand.Result, refused attempt: CommandSeal.Attempt?) -> Sentence?
+    {
+        guard let attempt, attempt.isAtLocalServer || result.complaint != nil else {
+            return result.complaint.map { Sentence($0) }
+        }
+        let subject = result.complaint.map { "\($0). It" } ?? "it"
+        let entry = attempt.entry.map(YAMLText.quoted) ?? "the file's folder"
+        return
+            "\(subject) \(attempt.text), but a `ready` hook that runs again can reach only the nodes of this cluster "
+            + "and their folders. If the hook is safe to repeat, add \(entry) to `allow_outside` in cluster.yaml, "
+            + "and apply that with `up --update`. Otherwise, turn the hook into a role with `job: once`"
     }
 
     private func record(_ line: String, of job: Job) {

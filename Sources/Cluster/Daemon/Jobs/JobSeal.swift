@@ -3,67 +3,43 @@ import ClusterFiles
 import ControlAPI
 import Posix
 import Supervision
-import WireCalls
 
-/// The seal around one run of a job that has started by itself. A seed may point at the database of another checkout.
+/// The seal around one run of a job that has started by itself.
 struct JobSeal {
     private static let searchedLines = 200
 
-    let seal: Seal
-    private let barrier: WriteBarrier
+    let seal: CommandSeal
 
-    /// - Parameter canIntercept: whether this machine is already known to let the daemon intercept calls.
     /// - Throws: if this machine cannot enforce all of the seal.
     init(around job: Node, among nodes: [Node], canIntercept: Bool) throws(SpawnFailure) {
-        let made: (seal: Seal, barrier: WriteBarrier?)
         do {
-            if !canIntercept { try InterceptionTest().finish() }
-            made = try Seal.make(
-                aroundJob: job.name,
-                opening: job.configuration.plan.allowedOutside,
-                and: nodes.map(\.folderPath),
-                in: job.services.layout
-            )
+            seal = try CommandSeal(named: job.name, in: job, among: nodes, canIntercept: canIntercept)
         } catch {
             throw Self.refusal(because: "\(error)")
         }
-        guard let barrier = made.barrier else {
-            throw Self.refusal(because: "this system offers neither mount namespaces nor Landlock")
-        }
-        seal = made.seal
-        self.barrier = barrier
+        if let obstacle = seal.obstacle { throw Self.refusal(because: obstacle) }
     }
 
     private static func refusal(because reason: String) -> SpawnFailure {
         .permanent(
-            "a job with `job: once` starts by itself only if it can be kept from reaching other databases. "
-                + "That is not possible here: \(reason). If you start the job yourself, it needs no such protection"
+            "a job with `job: once` starts by itself only inside a seal, which keeps it away from other databases. "
+                + "This machine cannot make the seal: \(reason). If you start the job yourself, it needs no seal"
         )
     }
 
-    func close(around request: inout SpawnRequest) { seal.close(around: &request, with: barrier) }
-
-    /// Deletes the seal's folder. Warns if the seal has refused something.
-    ///
-    /// Call this before the job learns of its exit.
+    /// Warns if the seal has refused something. Call this before the job learns of its exit.
     func finish(after status: ExitStatus, of job: Node) {
         let log = LogFile(of: job.name, at: job.logPath, timeout: .zero).tail(lines: Self.searchedLines).map(\.text)
-        let printed = RefusedWrite(in: log, of: job.name, workingIn: job.workingPath, behind: seal)
-        let refusals = seal.refusals()
-        DaemonLog.noting { try Tree.deleteAny(seal.folder) }
-        let server = refusals.first { [.localServer, .unixSocket].contains($0.kind) }
-        let write = printed?.isCertain == true ? "tried to write a file" : nil
-        guard job.state != .stopping, let attempt = server?.attempt ?? write ?? refusals.first?.attempt else { return }
+        guard let attempt = seal.finish(after: log, in: job), job.state != .stopping else { return }
         let purpose: Sentence =
-            server == nil
-            ? "If the job has to do that, start it yourself"
-            : "Point the job at this cluster. Or let it change the data of that server"
+            attempt.isAtLocalServer
+            ? "If that is the wrong server, correct the job's address. If it is the right one, start the job yourself"
+            : "If the job has to do that, start it yourself"
         job.warn(
-            "\(attempt), but a job that starts by itself can reach only the nodes of this cluster and their folders",
+            "\(attempt.text), but a job that starts by itself can reach only the nodes of this cluster and their folders",
             advice: Advice.start([job]).offered(purpose)
         )
-        // A script may hide the error of its database client, and exit with 0. A job that is being stopped does not
-        // count as done. Other refusals are often harmless: many tools write a log, or ask the Internet for updates.
-        if server != nil, status.isSuccess { job.stop(for: .request) }
+        // A job that is being stopped does not count as done.
+        if attempt.isAtLocalServer, status.isSuccess { job.stop(for: .request) }
     }
 }

@@ -83,6 +83,12 @@ protocol Spawner: AnyObject {
     /// - Returns: a function that kills the command.
     func run(_ command: [String], timeout: Duration, splitsOutput: Bool, done: @escaping (NodeCommand.Result) -> Void)
         -> () -> Void
+    /// Runs a hook in the same way, but inside a seal. `done` also receives what the seal has refused.
+    func runSealed(
+        _ command: [String],
+        timeout: Duration,
+        done: @escaping (NodeCommand.Result, CommandSeal.Attempt?) -> Void
+    ) -> () -> Void
     /// Runs the hook `setup` in the same way, but in the cluster's directory.
     func setUp(_ command: [String], timeout: Duration, done: @escaping (NodeCommand.Result) -> Void) -> () -> Void
     /// Returns the folder and the variables for a command that the user runs beside the node's program.

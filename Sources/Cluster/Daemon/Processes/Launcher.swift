@@ -31,7 +31,8 @@ final class Launcher {
     }
 
     /// Spawns the node's program.
-    func spawn(_ node: Node, behind seal: JobSeal?, writingTo log: ProgramLog) throws(SpawnFailure) -> ProcessHandle {
+    func spawn(_ node: Node, behind seal: CommandSeal?, writingTo log: ProgramLog) throws(SpawnFailure) -> ProcessHandle
+    {
         try requireOwnFolder(of: node)
         var request: SpawnRequest
         do {
@@ -49,7 +50,7 @@ final class Launcher {
             try node.driver.willSpawn(&request)
             guard let seal else { return try network.spawn(request, for: node.name) }
             seal.close(around: &request)
-            return try network.spawnCommand(request, in: node.number, behind: seal.seal)
+            return try network.spawnCommand(request, in: node.number, behind: seal.ofSockets)
         } catch {
             throw error.failure
         }
@@ -74,10 +75,29 @@ final class Launcher {
         in node: Node,
         timeout: Duration,
         splitsOutput: Bool,
+        behind seal: CommandSeal? = nil,
         done: @escaping (NodeCommand.Result) -> Void
     ) -> NodeCommand {
-        start(for: node, timeout: timeout, splitsOutput: splitsOutput, done: done) { () throws(TemplateError) in
+        start(for: node, timeout: timeout, splitsOutput: splitsOutput, behind: seal, done: done) {
+            () throws(TemplateError) in
             (try node.settings.values(among: nodes.visible(to: node)).fill(command), try request(for: node))
+        }
+    }
+
+    /// Runs a hook inside as much of a seal as this machine can enforce.
+    func runSealed(
+        _ command: [String],
+        in node: Node,
+        timeout: Duration,
+        done: @escaping (NodeCommand.Result, CommandSeal.Attempt?) -> Void
+    ) -> NodeCommand {
+        do {
+            let seal = try CommandSeal(named: "hook", in: node, among: nodes.all, canIntercept: network.intercepts)
+            return run(command, in: node, timeout: timeout, splitsOutput: false, behind: seal) {
+                done($0, seal.finish(after: $0.lines, in: node))
+            }
+        } catch {
+            return NodeCommand(problem: "cannot make its seal: \(error)", loop: node.loop) { done($0, nil) }
         }
     }
 
@@ -100,6 +120,7 @@ final class Launcher {
         for node: Node,
         timeout: Duration,
         splitsOutput: Bool,
+        behind seal: CommandSeal? = nil,
         done: @escaping (NodeCommand.Result) -> Void,
         prepare: () throws(TemplateError) -> (command: [String], like: SpawnRequest)
     ) -> NodeCommand {
@@ -108,13 +129,16 @@ final class Launcher {
             filled = filled.map { copy?.enclosure.redirected($0) ?? $0 }
             request.environment[ProcessMarker.variable] = layout.commandMarker(of: node.name)
             request.takesInput = false
+            seal?.close(around: &request)
             return NodeCommand(
                 filled,
                 like: request,
                 timeout: timeout,
                 splitsOutput: splitsOutput,
                 loop: node.loop,
-                spawn: { request throws(SpawnError) in try network.spawnCommand(request, in: node.number) },
+                spawn: { request throws(SpawnError) in
+                    try network.spawnCommand(request, in: node.number, behind: seal?.ofSockets)
+                },
                 report: { DaemonLog.write("\($0)") },
                 done: done
             )

@@ -43,7 +43,7 @@ final class LinuxSpawner: Spawner {
 
     func spawn(_ id: SpawnID) throws(SpawnFailure) {
         seal = try launcher.seal(for: node)
-        let handle = try launcher.spawn(node, behind: seal, writingTo: log)
+        let handle = try launcher.spawn(node, behind: seal?.seal, writingTo: log)
         do {
             try watch(handle, id, startedAt: Timestamp.now())
         } catch {
@@ -78,6 +78,14 @@ final class LinuxSpawner: Spawner {
         -> () -> Void
     {
         launcher.run(command, in: node, timeout: timeout, splitsOutput: splitsOutput, done: done).cancel
+    }
+
+    func runSealed(
+        _ command: [String],
+        timeout: Duration,
+        done: @escaping (NodeCommand.Result, CommandSeal.Attempt?) -> Void
+    ) -> () -> Void {
+        launcher.runSealed(command, in: node, timeout: timeout, done: done).cancel
     }
 
     func setUp(_ command: [String], timeout: Duration, done: @escaping (NodeCommand.Result) -> Void) -> () -> Void {

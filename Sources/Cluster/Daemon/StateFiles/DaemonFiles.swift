@@ -9,7 +9,7 @@ struct DaemonFiles {
     /// Deletes the socket and the lock; without `keepingState` also the state, the logs and the folder.
     func remove(keepingState: Bool) {
         DaemonLog.noting { try SocketPlace(layout).remove() }
-        removeAll { $0.hasPrefix(Seal.prefixOfJobs) }
+        removeAll { $0.hasPrefix(Seal.prefixOfCommands) }
         if !keepingState {
             // Interrupted writes leave temporary files.
             removeAll { $0.hasPrefix(".") && $0.hasSuffix(".tmp") }

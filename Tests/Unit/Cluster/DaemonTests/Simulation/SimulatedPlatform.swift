@@ -155,6 +155,14 @@ final class SimulatedSpawner: Spawner {
         return { [machine] in machine.hook = nil }
     }
 
+    func runSealed(
+        _ command: [String],
+        timeout: Duration,
+        done: @escaping (NodeCommand.Result, CommandSeal.Attempt?) -> Void
+    ) -> () -> Void {
+        run(command, timeout: timeout, splitsOutput: false) { done($0, nil) }
+    }
+
     func setUp(_ command: [String], timeout: Duration, done: @escaping (NodeCommand.Result) -> Void) -> () -> Void {
         machine.require(machine.stateFile?.isSetUp != true, "the hook `setup` runs again")
         return run(command, timeout: timeout, splitsOutput: false, done: done)

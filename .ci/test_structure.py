@@ -140,7 +140,7 @@ def test_nothing_searches_our_messages():
 
 def test_nothing_searches_for_words_that_we_write():
     """Finds phrases that one place searches for and another one writes."""
-    read_other_programs = {"CrashReason.swift", "CrashReason+Advice.swift", "Explanation+Wording.swift", "NodeStart.swift", "SanitizerReport.swift"}
+    read_other_programs = {"CrashReason.swift", "CrashReason+Advice.swift", "Explanation+Wording.swift", "NodeStart.swift", "BugReport.swift"}
     search = re.compile(r'\.(?:contains|has|hasPrefix|hasSuffix|behind|cut)\((?:at: )?"((?:[^"\\]|\\.)*)"')
     code = {file: re.sub(r"^\s*//.*", "", file.read_text(), flags=re.MULTILINE) for file in files_with("")}
     written = "\n".join(line for text in code.values() for line in re.findall(r'".*"', search.sub("", text)))

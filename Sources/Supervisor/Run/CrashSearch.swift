@@ -5,8 +5,8 @@ import Inspect
 import Posix
 import Supervision
 
-/// Finds the crashes of a cluster's nodes: exits that nobody has asked for, and the reports of sanitizers, which may not end
-/// the program.
+/// Finds the crashes of a cluster's nodes: exits that nobody has asked for, and reports of bugs in the logs, which may
+/// not end the program.
 ///
 /// It reads the daemon's files, because a test may have killed the daemon or taken the cluster down.
 final class CrashSearch {
@@ -17,6 +17,7 @@ final class CrashSearch {
         let node: String
         let reason: String
         let isReport: Bool
+        var blame = ExitBlame.bug
 
         /// Returns a sentence for each kind of crash, in the order of their first appearance.
         static func sentences(_ crashes: [Crash], _ labels: NodeLabels) -> [String] {
@@ -30,7 +31,7 @@ final class CrashSearch {
             return kinds.map { crash in
                 let times = counts[crash].flatMap { $0 > 1 ? " \($0) times" : nil } ?? ""
                 let node = labels.label(of: crash.node)
-                let deed = crash.isReport ? "a sanitizer in \(node) has reported" : "\(node) has crashed"
+                let deed = crash.isReport ? "\(node) has reported a bug" : "\(node) has crashed"
                 return "\(deed)\(times): \(crash.reason)"
             } + (unquoted > 0 ? ["the logs have \(unquoted) more"] : [])
         }
@@ -101,7 +102,7 @@ final class CrashSearch {
                 let event = try? ClusterEvent(parsing: line), let node = event.node, let reason = event.crash
             else { return nil }
             known.insert(Array(line))
-            return Crash(node: node, reason: quote(reason.plain), isReport: false)
+            return Crash(node: node, reason: quote(reason.plain), isReport: false, blame: event.blame)
         }
     }
 
@@ -117,7 +118,7 @@ final class CrashSearch {
         }
         var reports: [String] = []
         repeat {
-            reports += log.readNew().compactMap { SanitizerReport.summary(in: $0.text) }
+            reports += log.readNew().compactMap { BugReport.summary(in: $0.text) }
         } while log.hasMore
         return reports.map { Crash(node: node, reason: quote($0), isReport: true) }
     }

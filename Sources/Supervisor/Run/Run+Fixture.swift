@@ -70,7 +70,7 @@ extension Run {
             return [
                 "text": .string(ReadableText.harmless(invocation.console.secrets.masked(text))),
                 "crashed": .bool(!findings.crashes.isEmpty),
-                "fails": .bool(findings.fails),
+                "fails": .bool(findings.result != .passed),
             ]
         default: throw Failure(.usage, "the request is not understood; install the wheel of this version")
         }

@@ -25,7 +25,8 @@ extension Verb {
         operands: "[N] -- COMMAND…",
         operandCount: 0...Int.max,
         options: [
-            TestNetwork.clientFaults, RunReview.failOnCrash, FailedRun.output, TemporaryMesh.freePorts,
+            TestNetwork.clientFaults, TemporaryMesh.allowCrashes, RunReview.failOnCrash, FailedRun.output,
+            TemporaryMesh.freePorts,
             TemporaryMesh.copy, TestNetwork.direct,
             Run.fixture,
         ],
@@ -35,7 +36,8 @@ extension Verb {
             N`. The general option --timeout limits how long to wait for the cluster to be ready. It does not limit how
             long COMMAND runs.
 
-            If COMMAND fails or a node crashes, the logs are kept, together with a page that replays the run.
+            If a node crashes, `run` fails even if COMMAND succeeds. In both cases the logs are kept, together with a page
+            that replays the run.
 
             COMMAND finds the nodes' addresses in the variable SUPERVISOR_NODES, as host:port,host:port. If cluster.yaml
             gives the nodes more ports, there is one variable for each. For example, a port named `admin` is in
@@ -63,6 +65,7 @@ extension Verb {
 
 struct Run {
     private static let nodesVariable = "SUPERVISOR_NODES"
+    private static let hintOnCrashes = "If your test is meant to crash a node, add --allow-crashes"
 
     let invocation: Invocation
     let mesh: TemporaryMesh
@@ -94,6 +97,9 @@ struct Run {
     /// Returns no request for pytest's fixture.
     private static func operands(of invocation: Invocation) throws(Failure) -> (count: Int?, SpawnRequest?) {
         let arguments = invocation.arguments
+        if arguments.has(RunReview.failOnCrash), arguments.has(TemporaryMesh.allowCrashes) {
+            throw .usage("--fail-on-crash cannot be used with --allow-crashes", of: invocation.verb)
+        }
         let hasCount = arguments.operands.first.flatMap { Int($0) } != nil
         let count = hasCount ? try arguments.count(in: 1...AddNodes.maxCount, of: invocation.verb) : nil
         var words = arguments.operands.dropFirst(hasCount ? 1 : 0)
@@ -189,11 +195,19 @@ struct Run {
         for note in findings.logs + findings.notes { invocation.console.note(note) }
         if hasFailed, let note = network.noteOnAddresses(status) { invocation.console.note(note) }
         let problems = findings.crashes + (hasFailed ? ["\(request.command) exited with \(outcome.code)"] : [])
+        let failsForCrash = outcome.code == 0 && findings.result != .passed
         if !problems.isEmpty {
-            let message = Sentence(problems.joined(separator: "\n"))
-            invocation.console.report(Failure(.failed, message, advice: findings.evidence.map { Sentence($0) }))
+            let hint = failsForCrash && !invocation.arguments.has(RunReview.failOnCrash) ? Self.hintOnCrashes : nil
+            let advice = [findings.evidence, hint].compactMap(\.self).joined(separator: "\n")
+            invocation.console.report(
+                Failure(
+                    .failed,
+                    Sentence(problems.joined(separator: "\n")),
+                    advice: advice.isEmpty ? nil : Sentence(advice)
+                )
+            )
         }
-        if findings.fails, outcome.code == 0 { outcome.code = ExitCode.failed.rawValue }
+        if failsForCrash { outcome.code = (findings.result == .crashed ? ExitCode.failed : .unknown).rawValue }
         return outcome
     }
 

@@ -3,6 +3,7 @@ import ClusterFiles
 import CommandKit
 import ControlAPI
 import Copies
+import HuntModel
 import Inspect
 import Posix
 
@@ -15,13 +16,12 @@ final class RunReview {
         var crashes: [String] = []
         /// Where the logs and the page are, or why they are missing; nil if there was no reason to keep them.
         var evidence: String?
-        /// Whether a crash fails the test.
-        var fails = false
+        var result = PassRule.Result.passed
     }
 
     static let failOnCrash = CommandOption(
         "fail-on-crash",
-        "exit with code 1 if a node crashes, even if the command succeeds"
+        "exit with code 1 if a node exits for any reason that the test has not asked for"
     )
 
     private let mesh: TemporaryMesh
@@ -30,6 +30,7 @@ final class RunReview {
     private let crashes: CrashSearch
     private let coverage: CoverageFiles
     private let roles: RecordedLabels
+    private let rule: PassRule
 
     init(of mesh: TemporaryMesh, _ coverage: CoverageFiles, _ failedRun: FailedRun, _ invocation: Invocation) {
         self.mesh = mesh
@@ -38,6 +39,10 @@ final class RunReview {
         crashes = CrashSearch(mesh.layout, readsLogs: mesh.plan.runsOwnPrograms)
         self.coverage = coverage
         roles = RecordedLabels(mesh.layout)
+        let has = invocation.arguments.has
+        rule = PassRule(
+            crashes: has(Self.failOnCrash) ? .forbidden : has(TemporaryMesh.allowCrashes) ? .allowed : .usual
+        )
     }
 
     /// Call this before the test begins, which may delete the cluster's events.
@@ -74,7 +79,9 @@ final class RunReview {
         }
         findings.notes += crashes.takeDoubts()
         findings.crashes = CrashSearch.Crash.sentences(found, roles.read())
-        findings.fails = !found.isEmpty && invocation.arguments.has(Self.failOnCrash)
+        var facts = PassRule.Facts()
+        facts.exits = found.map { ($0.blame, Sentence($0.reason)) }
+        findings.result = rule.result(of: facts)
         if page == nil, !found.isEmpty { page = failedRun.page(of: mesh) }
         findings.evidence = page.map { failedRun.keep(mesh, $0, named: name, &findings.notes) }
         return findings

@@ -37,6 +37,10 @@ package struct TemporaryMesh {
             + "Without this option, the supervisor leaves out large files and folders when it copies your project"
     )
 
+    package static let allowCrashes = CommandOption(
+        "allow-crashes",
+        "report the crashes of nodes, but do not fail for them"
+    )
     package static let freePorts = CommandOption(
         "free-ports",
         "tell each temporary node its real port. Otherwise, a node may believe that it listens on its usual "

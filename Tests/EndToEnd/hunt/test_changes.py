@@ -121,7 +121,7 @@ def test_a_node_that_exits_when_it_is_removed_has_not_crashed(store):
 def test_the_majority_is_never_taken_away(store):
     use(store, "gossip")
     store.story("0ms wipe node-1", "10ms leave node-2")
-    assert "would have left the cluster without a majority" in store.report(*AGAIN)["reasons"][0]
+    assert "would have left the cluster without a majority" in store.report(*AGAIN, code=UNKNOWN)["reasons"][0]
 
 
 def test_no_node_leaves_private_nodes_alone(store):
@@ -178,7 +178,7 @@ def test_a_bug_of_the_old_version_is_not_blamed_on_the_mix(store):
         (["again"], WRONG_FILE, "hunt/1.story needs the old version of your program"),
         (["--from", "no-such-program"], WRONG_FILE, 'cannot run "no-such-program" from the command of the old version'),
         (["--from", "sh 'open"], WRONG_USAGE, "matching quotes"),
-        (["--from", "false"], BROKEN, "with the old version, node-"),
+        (["--from", "false"], WRONG_FILE, "with the old version, node-"),
     ],
 )
 def test_a_missing_or_wrong_old_program_is_explained(store, arguments, code, words):

@@ -9,6 +9,7 @@ import pytest
 
 from hunted import ADD, AGAIN, KEYS, WRONG_FILE, request
 
+FOLLOWERS = "unchecked: [followers]\n"
 WRITES = ["0ms write v10 at node-2", "1ms write v11 at node-3"]
 
 
@@ -25,6 +26,7 @@ def advised_line(note):
 
 def test_a_redirect_is_followed_to_a_node(store):
     store.runs("redirects")
+    store.promises(more=FOLLOWERS)
     assert store.passes(*WRITES) == []
 
     store.runs("redirects", "loses")
@@ -36,6 +38,7 @@ def test_a_redirect_is_followed_nowhere_else(store):
     with socket.create_server(("127.0.0.1", 0)) as stranger:
         address = store.environment["ELSEWHERE"] = f"127.0.0.1:{stranger.getsockname()[1]}"
         store.runs("redirects")
+        store.promises(more=FOLLOWERS)
         note = only(store.passes(*WRITES), "no reads")
         assert f"HTTP 307 to http://{address}/log/all, which is not a node of the cluster" in note
         assert select.select([stranger], [], [], 0)[0] == []
@@ -53,6 +56,7 @@ def test_the_advice_for_a_redirect_after_a_write_leads_on(store):
 
 def test_followers_may_refuse_reads_and_writes_with_503(store):
     store.runs("only-leads")
+    store.promises(more=FOLLOWERS)
     notes = store.passes(*WRITES, "2ms write v12 at leader")
     assert only(notes, "no reads").startswith("node-2 and node-3 serve no reads (HTTP 503 not the leader)")
     refusal = advised_line(only(notes, "a write at a follower fails (HTTP 503 not the leader)"))

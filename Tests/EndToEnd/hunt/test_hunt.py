@@ -144,7 +144,8 @@ def test_a_command_judges_and_a_message_that_never_comes_is_named(folder):
     save(folder, "0ms write v77 at node-1")
     assert "v77" in hunt(folder, "again", "--times", 1)["stories"][0]["steps"][-1]
     save(folder, "0ms hold for 1ms on 1 NOTHING")
-    assert "one of the story's faults" in hunt(folder, "again", "--times", 1)["notes"][0]
+    result = run(folder, "hunt", "again", "--times", 1)
+    assert result.returncode == UNKNOWN and "one of the story's faults" in result.stderr
 
 
 def test_a_wrong_request_is_named_with_the_answer_of_the_node(folder):

@@ -44,9 +44,9 @@ def test_our_kills_and_other_lines_break_nothing(store):
 def test_the_word_crash_means_a_line(store):
     """The stack trace has the word only in the path of the copy, which is named after this test."""
     store.runs("trips")
-    store.promises(more="never: crash\n")
+    store.promises(more="never: [crash, {crash: false}]\n")
     store.story("0ms write v5 at node-1")
-    assert "to forbid crashes, write {crash: true}" in store.run(*AGAIN).stderr
+    assert "to forbid every exit, write {crash: true}" in store.run(*AGAIN).stderr
 
 
 @pytest.mark.parametrize(

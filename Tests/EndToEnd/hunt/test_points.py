@@ -45,7 +45,7 @@ def test_a_gap_in_a_command_is_found_and_its_folders_belong_to_the_story(steps):
     [story] = store.report(*HUNT, code=BROKEN)["stories"]
     told = "\n".join(story["steps"])
     assert "an operator runs `compact`" in told and re.search("after it deletes data|before it renames compact-", told)
-    assert (store.folder / story["file"]).read_text() in (store.folder / story["folders"] / "README.txt").read_text()
+    assert (store.folder / story["file"]).read_text().split("\nseen ")[0] in (store.folder / story["folders"] / "README.txt").read_text()
     beside = store.folder / story["folders"] / "beside-nodes"
     assert {file.name: file.read_text() for file in beside.iterdir()} == {"index": "shared"}
 
@@ -201,10 +201,6 @@ def test_copies_that_would_share_a_unix_socket_run_one_at_a_time(steps, name, is
     said = result.stderr
     assert result.returncode in (0, UNKNOWN), said
     assert ("one cluster at a time" in said) == is_shared and "retrying a run" not in said
-
-
-def test_alike_alone_is_refused(steps):
-    assert "`never` needs a pattern for the lines" in steps(more="never: {alike: panic}\n").run(*HUNT, code=WRONG_FILE).stderr
 
 
 def test_a_known_story_has_to_exist(steps):

@@ -7,7 +7,7 @@ import sys
 import pytest
 
 from cluster import SUPPORT
-from hunted import AGAIN, BROKEN, LOG, Store
+from hunted import AGAIN, BROKEN, LOG, UNKNOWN, Store
 
 ELECTION = "0ms race without leader for 30s on"
 RACES = {
@@ -50,7 +50,7 @@ def test_a_right_program_survives_the_order(raft):
 
 def test_a_race_whose_moves_never_happen_says_so(store):
     store.story("0ms race for 200ms on 1 NEVER then first to second", "1ms write v1 at node-1")
-    assert "? hunt/1.story" in store.run(*AGAIN).stdout
+    assert "? hunt/1.story" in store.run(*AGAIN, code=UNKNOWN).stdout
 
 
 def test_a_cut_lasts_until_there_is_a_new_leader(raft):

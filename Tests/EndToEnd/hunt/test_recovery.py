@@ -156,9 +156,9 @@ class TestCallsOnFiles:
     def test_a_call_that_never_comes_is_told(self, journal):
         store = journal(10)
         store.story("0ms kill node-1 for 1ms before 1 unlink snapshot", self.BURST, nodes=1)
-        assert store.report(*AGAIN)["reasons"] == [
-        "hunt/1.story: one of the story's faults was never triggered, because the program did not make the call that triggers it (`1 unlink snapshot`)"
-    ]
+        assert store.report(*AGAIN, code=UNKNOWN)["reasons"] == [
+            "one of the story's faults was never triggered, because the program did not make the call that triggers it (`1 unlink snapshot`)"
+        ]
 
     @pytest.mark.long
     def test_a_search_learns_the_call_and_aims_at_it(self, journal):

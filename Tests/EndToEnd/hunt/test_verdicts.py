@@ -6,10 +6,11 @@ import signal
 import pytest
 
 from eventually import eventually
-from hunted import AGAIN, BROKEN, UNKNOWN, WRONG_FILE
+from hunted import AGAIN, BROKEN, UNKNOWN, WRONG_FILE, WRONG_USAGE
 
 #: Each cluster gets one life however busy the machine is. With this seed the first fault waits for no message.
 SEARCH = ["hunt", "--seed", 2, "--seconds", 1]
+FOLLOWERS = "unchecked: [followers]\n"
 RESTART = "0ms kill node-1 for 1ms"
 JUNIT = ["--junit", "result.xml"]
 
@@ -47,12 +48,17 @@ def test_the_report_says_how_the_program_was_shaken(store):
 
 def test_the_summary_says_it_in_words(store):
     store.runs("redirects")
+    store.promises(more=FOLLOWERS)
     first, *lines = store.run(*SEARCH, "--faults", "pause", "--clusters", 2).stdout.splitlines()
     assert re.fullmatch(r"no promise broken in \d+ runs \(.*\), with \d+ acknowledged writes and \d+ pauses?", first)
     assert re.fullmatch(r"  the promise held: every acknowledged write reaches every node\. The largest run had \d+ writes", lines[0])
     # On a busy machine the start is slow enough to be mentioned.
     lines = [line for line in lines if "longer faults" not in line]
-    assert lines[1:] == ["  not checked: a change of leader, because none happened", "  to check more: supervisor hunt --clusters 2 --faults pause"]
+    assert lines[1:] == [
+        "  not checked: the hunt could read only node-1, because the other nodes refuse or redirect reads",
+        "  not checked: a change of leader, because none happened",
+        "  to check more: supervisor hunt --clusters 2 --faults pause",
+    ]
 
 
 def test_the_summary_says_that_the_faults_were_shorter_than_the_start(store):
@@ -63,10 +69,10 @@ def test_the_summary_says_that_the_faults_were_shorter_than_the_start(store):
     assert re.search(gap + r"For longer faults, set `life: \d+s` in hunt.yaml", said), said
 
 
-def test_a_crash_breaks_no_promise_but_is_reported(store):
+def test_an_allowed_crash_is_still_reported(store):
     store.runs("trips")
     store.story("0ms write v5 at node-1", nodes=1)
-    report = store.report(*AGAIN)
+    report = store.report(*AGAIN, "--allow-crashes")
     [crash] = report["crashes"]
     assert report["verdict"] == "not_broken" and crash["count"] == 1
     assert "RuntimeError: the journal is torn" in crash["reason"]
@@ -78,6 +84,7 @@ def test_a_crash_breaks_no_promise_but_is_reported(store):
 
 def test_faults_that_touch_no_traffic_do_not_count(store):
     store.runs("redirects")
+    store.promises(more=FOLLOWERS)
     report = unknown(store, "--faults", "cut", "--clusters", 2)
     assert report["reasons"] == ["no fault has touched any traffic between the nodes"]
     assert report["faults"] == {} and report["shaken"]["idle_faults"] >= report["lives"] >= 2
@@ -93,13 +100,14 @@ def test_without_an_acknowledged_write_there_is_no_verdict(store):
 
 def test_nodes_that_keep_crashing_get_no_verdict(store):
     store.runs("trips")
-    report = unknown(store, "--faults", "pause", "--nodes", 1, "--clusters", 3)
+    report = unknown(store, "--faults", "pause", "--nodes", 1, "--clusters", 3, "--allow-crashes")
     assert report["reasons"][-1].startswith("the nodes kept crashing, in ")
     assert report["crashes"][0]["count"] >= 3 and report["shaken"]["writes_open"] >= 3
 
 
 def test_faults_that_are_shorter_than_an_election_give_no_verdict(store):
     store.runs("elects", "redirects")
+    store.promises(more=FOLLOWERS)
     report = unknown(store, "--faults", "pause", "--clusters", 1)
     assert report["reasons"][-1].startswith("the faults were too short for this program, which takes ")
     assert report["shaken"]["leader_changes"] == 0
@@ -131,11 +139,11 @@ def test_a_promise_that_no_life_could_break_is_unknown(store):
 def test_each_story_gets_its_own_answer(store):
     store.story("0ms oneway node-2 node-3 for 10ms", "1ms write v1 at node-3")
     store.story("0ms cut node-3 for 2s", "1ms write v1 at node-3", number=2)
-    result = store.run(*AGAIN, *JUNIT)
+    result = store.run(*AGAIN, *JUNIT, code=UNKNOWN)
     assert [line[:14] for line in result.stdout.splitlines()] == ["? hunt/1.story", "✓ hunt/2.story"]
-    assert "hunt/1.story: no fault has affected a message or a process" in result.stderr
+    assert re.search(r"no fault has affected a message or a process.*\(in hunt/1.story\)", result.stderr)
     reason = "no fault has affected a message or a process, so the program's behaviour under faults is untested"
-    assert store.junit() == {"hunt/1.story": ("skipped", reason), "hunt/2.story": ("passed", "")}
+    assert store.junit() == {"hunt/1.story": ("error", reason), "hunt/2.story": ("passed", "")}
 
 
 # Broken
@@ -161,7 +169,7 @@ def test_a_long_story_is_told_in_fifteen_lines(store):
 
 def test_a_finding_tells_the_crash_that_led_to_it(store):
     store.runs("trips", "replays")
-    store.promises(settle="200ms")
+    store.promises(settle="200ms", more="never: {crash: false}\n")
     steps = store.finding("0ms write v5 at node-1", nodes=1)["steps"]
     assert any(re.match("node-1 crashes: .*the journal is torn", step) for step in steps), steps
     assert [crash["node"] for crash in store.history()["crashes"]] == ["node-1"]
@@ -212,6 +220,20 @@ def test_a_story_gets_another_minute_too(store, obstacle, recovers):
     assert "an earlier life" in readme.read_text(), said
 
 
+@pytest.mark.long
+@pytest.mark.timeout(300)
+def test_a_slow_recovery_is_awaited_once_for_each_version(store, obstacle):
+    store.promises(settle=None, more="volume: 0\n")
+    found = store.run("hunt", "--seed", 2, "--faults", "kill", "--nodes", 1, "--clusters", 4, code=BROKEN).stdout
+    assert "had still not recovered" in found
+    assert "only slow" not in store.run(*AGAIN, code=BROKEN).stdout
+    store.write("store.py", (store.folder / "store.py").read_text() + "# edited\n")
+    with store.start(*AGAIN) as hunt:
+        read_until(hunt, "whether the failed cluster is only slow")
+        obstacle.unlink()
+        assert "withdrawn" in hunt.stdout.read()
+
+
 def test_a_settle_of_the_user_is_final(store, obstacle):
     store.promises(settle="200ms")
     store.story(RESTART, nodes=1)
@@ -222,7 +244,7 @@ def test_a_settle_of_the_user_is_final(store, obstacle):
 
 def test_a_story_with_too_many_faults_at_messages_is_refused(store):
     store.story(*["0ms hold for 1ms on 1 NOTHING"] * 250)
-    assert "one of the story's faults" in store.run(*AGAIN).stderr
+    assert "one of the story's faults" in store.run(*AGAIN, code=UNKNOWN).stderr
     store.story(*["0ms hold for 1ms on 1 NOTHING"] * 251)
     assert re.search(r"hunt/1.story.*250", store.run(*AGAIN, code=WRONG_FILE).stderr)
 
@@ -241,16 +263,16 @@ def test_the_junit_file_is_xml_whatever_a_judge_says(store):
 
 
 @pytest.mark.parametrize(
-    ("file", "text", "code"),
-    [("store.py", "raise SystemExit('no start')", 1), ("hunt.yaml", "keep: nothing", WRONG_FILE)],
+    ("file", "text", "said"),
+    [("store.py", "raise SystemExit('no start')", "no start"), ("hunt.yaml", "keep: nothing", "hunt.yaml:1")],
     ids=["nodes", "configuration"],
 )
-def test_a_failed_start_leaves_no_green_junit_file(store, file, text, code):
+def test_a_failed_start_leaves_no_green_junit_file(store, file, text, said):
     store.write("result.xml", '<testsuite name="old" tests="0" failures="0" errors="0" skipped="0"/>')
     store.write(file, text)
-    store.run("hunt", "--nodes", 1, *JUNIT, code=code)
+    store.run("hunt", "--nodes", 1, *JUNIT, code=WRONG_FILE)
     result, message = store.junit()["hunt"]
-    assert result == "error" and ("no start" if code == 1 else "hunt.yaml:1") in message
+    assert result == "error" and said in message
 
 
 def test_a_node_comes_back_while_an_earlier_one_is_dead(store):
@@ -266,5 +288,5 @@ def test_a_killed_hunt_leaves_no_green_junit_file(store, scratch):
 
 
 def test_a_missing_folder_for_the_junit_file_is_named_before_the_hunt(store):
-    result = store.run("hunt", "--junit", "reports/result.xml", code=1)
+    result = store.run("hunt", "--junit", "reports/result.xml", code=WRONG_USAGE)
     assert "there is no folder" in result.stderr and result.stdout == ""

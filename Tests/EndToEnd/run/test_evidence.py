@@ -25,7 +25,7 @@ def use(project, *command):
     project.write("cluster.yaml", f"nodes: 1\ntemplate: none\nmesh: {{links: none}}\nworker: {{command: {words}}}\n")
 
 
-@pytest.mark.parametrize(("options", "end", "code"), [([], "", 0), ([], "exit 9", 9), (["--fail-on-crash", "-q"], "", 1)])
+@pytest.mark.parametrize(("options", "end", "code"), [([], "", 1), (["--allow-crashes"], "", 0), ([], "exit 9", 9), (["--fail-on-crash", "-q"], "", 1)])
 @pytest.mark.guards_data
 def test_a_crash_is_named_and_its_log_kept(project, options, end, code):
     use(project)
@@ -36,7 +36,16 @@ def test_a_crash_is_named_and_its_log_kept(project, options, end, code):
 
 def test_a_crash_outlasts_a_down_of_the_command(project):
     use(project)
-    assert "node-1 has crashed" in project.run(f"{CRASH}; supervisor down")[1]
+    assert "node-1 has crashed" in project.run(f"{CRASH}; supervisor down", code=1)[1]
+
+
+@pytest.mark.parametrize(
+    ("ending", "code"),
+    [("os.abort()", 1), ("os._exit(139)", 1), ("os._exit(3)", 7), ("os._exit(0)", 0), ("os.kill(os.getpid(), 9)", 0)],
+)
+def test_the_kind_of_exit_decides_the_exit_code(project, ending, code):
+    use(project)
+    assert "node-1 has crashed" in project.run(CRASH.replace("1/0", f"'{ending}'"), code=code)[1]
 
 
 def test_what_the_command_has_asked_for_is_no_crash(project):
@@ -81,8 +90,8 @@ int main(int count, char **words) {
     subprocess.run(["gcc", f"-fsanitize={sanitizer}", "-o", "node", "node.c"], cwd=project.directory, check=True)
     use(project, "../node")
     project.write("cluster.yaml", "health: {ready: [test, -e, ready]}\n")
-    errors = project.run("true")[1]
-    assert "a sanitizer in node-1 has reported" in errors and quote in errors
+    errors = project.run("true", code=1)[1]
+    assert "node-1 has reported a bug" in errors and quote in errors
     assert quote in (project.directory / "failed-runs/1/node-1.log").read_text()
 
 

@@ -60,13 +60,18 @@ package struct ClusterEvent: Equatable, Sendable {
     /// Only with ``Kind/value``.
     package var wave: Wave?
 
+    /// What the ``crash`` says about the program. A crash without an ``exit`` is a fatal signal during a stop.
+    package var blame: ExitBlame { exit?.blame ?? .bug }
+
     package struct Exit: Equatable, Sendable {
         /// The exit code; nil if a signal has killed the process, or if its exit status is unknown.
         package private(set) var code: Int?
         /// Whether ``ClusterEvent/crash`` says more than the exit status.
         package private(set) var isExplained: Bool
+        package private(set) var blame: ExitBlame
 
-        package init(code: Int?, isExplained: Bool) {
+        package init(code: Int?, isExplained: Bool, blame: ExitBlame) {
+            self.blame = blame
             self.code = code
             self.isExplained = isExplained
         }
@@ -151,11 +156,12 @@ extension ClusterEvent: APIDocument {
 }
 
 extension ClusterEvent.Exit: APIDocument {
-    package static var blank: Self { Self(code: nil, isExplained: false) }
+    package static var blank: Self { Self(code: nil, isExplained: false, blame: .error) }
 
     package mutating func declareFields(_ fields: inout FieldCoder) {
         fields.nullable("code", &code, .count)
         fields.required("explained", &isExplained, .flag)
+        fields.defaulted("blame", &blame, .word(), default: .error)
     }
 }
 

@@ -13,6 +13,8 @@ struct ExitHistory {
     var exitedAt: Timestamp?
     /// Why the latest process has ended, if its driver has found out.
     var explanation: LastExit.Explanation?
+    /// What the driver has found out about the latest exit; nil if the exit status says all.
+    var blame: ExitBlame?
     /// Why the gate has refused the latest start. The lifecycle knows only the plain text.
     var refusal: Sentence?
     /// Whether the latest process has been sent the stop signal.
@@ -74,7 +76,8 @@ struct ExitHistory {
     func exit(in report: LifecycleReport) -> ClusterEvent.Exit? {
         guard case .exited(let status, _) = report else { return nil }
         let code: Int? = if case .code(let code) = status { Int(code) } else { nil }
-        return ClusterEvent.Exit(code: code, isExplained: explanation != nil)
+        let found = missedDeadline == nil ? blame : .error
+        return ClusterEvent.Exit(code: code, isExplained: explanation != nil, blame: found ?? ExitBlame(status))
     }
 
     private func reasonIfStopping(_ status: ExitStatus) -> String? {

@@ -248,6 +248,7 @@ final class Node {
     func keepFolder() { keepsFolder = true }
     /// Records why the latest process has ended; nil if nobody knows, or if the cause has been removed.
     func explainExit(_ explanation: LastExit.Explanation?) { history.explanation = explanation }
+    func blameExit(on blame: ExitBlame) { history.blame = blame }
 
     // MARK: The ledger of changes
 

@@ -4,9 +4,8 @@ import Supervision
 
 /// What users read about the exit of a program of their own.
 extension LastExit.Explanation {
-    /// Explains a crash; nil if the log names no reason.
-    init?(log: [String]) {
-        guard let reason = CrashReason(log: log) else { return nil }
+    /// Explains a crash with the error in the program's log.
+    init(_ reason: CrashReason) {
         if let later = reason.laterLine {
             self.init("its last log line: \(later); an earlier error: \(reason.summary)", advice: nil)
         } else {

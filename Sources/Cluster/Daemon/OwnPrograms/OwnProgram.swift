@@ -91,10 +91,14 @@ final class OwnProgram {
         }
         if isEarly, hasOwnPort { awaitPortIfBlocked() }
         // A blocked port explains the exit, unless the probe is a suspect: its own connection may be the one that blocks.
-        guard blockedPort == nil || suspect != nil else { return }
+        guard blockedPort == nil || suspect != nil else { return node.blameExit(on: .nothing) }
         let log = lines(from: logStart)
         if !status.isSuccess {
-            explanation = .init(log: log)
+            let reason = CrashReason(log: log)
+            explanation = reason.map(LastExit.Explanation.init)
+            if reason?.isPanic == true, ExitBlame(status) == .error { node.blameExit(on: .bug) }
+            // Many programs exit on purpose when their disk fails, or when they have been removed from their cluster.
+            if node.isDeparting || network.disk(of: node.name)?.hasFailedCalls == true { node.blameExit(on: .nothing) }
         } else {
             explanation =
                 state == .starting && hasOwnPort
@@ -126,6 +130,7 @@ final class OwnProgram {
         let ofWire = Interference(ofWireIn: last, wasRefusedRing: network.wasRefusedRing(node.name), isEarly: isEarly)
         guard let interference = suspect ?? (network.intercepts ? ofWire : nil) else { return }
         explanation = .blaming(interference, besides: explanation, log: last)
+        node.blameExit(on: .error)
     }
 
     /// Returns whether the exited process has left others outside its group. Kills them if the node will be restarted:

@@ -14,6 +14,8 @@ package final class NodeDisk {
     private(set) var isFailing = false
     /// How many calls have failed since ``setFailing(_:)``.
     var failedCount = 0
+    /// Whether the disk is failing, and a call of the program has met that.
+    package var hasFailedCalls: Bool { failedCount > 0 }
 
     init(_ loop: EventLoop) {
         self.loop = loop

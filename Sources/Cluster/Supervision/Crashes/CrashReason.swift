@@ -43,6 +43,10 @@ package struct CrashReason: Equatable, Sendable {
         line + (cause.map { ", caused by \($0)" } ?? "") + (source.map { " (\($0.text))" } ?? "")
     }
 
+    /// Whether the log ends with a panic or an uncaught exception. Many programs also print `Error: …` before they exit on
+    /// purpose, but without a trace.
+    package var isPanic: Bool { laterLine == nil && (source != nil || line.hasPrefix("panic: ")) }
+
     private static func endsReport(_ line: Substring) -> Bool {
         line.isIndented
             || ["}", "Node.js v", "npm ", "Caused by: ", "exit status ", "note: "].contains(where: line.hasPrefix)

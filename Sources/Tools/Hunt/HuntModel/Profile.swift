@@ -32,6 +32,8 @@ package struct Profile: FaultProfile {
     package var compares = false
     /// Whether clients also read while the faults last.
     package var reads = false
+    /// Whether a read is a request to the program, so that it can collide with a write there.
+    package var asksForReads = false
     /// Whether bursts consist of transactions.
     package var sendsTransactions = false
     /// The `life` of hunt.yaml.
@@ -81,6 +83,12 @@ package struct Profile: FaultProfile {
     /// The part of the start that was spent on acknowledged writes which did not reach all nodes.
     package var timeOfLostWrites = Duration.zero
     package var requestTime = Duration.zero
+    /// The time that one write takes if no other is open.
+    package var writeTime = Duration.zero
+    /// The time that each further write adds if several arrive together.
+    package var writePace = Duration.zero
+    /// The parts of the promise that the program's answers do not allow to check, each with the reason.
+    package var uncheckedParts: [PassRule.Part: Sentence] = [:]
 
     // MARK: What later lives have shown
 
@@ -151,6 +159,11 @@ package struct Profile: FaultProfile {
 
     package static func tempo(within time: Duration) -> Milliseconds {
         tempos.last { .milliseconds($0) <= time } ?? tempos[0]
+    }
+
+    /// Returns how many requests the program can take in this time, and still answer each within the usual timeout.
+    package func maxRequests(in time: Milliseconds) -> Int {
+        writePace == .zero ? .max : max(1, Int((.milliseconds(time) + .seconds(2)) / writePace))
     }
 
     /// Estimates how long a life of this story takes. Assumes that the nodes restart in each round.

@@ -1,4 +1,5 @@
 import ControlAPI
+import HuntStories
 
 /// Decides when a healed cluster has had enough time, and gives the verdict on its life.
 ///
@@ -17,6 +18,9 @@ package struct Settling: Sendable {
     /// What the nodes held at the previous look, and how long after healing that was first seen.
     private var holdings: [String: [String]] = [:]
     private var changedAt = Duration.zero
+    /// The most values that the nodes have held together, and when that was first seen.
+    private var mostValues = 0
+    private var progressedAt = Duration.zero
     private var wasSilent = true
     private var writes = 0
     /// Whether the cluster has acknowledged a write after healing.
@@ -42,6 +46,7 @@ package struct Settling: Sendable {
         if hasWritten, writtenAt == nil {
             writtenAt = time
             changedAt = time
+            progressedAt = time
         }
         let reads = FinalReads(observation.history)
         let seen = Dictionary(
@@ -54,6 +59,11 @@ package struct Settling: Sendable {
             // A node that starts to answer again ends no lull: it was down, not slow.
             if !wasSilent { longestLull = max(longestLull, time - changedAt) }
             (holdings, changedAt, wasSilent) = (seen, time, reads.silence != nil)
+            let values = seen.values.reduce(0) { $0 + Set($1).count(where: ClientRequest.isValue) }
+            if values > mostValues {
+                mostValues = values
+                progressedAt = time
+            }
         }
         breach = checkers.filter { !$0.needs.messages }.compactMap { $0.verdict(on: observation).breach }.last
         if breach != nil || hasWritten { return step(at: time) }
@@ -82,10 +92,18 @@ package struct Settling: Sendable {
         waits = waits.extended(from: time - (writtenAt ?? .zero))
     }
 
+    /// Lets a second chance end so long after healing, if it would last longer.
+    package mutating func endWaits(at time: Duration) { waits.end(at: time - (writtenAt ?? .zero)) }
+
     private func step(at time: Duration) -> Step {
         guard let breach else { return .decided }
         let waited = time - (writtenAt ?? .zero)
-        return waits.suffice(for: breach.property, sinceChange: time - changedAt, sinceHealing: waited)
+        return waits.suffice(
+            for: breach.property,
+            sinceChange: time - changedAt,
+            sinceProgress: time - progressedAt,
+            sinceHealing: waited
+        )
             ? .decided : next
     }
 

@@ -24,6 +24,8 @@ package enum Strategy: String, CaseIterable, Sendable {
     case points
     /// A power cut comes while an append crosses a sector boundary.
     case tears
+    /// Clients read as fast as they can while others write, which crashes a program that lacks a lock.
+    case collisions
     /// Faults that have often been idle begin at a message instead, or are drawn less often.
     case aims
 

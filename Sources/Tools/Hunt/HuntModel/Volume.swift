@@ -52,7 +52,7 @@ package struct Volume: Sendable {
         if reads.incompleteness != nil {
             readable = min(readable, (reads.holders.first?.reads.first?.answer.values.count ?? written) / 2)
         }
-        guard story.faults.isEmpty else { return }
+        guard story.faults.isEmpty, !story.requests.contains(where: \.isRepeatedRead) else { return }
         tested = max(tested, story.volume)
         writesPerSecond = Double(written) / max(0.001, history.burstTime.seconds)
         readTimePerWrite =
@@ -63,6 +63,9 @@ package struct Volume: Sendable {
     package func transactions(in time: Duration) -> Int {
         min(max(50, Self.rounded(writes(in: time))), 400, wanted.flatMap { $0 > 1 ? $0 : nil } ?? .max)
     }
+
+    /// Returns the largest burst up to this size that hunt.yaml allows, and whose reads are complete.
+    package func allowed(upTo count: Int) -> Int { min(count, wanted ?? .max, readable) }
 
     package var allowsBursts: Bool { !sizes.isEmpty }
 

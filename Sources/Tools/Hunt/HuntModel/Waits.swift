@@ -40,6 +40,8 @@ package struct Waits: Equatable, Sendable {
     /// How long the bursts of a life have taken. A node that has missed them needs time to catch up, and may show no
     /// progress while it gets a snapshot.
     package var burstTime = Duration.zero
+    /// How long the program needs for the writes that it has not answered yet. It gets this time on top of each wait.
+    package var backlog = Duration.zero
 
     /// - Parameters:
     ///   - start: how long the program is known to take for starting, or for choosing a leader.
@@ -72,6 +74,8 @@ package struct Waits: Equatable, Sendable {
         return waits
     }
 
+    mutating func end(at time: Duration) { end = min(end ?? time, time) }
+
     /// Returns the `settle` for a program that has once agreed so long after healing, in whole seconds.
     package static func settle(afterAgreeingAt time: Duration) -> Duration { .seconds(Int(time.seconds * 1.5) + 1) }
 
@@ -100,7 +104,12 @@ package struct Waits: Equatable, Sendable {
     ///
     /// Both times count to when the reads were sent. With `settle: 2s`, a read sent at 1.9 s may return at 2.5 s, and says
     /// nothing about the state at 2 s.
-    func suffice(for property: Breach.Property, sinceChange: Duration, sinceHealing: Duration) -> Bool {
+    ///
+    /// - Parameter sinceProgress: since the nodes last showed more values than ever before. A program that is still
+    ///   working through the hunt's writes is not accused.
+    func suffice(for property: Breach.Property, sinceChange: Duration, sinceProgress: Duration, sinceHealing: Duration)
+        -> Bool
+    {
         let needed: Duration
         switch property {
         case .safety: return true
@@ -108,7 +117,8 @@ package struct Waits: Equatable, Sendable {
         case .availability: needed = recovery
         }
         if let end { return sinceHealing > end }
+        guard sinceHealing > needed + backlog || backlog == .zero else { return false }
         return sinceChange > needed + burstTime / 2
-            || sinceHealing > (max(needed, settle) + burstTime) * Self.maxSettlings
+            || sinceProgress > (max(needed, settle) + burstTime) * Self.maxSettlings
     }
 }

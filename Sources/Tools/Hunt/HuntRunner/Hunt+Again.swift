@@ -9,11 +9,13 @@ import Workload
 
 /// Runs saved stories.
 extension Hunt {
+    /// A story that needs more lives than this gets them only with `--times`.
+    private static let maxUnaskedLives = 300
+
     private var shrinks: Bool { invocation.arguments.has(Self.shrink) }
 
     func again(_ names: ArraySlice<String>) throws(Failure) {
-        let lives =
-            try invocation.arguments.number(Self.times, in: 1...100_000, of: invocation.verb) ?? Shrinker.repetitions
+        let typed = try invocation.arguments.number(Self.times, in: 1...100_000, of: invocation.verb)
         let files =
             names.isEmpty
             ? try StoryFile.all(in: setup.layout) : names.map { StoryFile($0, in: setup.layout, among: names) }
@@ -31,14 +33,21 @@ extension Hunt {
             )
         }
         let start = MonotonicClock.now()
-        for (file, story) in try files.map({ file throws(Failure) in
+        for (file, (story, memory)) in try files.map({ file throws(Failure) in
             (file.withUnusedNames(), try file.load(roles: setup.cluster.memberRoleNames, jobs: setup.jobs))
         }) {
+            let lives = typed ?? max(Shrinker.repetitions, min(memory.rate?.livesNeeded ?? 0, Self.maxUnaskedLives))
             let earlier = report.stories.count
             line.show { [unowned self] in
                 "running \(file.path): \(report.stories.dropFirst(earlier).first?.trial.lives ?? 0) of \(ReadableText.lives(lives))"
             }
-            let result = Result { () throws(Failure) in try self.run(story, in: file, lives: lives) }
+            let result = Result { () throws(Failure) in
+                try self.run(
+                    .init(file: file, story: story, memory: memory),
+                    lives: lives,
+                    onceBroken: typed ?? Shrinker.repetitions
+                )
+            }
             report.duration = MonotonicClock.now() - start
             // The lives that have ended are shown even if Ctrl-C has come before the last one.
             if report.stories.count > earlier, !(shrinks && report.isBroken) {
@@ -49,12 +58,17 @@ extension Hunt {
         if !report.isBroken, let line = report.coverage.lineOnExcuses { report.notes.append(Sentence(line)) }
     }
 
-    private func run(_ story: Story, in file: StoryFile, lives: Int) throws(Failure) {
+    /// - Parameter onceBroken: the number of lives that suffices if one of them has broken the promise.
+    private func run(_ fresh: HuntReport.Entry, lives: Int, onceBroken: Int) throws(Failure) {
+        let (story, file) = (fresh.story, fresh.file)
         if let obstacle = setup.profile.obstacle(toRequestsOf: story) {
             throw Failure(.configuration, "\(file.path) \(obstacle)")
         }
         var setup = setup
         try setup.cluster.setTotalNodes(story.nodes, from: file.path)
+        if let settle = fresh.memory.settle, !setup.plan.isSettleFixed {
+            setup.plan.settle = max(setup.plan.settle, settle)
+        }
         setup.clusterCount = min(setup.clusterCount, lives)
         setup.kinds = story.faults.map(\.kind) + (shrinks ? story.aids(among: setup.kinds) : [])
         if story.startsOld || story.mixesVersions {
@@ -70,6 +84,9 @@ extension Hunt {
                     "\(file.path): the fault `\(fault.kind.name)` is not possible: \(reason)"
                 )
             }
+            report.uncheckedParts = hunter.profile.uncheckedParts
+            // A program that has changed may now recover, although slowly.
+            let mayBeSlow = setup.plan.isSettleFixed ? false : try hunter.digest().word != fresh.memory.unrecoveredBuild
             let earlier = report.stories
             var folders = CandidateFolders()
             // The saved folders are replaced last, because a breach may still be withdrawn.
@@ -79,17 +96,17 @@ extension Hunt {
                 }
             }
             while true {
-                var entry = HuntReport.Entry(file: file, story: story)
+                var entry = fresh
                 var first: Life?
                 var wantsMore: Bool { entry.evidence == nil || !invocation.arguments.has(Self.slow) && !shrinks }
                 try hunter.run { running in
-                    wantsMore && entry.trial.lives + running.count < lives
+                    wantsMore && entry.trial.lives + running.count < (entry.evidence == nil ? lives : onceBroken)
                         ? Attempt(story, for: .repetition(candidate: 0)) : nil
                 } wants: { _ in
                     wantsMore
                 } ended: { life throws(Failure) in
                     entry.trial.count(isBroken: life.breach != nil, life.history)
-                    entry.checks.count(life.verdicts, of: setup.plan.checkers)
+                    entry.checks.count(life.verdicts, of: setup.plan.checkers, in: life.history)
                     if let breach = life.breach {
                         if entry.evidence == nil {
                             let evidence = try Evidence(of: breach, in: life, setup)
@@ -97,7 +114,7 @@ extension Hunt {
                             entry.evidence = evidence
                             first = life
                         }
-                        hunter.giveSecondChance(to: life, accusedOf: breach)
+                        if mayBeSlow { hunter.giveSecondChance(to: life, accusedOf: breach) }
                     }
                     report.stories = earlier + [entry]
                     if let interruption = life.interruption { report.coverage.setAside(because: interruption) }
@@ -116,7 +133,8 @@ extension Hunt {
                 if hunter.isSuspectPending, let headline = entry.evidence?.headline {
                     try print(sentence: "\(file.path): \(headline.onOneLine)")
                 }
-                if try isConfirmed(hunter) { return }
+                let hasWaited = hunter.hasSuspect
+                if try isConfirmed(hunter) { return try remember(entry, hasWaited: hasWaited, hunter) }
                 report.stories = earlier
             }
         }
@@ -127,11 +145,11 @@ extension Hunt {
         let path = entry.file.path
         let trial = entry.trial
         guard let evidence = entry.evidence else {
-            if let gap = trial.gap { report.notes.append("\(path): \(gap)") }
-            let isClear = trial.lives == lives && trial.gap == nil && (report.commonDoubts + entry.doubts).isEmpty
+            let isClear = trial.lives == lives && (report.commonDoubts + report.doubts(of: entry)).isEmpty
             let mark = isClear ? style(.good, "✓ ") : style(.caution, "? ")
             let doubt = isClear ? "" : ", but the result is uncertain"
-            return try print("\(mark)\(path): no promise broken in \(ReadableText.lives(trial.lives))\(doubt)")
+            let before = entry.memory.rate.map { " (before: broken \($0.breaches) of \($0.lives) times)" } ?? ""
+            return try print("\(mark)\(path): no promise broken in \(ReadableText.lives(trial.lives))\(doubt)\(before)")
         }
         try print(style(.bad, "✗ ") + "\(path) breaks the promise \(trial.breaches) of \(trial.lives) times")
         try print(HuntReport.steps(evidence.sentences, invocation.console))

@@ -13,7 +13,8 @@ extension Hunt {
         report.known = try setup.plan.known.distinct.map { name throws(Failure) in
             let file = StoryFile(namedInPlan: name, in: setup.layout)
             do throws(Failure) {
-                return .init(file: file, story: try file.load(roles: setup.cluster.memberRoleNames, jobs: setup.jobs))
+                let (story, _) = try file.load(roles: setup.cluster.memberRoleNames, jobs: setup.jobs)
+                return .init(file: file, story: story)
             } catch {
                 let place = setup.plan.places["known"] ?? "known"
                 throw Failure(

@@ -49,7 +49,8 @@ extension Hunt {
                 }
                 throw Failure(.configuration, lines.joined(separator: "\n"))
             }
-            ledger = LedgerFile(setup, ProgramDigest(setup, processes: try hunter.processes()))
+            report.uncheckedParts = hunter.profile.uncheckedParts
+            ledger = LedgerFile(setup, try hunter.digest())
             if let note = ledger?.load(into: &hunter.profile) { tell(Sentence(note)) }
             try playKnownStories(hunter)
             try search(for: .seconds(seconds), hunter)
@@ -114,7 +115,7 @@ extension Hunt {
             report.unfinishedBreach = life.settling.breach?.text ?? report.unfinishedBreach
         } ended: { life throws(Failure) in
             ledger?.saveIfDue(hunter.profile)
-            report.coverage.count(life.verdicts, of: setup.plan.checkers)
+            report.coverage.count(life.verdicts, of: setup.plan.checkers, in: life.history)
             if let interruption = life.interruption { report.coverage.setAside(because: interruption) }
             if let breach = life.breach {
                 if group(life.likeness(of: breach), of: life, hunter) != nil { return }

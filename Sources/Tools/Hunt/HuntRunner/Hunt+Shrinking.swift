@@ -20,14 +20,17 @@ extension Hunt {
         report.isUnconfirmed = hunter.hasSuspect
         try print(HuntReport.steps(evidence.sentences, invocation.console))
         try print("  the whole story is in \(file.path); looking for a shorter one …")
-        let hasRecurred = try shrink(life, evidence, in: file, hunter)
-        guard try isConfirmed(hunter) else {
+        let start = MonotonicClock.now()
+        let shrinker = try shrink(life, evidence, in: file, hunter)
+        let (hasRecurred, hasWaited) = (shrinker.hasRecurred, hunter.hasSuspect)
+        guard try isConfirmed(hunter, until: shrinker.repeatsEveryTime ? start + shrinker.timeToFinal : nil) else {
             report.stories.removeLast()
             report.needsWholeWait = false
             try file.delete()
             return false
         }
         let story = report.stories[report.stories.count - 1].story
+        try remember(report.stories[report.stories.count - 1], hasWaited: hasWaited, hunter)
         let subject = invocation.arguments.has(Self.keepGoing) ? "\(file.path): " : ""
         if mayBeSlow, !hasRecurred {
             report.notes.append(
@@ -45,14 +48,21 @@ extension Hunt {
     }
 
     /// Shrinks the story and saves each improvement, so that Ctrl-C loses nothing. Once the user has seen a short story,
-    /// the file keeps that story until the hunt prints another. Returns whether shrinking reproduced the breach.
+    /// the file keeps that story until the hunt prints another. Returns the shrinker at its end.
     private func shrink(_ first: Life, _ original: Evidence, in file: StoryFile, _ hunter: Hunter) throws(Failure)
-        -> Bool
+        -> Shrinker
     {
         try hunter.finishSecondChanceIfAlone()
         let start = MonotonicClock.now()
         let lull = first.settling.longestLull
-        var shrinker = Shrinker(first.story, original.breach, took: first.duration, lull: lull, hunter.profile)
+        var shrinker = Shrinker(
+            first.story,
+            original.breach,
+            took: first.duration,
+            lull: lull,
+            hunter.profile,
+            foundAfter: invocation.arguments.has(Self.shrink) ? nil : start - began
+        )
         var evidence = [0: original]
         var saved: Int?
         var told: Int?
@@ -93,7 +103,7 @@ extension Hunt {
             if told == nil, shrinker.isTimeToTell {
                 try keep(shrinker.best)
                 try tell(shrinker.best)
-                let grace = hunter.isSuspectPending ? ", and waiting a minute in case the nodes are only slow" : ""
+                let grace = hunter.isSuspectPending ? ", and waiting in case the nodes are only slow" : ""
                 let wait =
                     report.needsWholeWait
                     ? " with the full \(ReadableText.trimmed(hunter.profile.settle.seconds)) s for recovery" : ""
@@ -110,21 +120,21 @@ extension Hunt {
             }
             try keep(told ?? shrinker.best)
         }
-        if hunter.isSuspectCleared { return shrinker.hasRecurred }
+        if hunter.isSuspectCleared { return shrinker }
         try keep(shrinker.result)
         if shrinker.isBestRefuted {
             try print(
                 "  the shorter story does not fail if the nodes get the full time to recover, "
                     + "so the hunt keeps the original story"
             )
-            return shrinker.hasRecurred
+            return shrinker
         }
         if told != shrinker.result { try tell(shrinker.result) }
         let result = shrinker.candidates[shrinker.result]
         let limit = result.repetitions.lives < Shrinker.repetitions ? "; there was no time for more repeats" : ""
         note("shrunk by", result.strategies)
         try print("  breaks it \(result.trial.breaches) of \(result.trial.lives) times\(limit)")
-        return shrinker.hasRecurred
+        return shrinker
     }
 
     /// Tells a benchmark which strategies have helped.
@@ -139,6 +149,7 @@ extension Hunt {
             try file.save(story, evidence)
             return file
         } catch {
+            hasUnsavedFinding = true
             let advice = "Save these lines as hunt/1.story yourself:\n" + story.text(comments: evidence.plainSentences)
             throw Failure(
                 .failed,

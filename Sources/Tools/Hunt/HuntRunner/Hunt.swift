@@ -4,6 +4,7 @@ import CommandKit
 import ControlAPI
 import Copies
 import HuntModel
+import HuntSearch
 import HuntStories
 import Inspect
 import Posix
@@ -23,7 +24,7 @@ import Workload
 //                     RacePlayer a race
 //     RemovalReader   finds out which writes a leave or a wipe may take along
 //     Settling        asks the Checkers what is wrong, and Waits whether it has been wrong for long enough
-//     Coverage        counts what the faults have affected, and decides between "not broken" and "unknown"
+//     Coverage        counts what the lives have tested, and the PassRule decides between "not broken" and "unknown"
 //     Shrinker        finds a short story that repeats the breach, among Candidates
 //     Likeness        groups a breach with an earlier or a known finding
 //     Evidence        the steps in words and the page, which a StoryFile saves and a HuntReport prints
@@ -49,8 +50,8 @@ extension Verb {
             `hunt again` replays saved stories. `hunt judge` runs no nodes. Each FILE contains a history, which is a log
             of reads and writes. The command checks whether each history breaks the promise.
 
-            `hunt`, `hunt again` and `hunt judge` all exit with code 1 if a promise is broken, and with code 7 if they
-            cannot decide whether it is.
+            `hunt`, `hunt again` and `hunt judge` exit with code 1 only if a promise is broken or a node has crashed. They
+            exit with code 7 if they have tested too little to decide.
 
             A program needs no setup if it speaks the gossip protocol of the built-in node (the messages HANDSHAKE and
             TRANSACTION). For any other program, hunt.yaml says how to write and how to read, as in `write: {http: "PUT
@@ -114,7 +115,7 @@ final class Hunt {
     static let times = CommandOption(
         "times",
         value: "N",
-        "for `hunt again`: how many times to replay each story (default: 10)"
+        "for `hunt again`: how many times to replay each story (default: 10, or more if its bug is rare)"
     )
     static let slow = CommandOption("slow", "for `hunt again`: show the story step by step in the browser")
     static let shrink = CommandOption(
@@ -132,22 +133,40 @@ final class Hunt {
     fileprivate static let againOptions = [times, slow, shrink]
     /// A finding with a longer story says how to shrink it further.
     private static let maxReadableSteps = 15
-    fileprivate static let runOptions = [from, clusters, TemporaryMesh.copy, TemporaryMesh.freePorts]
+    fileprivate static let runOptions = [
+        from, clusters, TemporaryMesh.copy, TemporaryMesh.freePorts, TemporaryMesh.allowCrashes,
+    ]
 
     var setup: HuntSetup
     var invocation: Invocation { setup.invocation }
     var style: Style { invocation.console.style }
     let line: ProgressLine
     var report = HuntReport()
+    let began = MonotonicClock.now()
+    /// Whether a promise was broken, but its story could not be saved.
+    var hasUnsavedFinding = false
+    /// Whether the program has turned out to need more time to agree than the default.
+    var hasLearntSettle = false
     /// Nil until a search has tried the program without faults.
     var ledger: LedgerFile?
 
     private init(_ setup: HuntSetup) {
         self.setup = setup
         line = ProgressLine(setup.invocation.console)
+        report.rule = setup.plan.passRule
     }
 
+    /// Exit code 1 is kept for findings, so that scripts can rely on it.
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+        var hasFinding = false
+        do {
+            try run(invocation) { hasFinding = true }
+        } catch {
+            throw hasFinding ? error : error.unlessFinding(.unknown)
+        }
+    }
+
+    private static func run(_ invocation: Invocation, found: () -> Void) throws(Failure) {
         if invocation.arguments.has(schema) { return try printSchema(invocation) }
         let operands = invocation.arguments.operands
         let junitFile = try invocation.arguments[junit].map { path throws(Failure) in
@@ -159,7 +178,11 @@ final class Hunt {
                     advice: "Choose another file for --junit"
                 )
             }
-            return try JUnitFile(path, beside: try invocation.layout(), masking: invocation.console.secrets)
+            do throws(Failure) {
+                return try JUnitFile(path, beside: try invocation.layout(), masking: invocation.console.secrets)
+            } catch {
+                throw error.unlessFinding(.usage)
+            }
         }
         var cases: [JUnitFile.Case]?
         let result = Result { () throws(Failure) in
@@ -167,8 +190,12 @@ final class Hunt {
             invocation.console.noteQuickBuild()
             if operands.first == "judge" { return try HistoryFiles(invocation).judge { cases = $0 } }
             CurrentProcess.raiseDescriptorLimit()
-            try Hunt(try HuntSetup(invocation)).run { cases = $0 }
+            let setup = Result { () throws(Failure) in try HuntSetup(invocation) }
+            let hunt = Hunt(try setup.mapError { $0.unlessFinding(.configuration) }.get())
+            defer { if hunt.hasUnsavedFinding { found() } }
+            try hunt.run { cases = $0 }
         }
+        if cases?.contains(where: \.isFailure) == true { found() }
         if case .failure(let error) = result, cases == nil {
             cases = [.init(name: "hunt", result: .error(error.message.plain))]
         }
@@ -250,15 +277,18 @@ final class Hunt {
     }
 
     /// Waits for the cluster that has got a second chance, if any has, and returns whether the finding stands.
-    func isConfirmed(_ hunter: Hunter) throws(Failure) -> Bool {
-        if hunter.isSuspectPending {
+    ///
+    /// - Parameter deadline: the time at which the wait ends, if that is earlier than usual.
+    func isConfirmed(_ hunter: Hunter, until deadline: Instant? = nil) throws(Failure) -> Bool {
+        let rest = min(deadline.map { $0 - MonotonicClock.now() } ?? Waits.secondChance, Waits.secondChance)
+        if hunter.isSuspectPending, rest > .seconds(1) {
             try print(
-                "  waiting up to a minute to see whether the failed cluster is only slow. "
+                "  waiting up to \(Int(rest.seconds)) s to see whether the failed cluster is only slow. "
                     + "To skip this wait, set `settle` in hunt.yaml"
             )
         }
         line.show { "  still waiting for the failed cluster to recover" }
-        let suspect = try hunter.awaitSuspect()
+        let suspect = try hunter.awaitSuspect(until: deadline)
         report.isUnconfirmed = false
         guard let (isCleared, time) = suspect else { return true }
         let (took, settle) = (
@@ -269,11 +299,32 @@ final class Hunt {
             return true
         }
         setup.plan.settle = hunter.profile.settle
+        hasLearntSettle = true
         tell(
             "withdrawn: the nodes were only slow. They had recovered \(took) after the faults ended. "
                 + "The hunt continues with `settle: \(settle)s`, which you can add to hunt.yaml"
         )
         return false
+    }
+
+    /// Stores in a story's file how often it has repeated, and what the hunt has learnt about the program's recovery. If
+    /// that fails, the report says so.
+    ///
+    /// - Parameter hasWaited: whether a cluster has had its second chance after this story.
+    func remember(_ entry: HuntReport.Entry, hasWaited: Bool, _ hunter: Hunter) throws(Failure) {
+        var memory = entry.memory
+        if let rate = entry.trial.rate {
+            // A few lives are worth storing only if they show that the bug is rare, and nothing better is known.
+            let isTelling = rate.lives >= Shrinker.repetitions || memory.rate == nil && rate.breaches < rate.lives
+            if isTelling { memory.rate = rate }
+        }
+        if hasLearntSettle { memory.settle = hunter.profile.settle }
+        if hasWaited { memory.unrecoveredBuild = try hunter.digest().word }
+        do {
+            try entry.file.save(memory)
+        } catch {
+            report.notes.append("cannot store in \(entry.file.path) how often it has failed: \(error.message)")
+        }
     }
 
     // MARK: The end
@@ -301,7 +352,8 @@ final class Hunt {
         if let reason = report.interruption {
             invocation.console.note(sentence: "the hunt has ended early: \(reason)")
         }
-        let again = "supervisor hunt again \(ReadableText.forShell(first.argument))"
+        let allowance = invocation.arguments.has(TemporaryMesh.allowCrashes) ? " --allow-crashes" : ""
+        let again = "supervisor hunt again \(ReadableText.forShell(first.argument))\(allowance)"
         let steps = invocation.arguments.has(Self.slow) ? try showSteps(of: first) : "\(again) --slow"
         let folders = broken.filter { report.missingFolders[$0.path] == nil }.map(\.folders.path).joined(separator: " ")
         let isLong = report.stories.first { $0.evidence != nil }?.story.stepCount ?? 0 > Self.maxReadableSteps
@@ -327,5 +379,12 @@ final class Hunt {
             invocation.console.note(sentence: error.message)
         }
         return url
+    }
+}
+
+extension Failure {
+    /// Returns the failure with another exit code if its own could be mistaken for a finding or for a partial success.
+    func unlessFinding(_ code: ExitCode) -> Failure {
+        [.failed, .someOnly].contains(exitCode) ? exiting(with: code) : self
     }
 }

@@ -39,8 +39,26 @@ struct HuntReport {
         /// The verdicts of this story's lives in `hunt again`.
         var checks = Coverage()
 
-        /// Names the promises that no life of this story has checked.
-        var doubts: [Coverage.Doubt] { checks.doubts(nil) }
+        /// What earlier hunts have learnt about the story.
+        var memory = StoryMemory()
+
+        /// What the lives of this story in `hunt again` have left untested.
+        var facts: PassRule.Facts {
+            var facts = checks.facts(nil)
+            guard evidence == nil else { return facts }
+            let advice: Sentence =
+                "Change the story so that its faults fit the present program, or hunt again without it"
+            if let gap = trial.gap { facts.gaps.append(Doubt(Sentence(gap), advice: advice)) }
+            if let rate = memory.rate, trial.lives < rate.livesNeeded {
+                let reason: Sentence =
+                    "the story broke the promise \(rate.breaches) of \(rate.lives) times when it was last seen to fail, "
+                    + "so \(ReadableText.lives(trial.lives)) cannot tell whether the bug is fixed"
+                let command =
+                    "supervisor hunt again \(ReadableText.forShell(file.argument)) --times \(rate.livesNeeded)"
+                facts.gaps.append(Doubt(reason, advice: "To run it often enough: \(command)"))
+            }
+            return facts
+        }
         var alike: Int { lookAlikes.count }
         /// Says so if a grouped breach has lost more than this finding, which may have had too few writes to show a limit.
         var largerLoss: String? {
@@ -56,6 +74,9 @@ struct HuntReport {
         }
     }
 
+    var rule = PassRule()
+    /// The parts of the promise that the program's answers do not allow to check, each with the reason.
+    var uncheckedParts: [PassRule.Part: Sentence] = [:]
     /// Nil unless a search has begun. It is set when the search ends.
     var profile: Profile?
     /// Nil for `hunt again`.
@@ -89,34 +110,40 @@ struct HuntReport {
 
     var isBroken: Bool { stories.contains { $0.evidence != nil } }
     /// Why "not broken" would say too much.
-    var doubts: [Coverage.Doubt] {
+    var doubts: [Doubt] {
         let doubtsOfStories = stories.flatMap { entry in
-            entry.doubts.map { Coverage.Doubt(Sentence($0.reason) + origin(entry), text: $0.text + origin(entry)) }
+            doubts(of: entry).map {
+                Doubt(Sentence($0.reason) + origin(entry), text: $0.text + origin(entry), advice: $0.advice)
+            }
         }
         return doubtsOfStories + commonDoubts
     }
 
+    func doubts(of entry: Entry) -> [Doubt] { rule.result(of: entry.facts).doubts }
+
     /// The doubts that concern all stories.
-    var commonDoubts: [Coverage.Doubt] {
-        let unfinished = unfinishedBreach.map {
-            Coverage.Doubt(
-                "the time ran out while a run was still waiting for the nodes to recover from this: \($0)",
-                advice: "Hunt for longer, with --seconds"
-            )
+    var commonDoubts: [Doubt] { rule.result(of: commonFacts).doubts }
+
+    var commonFacts: PassRule.Facts {
+        var facts = coverage.facts(profile)
+        facts.unchecked.merge(uncheckedParts) { own, _ in own }
+        if let unfinishedBreach {
+            let reason: Sentence =
+                "the time ran out while a run was still waiting for the nodes to recover from this: \(unfinishedBreach)"
+            facts.gaps.append(Doubt(reason, advice: "Hunt for longer, with --seconds"))
         }
-        return coverage.doubts(profile) + [unfinished].compactMap(\.self)
+        return facts
     }
 
     var conclusion: Conclusion {
         if isBroken { return .broken }
-        return interruption != nil || !doubts.isEmpty || stories.contains { $0.trial.gap != nil }
-            ? .unknown : .notBroken
+        return interruption != nil || !doubts.isEmpty ? .unknown : .notBroken
     }
 
     /// The notes that the user has not read yet.
     var closingNotes: [Sentence] {
         let unconfirmed =
-            "the hunt could not wait another full minute for the nodes to recover, so they may only be slow"
+            "the hunt could not wait any longer for the nodes to recover, so they may only be slow"
         let hasty =
             "the shortened story was tested with less time for recovery than `settle` allows; "
             + "confirm it with `supervisor hunt again`"
@@ -215,8 +242,7 @@ struct HuntReport {
     // MARK: For programs
 
     var json: JSONValue {
-        let gaps = stories.compactMap { entry in entry.trial.gap.map { "\(entry.file.path): \($0)" } }
-        let reasons = [interruption?.plain].compactMap(\.self) + doubts.map(\.reason) + gaps
+        let reasons = [interruption?.plain].compactMap(\.self) + doubts.map(\.reason)
         var members: JSONObject = [
             "broken": .bool(isBroken), "verdict": .string(conclusion.rawValue),
             "reasons": .strings(conclusion == .unknown ? reasons : []), "seed": .optional(seed, JSONValue.integer),
@@ -266,10 +292,10 @@ struct HuntReport {
                 let failure = entry.evidence.map {
                     JUnitFile.Case.Result.failure($0.headline.plain, lines: $0.plainSentences)
                 }
-                let unchecked = entry.doubts.first.map { JUnitFile.Case.Result.error($0.reason) }
+                let unchecked = self.doubts(of: entry).first.map { JUnitFile.Case.Result.error($0.reason) }
                 return JUnitFile.Case(
                     name: entry.file.path,
-                    result: failure ?? error ?? unchecked ?? entry.trial.gap.map { .skipped($0) } ?? .passed
+                    result: failure ?? error ?? unchecked ?? .passed
                 )
             }
     }

@@ -3,6 +3,7 @@ import ClusterConfig
 import ClusterFiles
 import CommandKit
 import ControlAPI
+import Copies
 import Glibc
 import HuntModel
 import HuntStories
@@ -68,10 +69,9 @@ struct HuntSetup {
         } catch {
             throw Failure(error)
         }
-        if plan.never != nil {
-            // Small logs would be rotated away before the hunt has searched them.
-            cluster.logs = LogPolicy()
-        }
+        if arguments.has(TemporaryMesh.allowCrashes) { plan.passRule.crashes = .allowed }
+        // Small logs would be rotated away before the hunt has searched them.
+        if plan.forbidsAnything { cluster.logs = LogPolicy() }
         for warning in plan.warnings { invocation.console.note(warning) }
         let words = try Self.faults(in: arguments[Hunt.faults], for: cluster, of: verb)
         kinds = words.map(Fault.Kind.named) ?? plan.faults ?? Fault.Kind.usual
@@ -106,6 +106,7 @@ struct HuntSetup {
         profile.writesKeys = plan.traits.writesKeys
         profile.compares = plan.traits.canCompare
         profile.reads = plan.keep.needs.readsDuringFaults
+        profile.asksForReads = plan.traits.canRead && (plan.traits.isDescribed || plan.traits.fixesPromise)
         profile.sendsTransactions = plan.keep.needs.transactions
         profile.life = plan.life
         profile.volume = Volume(wanted: plan.volume)

@@ -61,7 +61,17 @@ struct HuntSummary {
         let others =
             report.coverage.gaps(profile, kindsInFindings: kindsInFindings)
             + [points.gap, limits.isEmpty ? nil : limits.joined(separator: "; ")].compactMap(\.self)
-        return further + report.untried + others.map { Sentence($0) }
+        let accepted = PassRule.Part.allCases.filter(report.rule.unchecked.contains).compactMap {
+            report.commonFacts.unchecked[$0]
+        }
+        return accepted + unreadRoles + further + report.untried + others.map { Sentence($0) }
+    }
+
+    private var unreadRoles: [Sentence] {
+        guard let read = setup.plan.traits.rolesOfReads else { return [] }
+        let others = setup.cluster.foundingMembers.compactMap(\.role?.name).distinct.filter { !read.contains($0) }
+        return others.isEmpty
+            ? [] : ["the data in \(ReadableText.list(others)), because hunt.yaml sends no reads there"]
     }
 
     /// Returns a key if hunt.yaml limits the search, and otherwise this hunt's command with more faults or more time.
@@ -87,6 +97,7 @@ struct HuntSummary {
     private var keptOptions: [String] {
         let options = [
             .directory, .file, Hunt.nodes, Hunt.from, Hunt.clusters, TemporaryMesh.copy, TemporaryMesh.freePorts,
+            TemporaryMesh.allowCrashes,
         ]
         return options.flatMap { option in
             setup.invocation.arguments.all(option).flatMap { ["--\(option.name)"] + (option.value == nil ? [] : [$0]) }

@@ -246,7 +246,7 @@ final class HuntedCluster {
         try crashEvents().compactMap { event in
             guard let reason = event.crash, let node = event.node, let time = Timestamp(event.time) else { return nil }
             let at = Duration.microseconds(time.milliseconds * 1_000 - origin)
-            return History.Crash(of: node, at: at, reason: relative(reason))
+            return History.Crash(of: node, at: at, reason: relative(reason), blame: event.blame)
         }
     }
 
@@ -270,6 +270,9 @@ final class HuntedCluster {
         // Old data is not a mistake in hunt.yaml, so the message does not point to a line there.
         let place = flaw.isOldData ? "" : plan.prefix(forRequest: call.operation.name)
         let error = lastError(of: call.node)
+        let answers: [Sentence] = ([call] + client.failures(like: call.operation)).withDistinctAnswers.map {
+            "\(node: $0.node): \($0.answer.sentence)"
+        }
         client.cancelAll()
         let errors = client.processes.errorLines.map(\.text)
         let ofClient: Sentence? = (ErrorLine.last(in: errors) ?? errors.last).flatMap {
@@ -278,13 +281,14 @@ final class HuntedCluster {
         let interruption = (try? status())?.interruptions.first
         let lines: [Sentence?] = [
             "\(place)even without faults, \(flaw.problem)", "request: \(client.text(of: call))",
-            "\(node: call.node): \(call.answer.sentence)", ofClient, error, interruption,
+            answers.joined(separator: "\n"), ofClient, error, interruption,
         ]
         let usual = plan.dialect.advice(on: call, afterWaiting: flaw.wait)
         let roles = call.isRead ? plan.traits.rolesOfReads : plan.traits.rolesOfWrites
         let mayLackRole = plan.traits.isDescribed && roles == nil && mesh.plan.memberRoles.count > 1
-        let requests = plan.traits.isAdjustable ? "`write` and `read`" : "`client`"
-        var hint = mayLackRole ? "If only some nodes take requests, set `role` under \(requests) in hunt.yaml\n" : ""
+        let requests =
+            !plan.traits.isAdjustable ? "`client`" : plan.traits.rolesOfWrites == nil ? "`write` and `read`" : "`read`"
+        var hint = mayLackRole ? "If some roles take no such requests, set `role` under \(requests) in hunt.yaml\n" : ""
         if flaw.isOldData { hint = hintOnOldData ?? "" }
         return Failure(
             .configuration,

@@ -22,6 +22,7 @@ final class Hunter {
     private let loop: HuntLoop
     private let pool: ClusterPool
     private var hasNotedCopy = false
+    private var knownDigest: ProgramDigest?
     /// Whether the nodes of some cluster have used a Unix socket outside their copy.
     private var hasSharedSocket = false
     /// Whether only one cluster may run, because the nodes of two would reach each other.
@@ -34,7 +35,8 @@ final class Hunter {
         let hunter = try Hunter(setup, line)
         hunter.loop.everySecond(line.refresh)
         let result = Result { () throws(Failure) in
-            try hunter.calibrate()
+            // A cluster that does not start is not a finding.
+            try Result(catching: hunter.calibrate).mapError { $0.unlessFinding(.configuration) }.get()
             try body(hunter)
         }
         hunter.suspect?.end()
@@ -78,7 +80,7 @@ final class Hunter {
             attempt.take()
         } ended: { life throws(Failure) in
             let breach = life.breach
-            if let breach, breach.isUsersVerdict {
+            if let breach, breach.isUsersVerdict, life.history.forbidden == nil || plan.hasOwnProhibitions {
                 let key = life.history.forbidden == nil ? "keep" : "never"
                 throw Failure(.configuration, "\(plan.places[key] ?? key): even without faults, \(breach.text)")
             }
@@ -119,8 +121,14 @@ final class Hunter {
         return Array(remarks[before...])
     }
 
-    /// Returns the process of each node in the first cluster.
-    func processes() throws(Failure) -> [Int] { try pool.clusters[0].status().nodes.compactMap(\.pid).map { Int($0) } }
+    /// Returns the fingerprint of the program. Call this first before any fault, while all nodes are running.
+    func digest() throws(Failure) -> ProgramDigest {
+        if let knownDigest { return knownDigest }
+        let processes = try pool.clusters[0].status().nodes.compactMap(\.pid).map { Int($0) }
+        let digest = ProgramDigest(setup, processes: processes)
+        knownDigest = digest
+        return digest
+    }
 
     // MARK: Lives
 
@@ -288,10 +296,13 @@ final class Hunter {
 
     /// Waits for the end of the second chance; returns nil if there is none. If the suspect is cleared, later lives get
     /// more time than it has needed.
-    func awaitSuspect() throws(Failure) -> (isCleared: Bool, timeSinceHealing: Duration)? {
+    ///
+    /// - Parameter deadline: the time at which the second chance ends early.
+    func awaitSuspect(until deadline: Instant?) throws(Failure) -> (isCleared: Bool, timeSinceHealing: Duration)? {
         guard let life = suspect else { return nil }
         endSpares()
         pool.rest(besides: [life])
+        if let deadline { life.endSecondChance(at: deadline) }
         while life.result == nil { try loop.turn() }
         life.end()
         suspect = nil

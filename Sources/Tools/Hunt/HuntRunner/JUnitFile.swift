@@ -17,6 +17,8 @@ struct JUnitFile {
 
         let name: String
         let result: Result
+
+        var isFailure: Bool { if case .failure = result { true } else { false } }
     }
 
     private let file: OutputFile

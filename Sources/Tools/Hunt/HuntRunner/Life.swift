@@ -113,6 +113,8 @@ final class Life {
         timer.set(after: .zero)
     }
 
+    func endSecondChance(at deadline: Instant) { settling.endWaits(at: deadline - origin - (history.healed ?? .zero)) }
+
     /// Returns the messages between the nodes in this life. Call this before the cluster is reset.
     func messages() throws(Failure) -> [NodeMessage] {
         observation.messages.isEmpty ? try cluster.messages(after: messageCursor) : observation.messages
@@ -137,7 +139,9 @@ final class Life {
 
     private func wasReset(_ reset: ResetResult) {
         messageCursor = reset.messageCursor
-        watch = cluster.plan.never.map { ForbiddenLineScanner($0, in: cluster.mesh.layout, cluster.loop) }
+        if cluster.plan.forbidsAnything {
+            watch = ForbiddenLineScanner(cluster.plan, in: cluster.mesh.layout, cluster.loop)
+        }
         warmUp = WarmUp(cluster, settling.waits, habits: cluster.profile.habits) { [unowned self] in
             proceed(after: $0, to: wasWarmedUp)
         }
@@ -186,6 +190,7 @@ final class Life {
         timer.cancel()
         observation.history.healed = MonotonicClock.now() - origin
         settling.waits.burstTime = history.burstTime
+        settling.waits.backlog = cluster.profile.writePace * history.openWrites
         settling.nodes = cluster.client.writers.count
         if history.hookFailure == nil { takeNextStep() } else { follow(.decided) }
     }
@@ -261,11 +266,17 @@ final class Life {
             guard step == .decided || forbidden != nil else {
                 // Checking thousands of values holds up the clients of all other lives.
                 let rest = story.volume > 0 ? min(timeSinceHealing / 2, Self.maxPauseAfterBurst) : .zero
-                return timer.set(after: max(rest, Waits.pause(afterWaiting: timeSinceHealing)))
+                return timer.set(after: max(rest, timeForBacklog, Waits.pause(afterWaiting: timeSinceHealing)))
             }
             let conclude = { [unowned self] in result = Result(catching: verdict) }
             if let watch { watch.finish(done: conclude) } else { conclude() }
         }
+    }
+
+    /// How long to wait after a write has timed out. Another write would only keep the program's queue full.
+    private var timeForBacklog: Duration {
+        guard settling.next == .write, writes.last?.answer.isFromNode == false else { return .zero }
+        return max(cluster.profile.writePace, settling.waits.backlog - timeSinceHealing)
     }
 
     private func forbiddenEvent() throws(Failure) -> ForbiddenEvent? {
@@ -275,9 +286,15 @@ final class Life {
     /// Returns the exits that no fault allows.
     private func crashes() throws(Failure) -> [History.Crash] {
         let faults = member.phase == .playing ? player?.pastFaults ?? [] : history.faults
-        return try cluster.crashes(origin: storyStart).filter { crash in
+        var crashes = try cluster.crashes(origin: storyStart).filter { crash in
             !faults.contains { $0.excusesExit(of: crash.node, at: crash.at) }
         }
+        for (index, crash) in crashes.enumerated() where crash.blame == .error {
+            if faults.contains(where: { $0.excusesError(of: crash.node, at: crash.at) }) {
+                crashes[index].blame = .nothing
+            }
+        }
+        return crashes
     }
 
     /// Throws if a node seems unavailable only because the user's client keeps exiting.

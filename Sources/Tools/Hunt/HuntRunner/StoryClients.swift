@@ -17,6 +17,7 @@ final class StoryClients {
     private var retries: [Int: DeadlineTimer] = [:]
     private var retryCount = 0
     private var bursts: [BurstPlayer] = []
+    private var readers: [RepeatedRead] = []
     /// The number of writes that the bursts have sent.
     private var burstWrites = 0
     /// The number of running bursts, without those that write all values at once.
@@ -25,6 +26,7 @@ final class StoryClients {
 
     var leader: Int { view.leader }
     var calls: [Call] { view.calls }
+    var repeatedReads: [ToldStep] { readers.map(\.told) }
     private(set) var unanswered = 0
 
     /// - Parameter answered: called when a request has its last answer.
@@ -45,14 +47,21 @@ final class StoryClients {
         let attempt = view.firstAttempt(at: request, roster)
         if request.isBurst {
             beginBurst(request, at: attempt.order[0])
+        } else if request.isRepeatedRead {
+            let reader = RepeatedRead(request, at: attempt.order[0], in: cluster, since: start) { [unowned self] in
+                unanswered -= 1
+                answered(request)
+            }
+            readers.append(reader)
         } else {
             send(attempt, since: MonotonicClock.now())
         }
     }
 
-    /// Lets the bursts send nothing more.
+    /// Lets the bursts and the repeated reads send nothing more.
     func stopBursts() {
         for burst in bursts { burst.stop() }
+        for reader in readers { reader.stop() }
     }
 
     private func beginBurst(_ step: ClientRequest, at node: Int) {

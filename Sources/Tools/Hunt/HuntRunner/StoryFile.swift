@@ -87,21 +87,32 @@ struct StoryFile {
         return try reporting(FileInfo.ifExists(at: folder)) == nil ? [] : try reporting(Directory.list(folder))
     }
 
-    func load(roles: [String], jobs: [Int: String]) throws(Failure) -> Story {
+    func load(roles: [String], jobs: [Int: String]) throws(Failure) -> (Story, StoryMemory) {
         guard try reporting(FileInfo.ifExists(at: path)) != nil else {
             throw Failure(.usage, "there is no story \(path)", advice: "Run all stories with: supervisor hunt again")
         }
-        let bytes = TextDecoder.decode(try reporting(File.read(path, limitInBytes: Self.maxBytes)))
+        let text = try text()
         do {
-            return try Story(parsing: String(decoding: bytes, as: UTF8.self), roles: roles, jobs: jobs)
+            return (try Story(parsing: text, roles: roles, jobs: jobs), try StoryMemory(parsing: text))
         } catch {
             throw Failure(.configuration, "\(path):\(error.line): \(error.message)")
         }
     }
 
+    private func text() throws(Failure) -> String {
+        String(decoding: TextDecoder.decode(try reporting(File.read(path, limitInBytes: Self.maxBytes))), as: UTF8.self)
+    }
+
     func save(_ story: Story, _ evidence: Evidence) throws(Failure) {
         try reporting(File.replace(path, with: Array(story.text(comments: evidence.comments).utf8)))
         try save(evidence)
+    }
+
+    /// Stores what a hunt has learnt in the story's file, which may be a link to the user's own.
+    func save(_ memory: StoryMemory) throws(Failure) {
+        let before = try text()
+        guard case let after = memory.written(into: before), after != before else { return }
+        try reporting(File.replace(Directory.resolved(path), with: Array(after.utf8)))
     }
 
     /// Deletes the files of a finding that is withdrawn.

@@ -169,6 +169,7 @@ final class StoryPlayer {
     private var historyOfCalls: History {
         var history = notes
         history.calls = clients.calls
+        history.otherSteps += clients.repeatedReads
         for removal in removalReader.removals { history.allow(for: removal, cluster.plan.keep.needs.writes) }
         return history
     }
@@ -246,7 +247,7 @@ final class StoryPlayer {
     /// because it may have caused a breach.
     private func disarm(_ index: Int) {
         send(APICall(.releaseTrap, on: trap(of: index))) { [unowned self] answer throws(DocumentError) in
-            notes.delayedCalls += try script[index].trigger?.delayedCalls(in: answer, receivedAt: elapsed) ?? []
+            notes.otherSteps += try script[index].trigger?.delayedCalls(in: answer, receivedAt: elapsed) ?? []
         }
     }
 

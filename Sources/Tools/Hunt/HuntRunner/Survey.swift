@@ -16,6 +16,7 @@ struct Survey {
     private static let allHabits: Set<Habit> = [.readsAtLeaderOnly, .repeatsValues, .showsOtherWords]
     /// One request that times out can use up any time limit, so each question gets so many attempts at least.
     private static let minAttempts = 3
+    private static let writesAtOnce = 3
     private static let unwrittenKey = ClientRequest.key(Story.maxValue + 1)
     private static let unwrittenValue = "v\(Story.maxValue)"
 
@@ -40,6 +41,7 @@ struct Survey {
         let first = try loop.wait { warmUp = WarmUp(cluster, known.waits, habits: Self.allHabits, done: $0) }
             .get()
         withExtendedLifetime(warmUp) {}
+        findings.profile.writeTime = first.writeTime
         let working = MonotonicClock.now()
         findings.profile.surveyedWriteDelay = first.firstWriteDelay
         if plan.keep.needs.finalReads { try surveyReads() }
@@ -48,6 +50,7 @@ struct Survey {
         }
         let writer = try surveyWrites(since: working)
         if findings.wantsValues { try surveyValues(writingAt: writer, earlier: first.history.earlier) }
+        if findings.wantsPace { try surveyPace(at: writer) }
     }
 
     /// Throws unless each of the operator's commands succeeds at some node.
@@ -175,6 +178,22 @@ struct Survey {
             findings.sawWrite(try write(at: [writer] + cluster.client.writers))
         }
         do { try findings.sawValues(reads, earlier: earlier) } catch { throw cluster.failure(error) }
+    }
+
+    /// Sends a few writes together, to see whether the program works on them side by side or one after the other.
+    private mutating func surveyPace(at writer: Int) throws(Failure) {
+        let values = (1...Self.writesAtOnce).map { OwnWrite.survey.value(writeCount + $0) }
+        writeCount += values.count
+        var writes: [Call] = []
+        try loop.wait { (done: @escaping (()) -> Void) in
+            for value in values {
+                cluster.client.call(.write(value), key: key, trying: [writer], since: start) {
+                    writes.append($0)
+                    if writes.count == values.count { done(()) }
+                }
+            }
+        }
+        findings.sawWritesAtOnce(writes)
     }
 
     // MARK: Requests

@@ -7,20 +7,6 @@ import JSON
 
 /// Counts the faults and writes of a search, and decides whether they justify the verdict "not broken".
 package struct Coverage: Sendable {
-    /// A reason why the verdict is unknown.
-    package struct Doubt: Equatable, Sendable {
-        /// The reason as it stands in JSON and JUnit files, where scripts may depend on its first words.
-        package let reason: String
-        /// The reason as it is printed for people.
-        package let text: Sentence
-        /// What the user can do about it.
-        package let advice: Sentence?
-
-        package init(_ reason: Sentence, text: Sentence? = nil, advice: Sentence? = nil) {
-            (self.reason, self.text, self.advice) = (reason.plain, text ?? reason, advice)
-        }
-    }
-
     /// If so many faults of links have all had no effect, the nodes do not talk where faults reach.
     private static let maxIdleLinkFaults = 8
     /// Nodes keep crashing if they do in so many lives, and in most.
@@ -72,6 +58,10 @@ package struct Coverage: Sendable {
     private var unchecked: [Int: (name: String, lives: Int, reason: Sentence)] = [:]
     /// Also counts the lives that have broken a promise.
     private var checkedLives = 0
+    /// The lives in which some nodes were not read, and why.
+    private var unread: (lives: Int, reason: Sentence)?
+    /// The first exit with an error, outside the lives that look like a finding.
+    private var errorExit: History.Crash?
     /// The lives whose breach the supervisor may have caused, and how.
     private var setAside: (lives: Int, reason: Sentence)?
 
@@ -80,8 +70,9 @@ package struct Coverage: Sendable {
     package var faultCount: Int { faults.values.reduce(0, +) }
 
     /// Notes which promises a life has put to the test.
-    package mutating func count(_ verdicts: [Verdict], of checkers: [any Checker]) {
+    package mutating func count(_ verdicts: [Verdict], of checkers: [any Checker], in history: History = History()) {
         checkedLives += 1
+        if let reason = history.unreadNodes { unread = ((unread?.lives ?? 0) + 1, reason) }
         for case (let index, .unknown(let reason)) in verdicts.enumerated() {
             unchecked[index] = (checkers[index].name, (unchecked[index]?.lives ?? 0) + 1, reason)
         }
@@ -147,7 +138,10 @@ package struct Coverage: Sendable {
     }
 
     package mutating func count(_ new: [History.Crash], isOfFinding: Bool = false) {
-        if !new.isEmpty, !isOfFinding { crashedLives += 1 }
+        if !new.isEmpty, !isOfFinding {
+            crashedLives += 1
+            errorExit = errorExit ?? new.first { $0.blame == .error }
+        }
         for crash in new {
             if let place = crashes.firstIndex(where: { $0.first.reason == crash.reason }) {
                 crashes[place].count += 1
@@ -158,6 +152,20 @@ package struct Coverage: Sendable {
     }
 
     // MARK: The verdict
+
+    /// Returns what the ``PassRule`` needs to know of these lives.
+    ///
+    /// - Parameter profile: nil unless the lives are those of a search.
+    package func facts(_ profile: Profile?) -> PassRule.Facts {
+        var facts = PassRule.Facts()
+        facts.gaps = doubts(profile)
+        // A node may redirect a read now and then, while it catches up.
+        if let unread, 2 * unread.lives > checkedLives { facts.unchecked[.followers] = unread.reason }
+        if let exit = errorExit {
+            facts.exits = [(.error, "\(node: exit.node) has exited with an error: \(exit.reason)")]
+        }
+        return facts
+    }
 
     /// Returns why these lives say too little about the program; nothing if they say enough.
     ///

@@ -1,5 +1,6 @@
 import ControlAPI
 import HuntModel
+import HuntStories
 
 /// How often a story breaks a promise.
 package struct Trial: Sendable {
@@ -17,6 +18,9 @@ package struct Trial: Sendable {
         self.lives = lives
         self.breaches = breaches
     }
+
+    /// Nil if the story has not broken the promise.
+    package var rate: StoryMemory.Rate? { breaches > 0 ? StoryMemory.Rate(breaches: breaches, of: lives) : nil }
 
     var misses: Int { lives - breaches }
 

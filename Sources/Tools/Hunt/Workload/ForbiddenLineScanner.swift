@@ -5,19 +5,24 @@ import ControlAPI
 import EventLoop
 import HuntModel
 import Posix
+import Supervision
 
-/// Looks for what `never` forbids during one life.
+/// Looks for crashes, for reports of bugs, and for what `never` forbids during one life.
 ///
 /// It follows the logs while they grow, a portion in each turn of the loop. So a huge log neither takes memory nor
 /// delays the requests of other lives, and lines are read before a rotation deletes them.
 package final class ForbiddenLineScanner {
     /// The polling interval for idle logs. It limits how precisely the hunt can date a line.
     private static let pause: Duration = .milliseconds(10)
+    /// The interval without expressions. Reports of bugs are rare, and most lives end sooner.
+    private static let longPause: Duration = .milliseconds(500)
     /// How long the end of a life waits for unread lines. After that, the verdict is unknown.
     private static let maxCatchUpTime: Duration = .seconds(10)
     private static let maxQuoteLength = 300
 
     private let rules: NeverRules
+    private let passRule: PassRule
+    private let findsReports: Bool
     private let layout: Layout
     private let loop: EventLoop
     private var logs: [LogFile] = []
@@ -27,29 +32,30 @@ package final class ForbiddenLineScanner {
     /// A node whose log was not searched in full.
     package private(set) var unreadLog: String?
 
-    package init(_ rules: NeverRules, in layout: Layout, _ loop: EventLoop) {
-        self.rules = rules
+    package init(_ plan: HuntPlan, in layout: Layout, _ loop: EventLoop) {
+        rules = plan.never
+        passRule = plan.passRule
+        findsReports = passRule.isFinding(.bug) && plan.cluster.runsOwnPrograms
         self.layout = layout
         self.loop = loop
-        read()
+        timer.set(after: pause)
     }
 
-    /// Returns the first forbidden line so far, or else the first forbidden crash. A line tells more than the exit after it.
+    private var pause: Duration { rules.expressions.isEmpty ? Self.longPause : Self.pause }
+
+    /// Returns the first forbidden line so far, or else the first forbidden crash. A line that the user has forbidden tells
+    /// more than the exit after it. A report of a bug does not, and its time is less exact.
     ///
     /// - Parameter origin: the beginning of the story.
     package func event<Failure>(since origin: Instant, crashes: () throws(Failure) -> [History.Crash]) throws(Failure)
         -> ForbiddenEvent?
     {
-        if let found {
-            return ForbiddenEvent(
-                .line,
-                of: found.node,
-                at: found.time - origin,
-                text: Sentence(found.line),
-                marks: found.marks
-            )
+        let line = found.map {
+            ForbiddenEvent(.line, of: $0.node, at: $0.time - origin, text: Sentence($0.line), marks: $0.marks)
         }
-        guard rules.forbidsCrashes, let crash = try crashes().first else { return nil }
+        guard line == nil || rules.expressions.isEmpty, passRule.crashes != .allowed,
+            let crash = try crashes().first(where: { passRule.isFinding($0.blame) })
+        else { return line }
         return ForbiddenEvent(
             .crash,
             of: crash.node,
@@ -67,12 +73,12 @@ package final class ForbiddenLineScanner {
     }
 
     private func read() {
-        var isSearching: Bool { found == nil && !rules.expressions.isEmpty }
+        var isSearching: Bool { found == nil && (findsReports || !rules.expressions.isEmpty) }
         if isSearching { openNewLogs() }
         for log in logs where isSearching { search(log.readNew()) }
         let behind = logs.filter(\.hasMore)
         if isSearching, ending.map({ !behind.isEmpty && loop.now < $0.deadline }) ?? true {
-            return timer.set(after: behind.allSatisfy(\.isUnsettled) ? Self.pause : .microseconds(1))
+            return timer.set(after: behind.allSatisfy(\.isUnsettled) ? pause : .microseconds(1))
         }
         for log in logs where isSearching && !log.hasMore { search(log.finish()) }
         unreadLog = unreadLog ?? behind.first?.node
@@ -93,11 +99,16 @@ package final class ForbiddenLineScanner {
         }
     }
 
+    private func forbiddenText(in line: String) -> String? {
+        // The path of the copy is ours, so a word in it must not accuse the program.
+        let relative = { [layout] (text: String) in text.replacing(layout.directory, with: ".") }
+        return rules.match(line).map(relative).flatMap(rules.match)
+            ?? (findsReports ? BugReport.summary(in: line).map(relative) : nil)
+    }
+
     private func search(_ lines: [LogLine]) {
         for line in lines {
-            guard let plain = rules.match(line.text) else { continue }
-            // The path of the copy is ours, so a word in it must not accuse the program.
-            guard let text = rules.match(plain.replacing(layout.directory, with: ".")) else { continue }
+            guard let text = forbiddenText(in: line.text) else { continue }
             let quote = text.count > Self.maxQuoteLength ? "\(text.prefix(Self.maxQuoteLength))…" : text
             found = (line.node, ReadableText.onOneLine(quote), rules.marks(in: text), MonotonicClock.now())
             return

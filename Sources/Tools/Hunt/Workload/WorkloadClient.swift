@@ -51,6 +51,8 @@ package final class WorkloadClient {
     package var findToken: (String) throws(Failure) -> String? = { _ in nil }
     private var tokens: [String: String?] = [:]
     package let processes: ClientPool
+    /// The latest failed request of each kind at each node, unless a later one has succeeded there.
+    private var failures: [Int: [String: Call]] = [:]
     private var exchanges: [UInt64: Exchange] = [:]
 
     /// The copy's `enclosure` and `loopback` hold for the commands as for its nodes.
@@ -173,7 +175,8 @@ package final class WorkloadClient {
         let sent = plan.dialect.operation(sentFor: operation, key: key)
         func attempt(_ order: [Int], refusal: (node: Int, answer: NodeAnswer)?) {
             let (node, rest) = (order[0], order.filter { $0 != order[0] })
-            ask(operation, key: key, at: node, in: manner) { answer in
+            ask(operation, key: key, at: node, in: manner) { [unowned self] answer in
+                note(answer, to: sent, key: key, at: node)
                 // If all refuse, a node's own words say more than a closed port.
                 let isTelling = answer.outcome != .refused || refusal?.answer.isFromNode != true
                 let result = isTelling ? (node, answer) : refusal ?? (node, answer)
@@ -183,6 +186,17 @@ package final class WorkloadClient {
             }
         }
         attempt(order, refusal: nil)
+    }
+
+    private func note(_ answer: NodeAnswer, to operation: ClientOperation, key: String, at node: Int) {
+        failures[node, default: [:]][operation.name] =
+            answer.isAcknowledged
+            ? nil : Call(operation, key: key, node: NodeName.name(of: node), time: .zero ... .zero, answer)
+    }
+
+    /// Returns the latest request of this kind at each node, if it has failed.
+    package func failures(like operation: ClientOperation) -> [Call] {
+        members.compactMap { failures[$0]?[operation.name] }
     }
 
     /// Sends requests to these nodes at the same time, and returns the calls by node.
@@ -280,6 +294,7 @@ package final class WorkloadClient {
     /// Abandons all requests and kills their commands, and the processes of `client`. No `done` follows.
     package func cancelAll() {
         for exchange in exchanges.values { exchange.cancel() }
+        failures = [:]
         processes.end()
         processes.replacesAfterFailure = false
     }

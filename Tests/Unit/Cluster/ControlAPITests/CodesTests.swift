@@ -11,7 +11,7 @@ import Testing
             node: "node-2",
             message: "any words",
             crash: "any reason",
-            exit: ClusterEvent.Exit(code: exitCode, isExplained: true)
+            exit: ClusterEvent.Exit(code: exitCode, isExplained: true, blame: .error)
         )
         #expect(try ClusterEvent(parsing: sent.json.bytes()) == sent)
     }

@@ -87,7 +87,7 @@ import Testing
             mesh: progress,
             partition: [],
             crash: labelled,
-            exit: ClusterEvent.Exit(code: 3, isExplained: false),
+            exit: ClusterEvent.Exit(code: 3, isExplained: false, blame: .error),
             mistake: ClusterEvent.Mistake("has not answered init", advice: "Reply"),
             wave: Wave(of: "v1", from: "node-1", sentMilliseconds: 1)
         )

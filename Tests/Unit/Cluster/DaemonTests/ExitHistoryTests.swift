@@ -28,9 +28,11 @@ import Testing
     @Test func anExitSaysWhetherItsCrashIsExplained() {
         var history = ExitHistory()
         #expect(history.exit(in: .stopped(.code(0))) == nil)
-        #expect(history.exit(in: exit(.code(3))) == ClusterEvent.Exit(code: 3, isExplained: false))
+        #expect(history.exit(in: exit(.code(3))) == ClusterEvent.Exit(code: 3, isExplained: false, blame: .error))
         history.explanation = LastExit.Explanation("KeyError", advice: nil)
-        #expect(history.exit(in: exit(.signal(.kill))) == ClusterEvent.Exit(code: nil, isExplained: true))
+        #expect(
+            history.exit(in: exit(.signal(.kill))) == ClusterEvent.Exit(code: nil, isExplained: true, blame: .nothing)
+        )
     }
 
     @Test func aMissedStartupIsRememberedUntilTheNextProcessExits() {

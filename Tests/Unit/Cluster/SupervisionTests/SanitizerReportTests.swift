@@ -1,7 +1,7 @@
 import Supervision
 import Testing
 
-struct SanitizerReportTests {
+struct BugReportTests {
     @Test(arguments: [
         (
             "SUMMARY: AddressSanitizer: heap-use-after-free node.c:9 in main",
@@ -13,7 +13,7 @@ struct SanitizerReportTests {
         ("==17== ERROR SUMMARY: 2 errors from 1 contexts", "2 errors from 1 contexts"),
     ])
     func reportIsQuoted(line: String, summary: String) {
-        #expect(SanitizerReport.summary(in: line) == summary)
+        #expect(BugReport.summary(in: line) == summary)
     }
 
     @Test(arguments: [
@@ -25,6 +25,6 @@ struct SanitizerReportTests {
         "2026/01/01 10:00:00 http: panic serving 127.0.0.1:4001: runtime error: index out of range",
     ])
     func otherLineIsNoReport(line: String) {
-        #expect(SanitizerReport.summary(in: line) == nil)
+        #expect(BugReport.summary(in: line) == nil)
     }
 }

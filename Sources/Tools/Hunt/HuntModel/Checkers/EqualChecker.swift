@@ -19,7 +19,7 @@ struct EqualChecker: Checker {
             pairs.compactMap { otherValues($0, $1, history) }.first ?? reads.duplicate(breaking: name)
             ?? (isOrdered ? pairs.compactMap { otherOrder($0, $1, history) }.first : nil)
         if let breach { return .broken(breach) }
-        guard pairs.isEmpty, !reads.isComplete else { return reads.withoutBreach }
+        guard pairs.isEmpty, !reads.isComplete || reads.holders.count == 1 else { return reads.withoutBreach }
         let subject: Sentence =
             reads.holders.count == 1 ? "only \(node: all[0].node) answers reads" : "no two nodes answer for one key"
         let cause = history.after.contains { $0.answer.redirectedTo != nil } ? " (the others redirect)" : ""

@@ -1,6 +1,6 @@
 import ControlAPI
 
-/// A line in a log, or a crash, that `never` in hunt.yaml forbids.
+/// A crash, or a line in a log that reports a bug or that `never` in hunt.yaml forbids.
 package struct ForbiddenEvent: Equatable, Sendable {
     package enum Kind: String, Sendable { case line, crash }
 
@@ -29,10 +29,11 @@ package struct NeverChecker: Checker {
     package let name = "never"
     package let promise: String
 
-    package init(expressions: [String] = [], forbidsCrashes: Bool = false) {
+    package init(expressions: [String] = [], crashes: PassRule.Crashes = .allowed) {
         let quoted = expressions.map { "`\($0)`" }.joined(separator: " or ")
         let deeds =
-            (forbidsCrashes ? ["crashes"] : []) + (expressions.isEmpty ? [] : ["logs a line that matches \(quoted)"])
+            (crashes == .allowed ? [] : ["crashes"])
+            + (expressions.isEmpty ? [] : ["logs a line that matches \(quoted)"])
         promise = "no node " + deeds.joined(separator: " or ")
     }
 

@@ -102,3 +102,12 @@ extension ClientRequest {
         }
     }
 }
+
+extension [Call] {
+    /// The first call for each kind of answer. The leader may give the reason that the followers' refusals lack.
+    package var withDistinctAnswers: [Call] {
+        reduce(into: []) { kept, call in
+            if !kept.contains(where: { $0.answer.resembles(call.answer) }) { kept.append(call) }
+        }
+    }
+}

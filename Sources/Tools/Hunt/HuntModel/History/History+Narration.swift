@@ -21,7 +21,7 @@ extension History {
         let lastStart = max(starts.max() ?? .zero, forbidden?.at ?? .zero)
         var sentences: [ToldStep] = version.map { [ToldStep(at: .zero, "all nodes run the \($0) version")] } ?? []
         sentences += faults.sentences(lastStart: lastStart) { occasion(of: $0, among: all, writes) }
-        sentences += delayedCalls
+        sentences += otherSteps
         for burst in all where burst.isOfBurst {
             guard let gist = burst.answer.gist else { continue }
             if let shape = burst.step?.transactions, !shape.isRandom {

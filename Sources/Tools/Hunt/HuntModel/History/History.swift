@@ -1,6 +1,7 @@
 import Basics
 import ControlAPI
 import HuntStories
+import Supervision
 
 /// What has really happened in a life. Times count from the beginning of its story.
 package struct History: Sendable {
@@ -9,8 +10,10 @@ package struct History: Sendable {
         package let node: String
         package let at: Duration
         package let reason: Sentence
+        package var blame: ExitBlame
 
-        package init(of node: String, at: Duration, reason: Sentence) {
+        package init(of node: String, at: Duration, reason: Sentence, blame: ExitBlame = .error) {
+            self.blame = blame
             self.node = node
             self.at = at
             self.reason = reason
@@ -37,8 +40,9 @@ package struct History: Sendable {
     package var omittedFaults: [Fault.Kind] = []
     /// The first call on a file that one of them has waited for.
     package private(set) var missingCall: (call: FileCall, nth: Int)?
-    /// The calls that a trap has delayed although its fault never began, in words.
-    package var delayedCalls: [ToldStep] = []
+    /// What has happened besides the calls and the faults, in words: the repeated reads, and the calls on files that a
+    /// trap has delayed although its fault never began.
+    package var otherSteps: [ToldStep] = []
     /// A sentence for each changed file from which a power cut could not take the unsynchronised data.
     package var sparedFiles: Set<Sentence> = []
     /// When the hunt began to watch an operation, and which node had each title then.
@@ -85,6 +89,18 @@ package struct History: Sendable {
         missingCall =
             omitted.compactMap(\.trigger).compactMap { trigger in trigger.fileCall.map { ($0, trigger.nth) } }.first
     }
+
+    /// Why the final reads have not shown what each node holds; nil if they have, or if there were none.
+    package var unreadNodes: Sentence? {
+        let reads = FinalReads(self)
+        guard after.contains(where: \.isRead), !reads.isComplete, reads.obstacle == nil else { return nil }
+        return
+            "the hunt could read only \(Sentence.few(reads.holders.map { .node($0.node) })), because the other nodes "
+            + "refuse or redirect reads"
+    }
+
+    /// The number of writes that have had no answer, and that the program may still be working on.
+    package var openWrites: Int { calls.count { !$0.isRead && $0.outcome == .unknown && !$0.answer.isFromNode } }
 
     /// The time of the fastest acknowledged request; zero without any.
     package var shortestRequest: Duration {

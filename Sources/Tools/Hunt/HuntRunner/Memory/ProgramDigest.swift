@@ -35,6 +35,9 @@ struct ProgramDigest {
             ] + (known.isEmpty ? [] : [("a story in `known`", Self.digest(of: Set(known), in: root))])
     }
 
+    /// The whole digest as one word.
+    var word: String { String(String(json.text().stableHash, radix: 16).suffix(8)) }
+
     var json: JSONValue { parts.reduce([:]) { $0.adding($1.name, .string($1.digest)) } }
 
     /// Returns the name of a part that differs from the ``json`` of an earlier digest.

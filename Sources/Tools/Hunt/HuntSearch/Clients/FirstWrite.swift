@@ -18,6 +18,8 @@ package struct FirstWrite: Sendable {
         package var firstWriteDelay = Duration.zero
         /// The wait for earlier writes that were acknowledged, but did not reach all nodes.
         package var timeOfLostWrites = Duration.zero
+        /// How long the last write took.
+        package var writeTime = Duration.zero
 
         package init() {}
     }
@@ -81,6 +83,7 @@ package struct FirstWrite: Sendable {
         start.history.firstLeader = write.node
         start.leader = NodeName.number(in: write.node) ?? 1
         start.timeOfLostWrites = write.began - start.firstWriteDelay
+        start.writeTime = write.ended - write.began
         return .begin
     }
 
@@ -112,7 +115,7 @@ package struct FirstWrite: Sendable {
 
     /// Returns what to do if the promise compares the nodes, and they leave all reads to one.
     private func advice(on reads: [Call]) -> String? {
-        guard keep.needs.severalReaders, reads.count > 1,
+        guard keep.needs.severalReaders,
             reads.allSatisfy({ $0.isAcknowledged || $0.answer.isFromNode }),
             Set(reads.filter(\.isAcknowledged).map(\.node)).count == 1
         else { return nil }

@@ -7,6 +7,9 @@ import HuntStories
 ///
 /// If an answer is ambiguous, this type assumes that the program is correct, and suggests a line for hunt.yaml.
 package struct SurveyFindings: Sendable {
+    /// No story has enough writes to make a faster program fall behind.
+    private static let minSlowWrite: Duration = .milliseconds(50)
+
     package var profile: Profile
     package private(set) var notes: [Sentence] = []
     private let needs: CheckerNeeds
@@ -20,6 +23,18 @@ package struct SurveyFindings: Sendable {
 
     package var wantsValues: Bool {
         needs.finalReads && needs.writes.storesValues && (!traits.hasExactReads || traits.isDescribed)
+    }
+
+    package var wantsPace: Bool { profile.writeTime >= Self.minSlowWrite }
+
+    /// Learns the program's pace from writes that were sent together. If one has timed out, they have waited for each other.
+    package mutating func sawWritesAtOnce(_ writes: [Call]) {
+        let ends = writes.filter(\.isAcknowledged).map(\.ended).sorted()
+        if writes.contains(where: { $0.outcome == .unknown && !$0.answer.isFromNode }) {
+            profile.writePace = profile.writeTime
+        } else if ends.count > 1 {
+            profile.writePace = min(profile.writeTime, (ends[ends.count - 1] - ends[0]) / (ends.count - 1))
+        }
     }
 
     package func showsNew(_ read: Call) -> Bool { !written.isDisjoint(with: read.answer.values) }
@@ -108,6 +123,7 @@ package struct SurveyFindings: Sendable {
     }
 
     package mutating func sawWrite(_ write: Call) {
+        if write.isAcknowledged { profile.writeTime = min(profile.writeTime, write.ended - write.began) }
         if write.outcome != .refused, let value = write.operation.value { written.insert(value) }
     }
 
@@ -136,18 +152,17 @@ package struct SurveyFindings: Sendable {
             let read = reads.first(where: { Set($0.answer.values).count < $0.answer.values.count })
         {
             profile.habits.insert(.repeatsValues)
-            notes.append(
-                "a read repeats values (\(read.answer.sentence)), so the hunt cannot detect duplicated writes. "
-                    + "To check for them, make `each` in hunt.yaml match each value only once"
-            )
+            let reason: Sentence =
+                "a read shows a value several times (\(read.answer.sentence)), so the hunt cannot check for duplicates"
+            if needs.writes == .add { cannotCheck(.duplicates, because: reason) }
         }
         if !traits.hasExactReads, let word = reads.flatMap(\.answer.values).first(where: { !ClientRequest.isValue($0) })
         {
             profile.habits.insert(.showsOtherWords)
-            let finding: Sentence =
+            let reason: Sentence =
                 "the pattern `each` also matches \(ReadableText.onOneLine(word)), "
                 + "so the hunt may miss values that nobody wrote"
-            if needs.lastingWrites { notes.append("\(finding). To check for them, make it match only stored values") }
+            if needs.lastingWrites { cannotCheck(.otherValues, because: reason) }
         }
         let current = reads.filter(showsNew).map(\.answer.values)
         guard traits.isDescribed, let read = reads.last(where: showsNew), current.allSatisfy(earlier.isDisjoint) else {
@@ -165,6 +180,11 @@ package struct SurveyFindings: Sendable {
             "a write replaces the value before it, so \(effect)"
                 + "; to check that reads return the latest write, set `keep: register` in hunt.yaml"
         )
+    }
+
+    private mutating func cannotCheck(_ part: PassRule.Part, because reason: Sentence) {
+        profile.uncheckedParts[part] = reason
+        notes.append(reason)
     }
 
     private mutating func note(_ finding: Sentence, _ condition: String, _ key: String, _ call: Call, _ others: [Call])

@@ -17,7 +17,7 @@ extension StoryDraw {
         var faults = (0..<count).map { _ in fault(within: span) }
         involveNewcomer(in: &faults)
         faults = faults.filter { !faults.contains(where: $0.isFutile) }
-        var times = (0..<number(in: requests)).map { _ in number(in: 0...span) }
+        var times = (0..<min(number(in: requests), profile.maxRequests(in: span))).map { _ in number(in: 0...span) }
         // Bugs hide at the edges of a fault.
         for fault in faults {
             times += [fault.at + 5, fault.at + number(in: 1...fault.length), fault.at + fault.length + 5]

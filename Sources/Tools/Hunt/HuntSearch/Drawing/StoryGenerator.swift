@@ -19,7 +19,13 @@ package struct StoryGenerator: Sendable {
     /// stories, and then in one story of each `cycle`. Such a story sends transactions for up to about `time`.
     private static let faultless = (first: 3, cycle: 10, time: Duration.seconds(3))
 
+    /// Reads collide with writes after the `first` usual stories, and then once in each `interval`, if the search has
+    /// `minTime` left.
+    private static let collisions = (first: 4, interval: Duration.seconds(20), minTime: Duration.seconds(3))
+
     private let seed: UInt64
+    /// The time that the search had left when reads last collided with writes.
+    private var collidedAt: Duration?
     /// The number of usual stories so far, and of those of recovery or of the plan.
     private var drawn = 0
     private var drawnForRecovery = 0
@@ -78,6 +84,9 @@ package struct StoryGenerator: Sendable {
     /// - Parameter time: how long the search goes on.
     package mutating func next(for profile: Profile, within time: Duration, beside running: [Attempt] = []) -> Attempt {
         if let story = nextWithoutFaults(for: profile) { return Attempt(story, for: .search) }
+        if let story = nextCollisions(for: profile, within: time) {
+            return Attempt(story, for: .search, by: [.collisions])
+        }
         if let story = nextAbsence(for: profile, within: time) {
             hasDrawnAbsence = true
             return Attempt(story, for: .search, by: [.absences])
@@ -111,6 +120,18 @@ package struct StoryGenerator: Sendable {
         else { return nil }
         let draw = StoryDraw(profile, seed: "\(seed) transactions \(drawnWithTransactions)")
         return draw.burst(of: profile.volume.transactions(in: time))
+    }
+
+    /// Transactions need no such story, because they read and write at the same time anyway.
+    private mutating func nextCollisions(for profile: Profile, within time: Duration) -> Story? {
+        let (first, interval, minTime) = Self.collisions
+        let isDue = collidedAt.map { $0 - time >= interval } ?? (drawn >= first)
+        guard isDue, time >= minTime, profile.asksForReads, !profile.sendsTransactions,
+            profile.strategies.contains(.collisions)
+        else { return nil }
+        collidedAt = time
+        var draw = StoryDraw(profile, seed: "\(seed) collisions \(drawn)")
+        return draw.collisions()
     }
 
     private mutating func usualAttempt(

@@ -80,12 +80,14 @@ package struct Candidate: Sendable {
         }
         .prefix(1)
         let groups: [[Candidate]] = [
+            derive(story.faults.isEmpty ? [] : [story.changed { $0.faults = [] }], by: .fewerFaults),
             derive(story.transactionGuesses(from: breach, hasLeader: profile.hasLeader), by: .witnesses),
             derive(story.withFewerRounds, by: .rounds),
             recovery,
             boldest.flatMap { $0.derive([$0.story.inRounds], by: .rounds) },
             derive(isStaleRead ? Story.staleReads(profile) : [], by: .staleRead),
             needsOrder ? ordered + short : short + ordered,
+            derive(story.withSingleFaults(for: breach), by: .fewerFaults),
             // Where messages show the breach, an election is the likeliest cause, whatever has started it.
             derive(breach.messages.isEmpty ? [] : StoryDraw(profile, seed: "").elections, by: .usualRaces),
             derive(story.isSeries ? untilBreach.restartGuesses(profile) : [], by: .restarts),

@@ -30,6 +30,10 @@ package struct Shrinker: Sendable {
     /// So many new stories are drawn at a time, and so many reductions of an unreliable story are tried.
     private static let batch = 16
     private static let maxContenders = 6
+    /// A finding that repeats every time is final within twice the time that it took to find, or within this time.
+    private static let minTimeToFinal: Duration = .seconds(15)
+    /// The part of that time that is set aside for stopping the clusters.
+    private static let timeToStop: Duration = .seconds(1)
 
     /// All stories that were proposed. The first is the original.
     package private(set) var candidates: [Candidate]
@@ -40,6 +44,8 @@ package struct Shrinker: Sendable {
     private let areProbesTooShort: Bool
     private let extraTime: Duration
     private let areLivesDear: Bool
+    /// The time at which a finding that repeats every time is final.
+    package let timeToFinal: Duration
     /// The story in rounds that gets all remaining lives; see ``steadyStory()``.
     private var steady: Int?
     private var proposals: [Int: (guesses: [Int], reductions: [Int])] = [:]
@@ -60,8 +66,17 @@ package struct Shrinker: Sendable {
     /// - Parameters:
     ///   - took: the time of the life that has broken the promise.
     ///   - lull: the longest time in that life after which the nodes' answers still changed.
-    package init(_ story: Story, _ breach: Breach, took: Duration, lull: Duration, _ profile: Profile) {
+    ///   - foundAfter: how long the hunt had run; nil if the user has asked for shrinking, which then gets all its time.
+    package init(
+        _ story: Story,
+        _ breach: Breach,
+        took: Duration,
+        lull: Duration,
+        _ profile: Profile,
+        foundAfter: Duration? = nil
+    ) {
         self.profile = profile
+        timeToFinal = foundAfter.map { max(Self.minTimeToFinal, $0 * 2) - Self.timeToStop } ?? .seconds(Int32.max)
         original = breach
         // The short story of an anomaly does without the burst.
         let needsBurst = story.volume > 0 && breach.anomaly == nil
@@ -126,6 +141,13 @@ package struct Shrinker: Sendable {
         return [0, best] + Array(smallest.prefix(Self.maxContenders)) + Array(steadiest.prefix(Self.maxContenders))
     }
 
+    /// Whether the best story is easy to follow, and has broken the promise in each of several lives.
+    package var repeatsEveryTime: Bool {
+        let candidate = candidates[best]
+        return candidate.allLives.misses == 0 && candidate.allLives.lives >= (profile.isSlow ? 2 : Self.probes.early)
+            && candidate.story.faults.count <= 1 && !candidate.isLong
+    }
+
     /// Whether any life has broken the promise since the first.
     package var hasRecurred: Bool { candidates.reduce(0) { $0 + $1.allLives.breaches } > 1 }
 
@@ -141,6 +163,10 @@ package struct Shrinker: Sendable {
         self.time = time
         if time >= end {
             wasCutShort = isUnfinished
+            return agenda.removeAll()
+        }
+        if !hasChosen, repeatsEveryTime, time >= timeToFinal - timeOfRepetition * 1.5 { choose() }
+        if hasChosen, repeatsEveryTime, time >= timeToFinal, candidates[best].repetitions.lives >= Self.probes.early {
             return agenda.removeAll()
         }
         // A series is too long to be of use, however well it repeats. So its shrinking gets all the time.
@@ -189,8 +215,11 @@ package struct Shrinker: Sendable {
     /// The time at which shrinking has to give way to the repetitions, which take about three lives in a row.
     private var timeToChoose: Duration {
         if candidates[best].isLong { return Self.maxTimeToChoose + extraTime }
-        let life = (candidates[best].first?.time ?? .zero) + (original.property == .safety ? .zero : profile.settle)
-        return max(Self.timeToTell, min(end - life * 3, Self.maxTimeToChoose + extraTime))
+        return max(Self.timeToTell, min(end - timeOfRepetition * 3, Self.maxTimeToChoose + extraTime))
+    }
+
+    private var timeOfRepetition: Duration {
+        (candidates[best].first?.time ?? .zero) + (original.property == .safety ? .zero : profile.settle)
     }
 
     private mutating func choose() {
@@ -278,15 +307,18 @@ package struct Shrinker: Sendable {
         if agenda.isEmpty { choose() }
     }
 
-    /// Returns a candidate's size. In a slow program, neither details nor the last few requests are worth further lives.
-    private func size(_ place: Int) -> (steps: Int, details: Int) {
+    /// Returns a candidate's size. A story without faults is the smallest, and then one with a single fault, however many
+    /// requests they have. In a slow program, neither details nor the last few requests are worth further lives.
+    private func size(_ place: Int) -> (faults: Int, steps: Int, details: Int) {
         let candidate = candidates[place]
+        let faults = min(candidate.story.faults.count, 2)
         return profile.isSlow
             ? (
+                faults,
                 candidate.size.steps + max(0, 3 - candidate.story.requests.count),
                 candidate.story.volume * candidate.story.rounds
             )
-            : candidate.size
+            : (faults, candidate.size.steps, candidate.size.details)
     }
 
     private func isUntried(_ place: Int) -> Bool { candidates[place].probes.lives == 0 }

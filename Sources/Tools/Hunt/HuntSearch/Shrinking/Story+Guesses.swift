@@ -31,6 +31,17 @@ extension Story {
         return (bold + [Story(nodes: nodes, requests: witnesses, faults: suspects)] + afterOthers).map(\.hurried)
     }
 
+    /// Returns the story with each of the faults that most likely caused a breach, alone and with all requests.
+    func withSingleFaults(for breach: Breach) -> [Story] {
+        guard faults.count > 1 else { return [] }
+        let witnesses = witnesses(of: breach)
+        let past = breach.lastStep.map(until) ?? self
+        let suspects = witnesses.isEmpty ? past.faults.suffix(Self.maxSuspects).reversed() : suspects(near: witnesses)
+        // A crash may have done its damage long before anybody noticed.
+        let crashes = past.faults.filter(\.kind.kills).prefix(Self.maxSuspects)
+        return (suspects + crashes).distinct.map { fault in past.changed { $0.faults = [fault] } }
+    }
+
     /// Returns guesses that keep the bursts, and the faults that make nodes recover. These matter however long before the
     /// breach they have happened.
     func recoveryGuesses(from breach: Breach) -> [Story] {

@@ -32,6 +32,12 @@ package struct PastFault: Sendable {
             && (time.lowerBound - .milliseconds(1)...time.upperBound).contains(moment)
     }
 
+    /// Returns whether a node had a reason to give up with an error. Some programs do so when their clock is wrong, or when
+    /// they learn that they are no longer a member.
+    package func excusesError(of node: String, at moment: Duration) -> Bool {
+        [.clock, .leave].contains(kind) && active.node == node && time.lowerBound - .milliseconds(1) <= moment
+    }
+
     package var kind: Fault.Kind { active.fault.kind }
     package var length: Duration { time.upperBound - time.lowerBound }
 }

@@ -39,8 +39,9 @@ extension Story {
     ///   - roles: the roles in cluster.yaml that a step may name.
     ///   - jobs: the role of each node that is a job.
     package init(parsing text: String, roles: [String] = [], jobs: [Int: String] = [:]) throws(StoryError) {
-        var lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).enumerated()
-            .map { StoryLine(number: $0 + 1, $1, roles: roles, jobs: jobs) }.filter { !$0.words.isEmpty }[...]
+        var lines = StoryLine.all(in: text, roles: roles, jobs: jobs).filter {
+            !$0.words.isEmpty && !StoryMemory.isOwn($0)
+        }[...]
         var head = lines.popFirst() ?? StoryLine(number: 1, "")
         guard head.skip("nodes") else { throw head.expected("the number of nodes, such as \"nodes 3\"") }
         self.init(nodes: try head.number(in: Self.nodeCounts))
@@ -152,6 +153,7 @@ extension Story {
         let node = try line.nodeOfRequest()
         let key = line.skip("key") ? try line.number(in: 1...Self.maxValue, prefix: "k") : 1
         var request = ClientRequest(at: at, value: value, key: ClientRequest.key(key), node: node)
+        if value == nil, line.skip("for") { request.spread = try line.milliseconds(in: 1...Story.times.upperBound) }
         if isCAS { request.expectation = from.map { .value($0) } ?? .latest }
         request.isAwaited = try line.skipWait()
         if request.isAwaited, value != nil, line.words.first?.first?.isNumber == true {
@@ -177,8 +179,9 @@ extension ClientRequest {
         if case .value(let from) = expectation { words += ["from", from] }
         words += ["at", node.word]
         if transactions != nil, count > 1 { words += ["\(count)", "times"] }
-        if spread > 0 { words += ["over", "\(spread)ms"] }
-        return words + (isAtOnce ? ["at", "once"] : []) + (key == Self.key(1) ? [] : ["key", key])
+        if key != Self.key(1) { words += ["key", key] }
+        if spread > 0 { words += [isRepeatedRead ? "for" : "over", "\(spread)ms"] }
+        return words + (isAtOnce ? ["at", "once"] : [])
             + (isAwaited ? ["and", "wait"] : []) + (leaderSearch?.words ?? [])
     }
 }

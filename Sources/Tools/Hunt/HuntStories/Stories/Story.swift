@@ -136,7 +136,8 @@ package struct ClientRequest: Hashable, Sendable {
     /// Whether the writes of a burst are all sent together, and none is made up for. A node that is cut off then has a
     /// backlog, where the clients of another burst would turn away from it.
     package var isAtOnce = false
-    /// The time over which a burst spreads its requests; 0 to send them as fast as the program answers.
+    /// The time over which a burst spreads its requests; 0 to send them as fast as the program answers. For a read, the
+    /// time for which clients repeat it.
     package var spread: Milliseconds = 0
     /// Nil unless the burst consists of transactions instead of writes.
     package var transactions: TransactionShape?
@@ -179,6 +180,7 @@ package struct ClientRequest: Hashable, Sendable {
     }
 
     package var isBurst: Bool { count > 1 || transactions != nil }
+    package var isRepeatedRead: Bool { value == nil && spread > 0 }
     /// Whether this is a burst during which the story goes on.
     package var isBackgroundLoad: Bool { isBurst && !isAwaited && !isAtOnce }
 

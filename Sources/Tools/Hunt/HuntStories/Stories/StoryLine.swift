@@ -21,7 +21,17 @@ struct StoryLine {
         words = text.prefix { $0 != "#" }.split(whereSeparator: \.isWhitespace)[...]
     }
 
+    /// Returns all lines of a story, including the empty ones.
+    static func all(in text: String, roles: [String] = [], jobs: [Int: String] = [:]) -> [StoryLine] {
+        text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).enumerated()
+            .map { StoryLine(number: $0 + 1, $1, roles: roles, jobs: jobs) }
+    }
+
     mutating func skip(_ word: String) -> Bool { words.first == word[...] && words.popFirst() != nil }
+
+    mutating func require(_ word: String) throws(StoryError) {
+        if !skip(word) { throw expected("\"\(word)\"") }
+    }
 
     mutating func title(ofMessage: Bool) throws(StoryError) -> Title? {
         if let word = words.first.map(String.init),

@@ -23,7 +23,8 @@ extension HuntPlan {
         ("one_sender", "Election safety: messages that only one node may send in each term."),
         ("from", "The old program, from which the nodes are upgraded."),
         ("from_role", "The role whose nodes are upgraded."),
-        ("never", "Expressions for lines that no node may log, and {crash: true} to forbid crashes."),
+        ("never", "Expressions for lines that no node may log, and {crash: true} to forbid every exit."),
+        ("unchecked", "What the hunt need not check in order to pass, such as followers that refuse reads."),
         ("known", "The stories of known findings. Breaches that look like these are counted, and fail nothing."),
     ]
     private static let oneSenderKeys: ConfigKeys = [
@@ -37,7 +38,8 @@ extension HuntPlan {
         let requests = RequestSection.samples.map {
             "{keep: unique, write: \($0), read: \($0), cas: \($0), commands: {a: \($0)}}"
         }
-        let others = "{keep: [a], one_sender: {type: a, per: a}, faults: [], from: [a], known: [a], never: [a, {}]}"
+        let others =
+            "{keep: [a], one_sender: {type: a, per: a}, faults: [], from: [a], known: [a], unchecked: [a], never: [a, {}]}"
         schema.read(samples: requests + [others, "{client: [a]}", "{client: {command: [a]}}"]) {
             root,
             problems in
@@ -144,14 +146,8 @@ extension HuntPlan {
         let writes = keep.needs.writes
         let write = RequestSection(.write, holding: writes == .identify ? .id : .nothing, in: file, of: cluster)?
             .request()
-        let read = RequestSection(
-            .read,
-            holding: writes == .count ? .numbers : .distinctValues,
-            in: file,
-            of: cluster,
-            at: write?.roles
-        )?
-        .request()
+        let read = RequestSection(.read, holding: writes == .count ? .numbers : .distinctValues, in: file, of: cluster)?
+            .request()
         let cas = RequestSection(.cas, holding: .nothing, in: file, of: cluster, at: write?.roles)?.request()
         let described = DescribedDialect(write: write, read: read, cas: cas)
         if described.traits.writesKeys {
@@ -228,11 +224,12 @@ extension HuntPlan {
             }
         }
         never = NeverRules(in: file)
-        // The checker of `never` comes last, so that its breach wins. It ends a life before the nodes have settled.
-        if let never {
-            let expressions = never.expressions.map(\.text)
-            furtherCheckers.append(NeverChecker(expressions: expressions, forbidsCrashes: never.forbidsCrashes))
-        }
+        passRule.crashes = never.crashes
+        let parts = PassRule.Part.allCases.map(\.rawValue)
+        let part = ConfigValueKind.word("one of \(parts.joined(separator: ", "))", among: parts)
+        passRule.unchecked = Set(
+            file.list("unchecked", of: part, example: "[followers]", default: []).compactMap(PassRule.Part.init)
+        )
     }
 
     private mutating func readCommands(_ file: ConfigSection) {

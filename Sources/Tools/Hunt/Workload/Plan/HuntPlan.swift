@@ -53,8 +53,9 @@ package struct HuntPlan {
     package var oldRole: String?
     /// What is valid in the file, but may be a mistake; each with line and column.
     package var warnings: [String] = []
-    /// The lines and crashes that break a promise; nil if there are none.
-    package internal(set) var never: NeverRules?
+    /// The lines that break a promise.
+    var never = NeverRules()
+    package var passRule = PassRule()
     /// The checkers of further promises, such as those of `one_sender`.
     var furtherCheckers: [any Checker] = []
     /// The place of each key in the file, such as `hunt.yaml:3`.
@@ -68,7 +69,14 @@ package struct HuntPlan {
     /// Has the lists to which the variables of a command may refer.
     package var cluster = ClusterPlan()
 
-    package var checkers: [any Checker] { [keep] + furtherCheckers }
+    /// The checker of `never` comes last, so that its breach wins. It ends a life before the nodes have settled.
+    package var checkers: [any Checker] {
+        let last = NeverChecker(expressions: never.expressions.map(\.text), crashes: passRule.crashes)
+        return [keep] + furtherCheckers + (forbidsAnything ? [last] : [])
+    }
+    package var forbidsAnything: Bool { passRule.crashes != .allowed || !never.expressions.isEmpty }
+    /// Whether hunt.yaml forbids more than the crashes that no program may have.
+    package var hasOwnProhibitions: Bool { passRule.crashes == .forbidden || !never.expressions.isEmpty }
     package var needsMessages: Bool { checkers.contains(where: \.needs.messages) }
     /// The roles that take each command; nil for all.
     package var rolesOfCommands: [String: Set<String>?] { commands.mapValues(\.roles) }

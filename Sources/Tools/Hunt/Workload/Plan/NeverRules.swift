@@ -1,21 +1,23 @@
 import Basics
 import ClusterConfig
+import HuntModel
 import Posix
 import YAML
 
 /// Holds the rules under `never` in hunt.yaml: which log lines and crashes are forbidden, and how to group them.
 package struct NeverRules {
     private static let keys: ConfigKeys = [
-        ("crash", "Forbids any exit of a node that the hunt has not asked for."),
+        ("crash", "True forbids any exit of a node that the hunt has not asked for. False allows even crashes."),
         ("alike", "An expression. Two forbidden lines belong to one finding if it finds the same text in both."),
     ]
 
     private(set) var expressions: [(text: String, compiled: RegularExpression)] = []
-    private(set) var forbidsCrashes = false
+    private(set) var crashes = PassRule.Crashes.usual
     private var alike: [RegularExpression] = []
 
-    /// Returns nil if the file forbids nothing.
-    init?(in file: ConfigSection) {
+    init() {}
+
+    init(in file: ConfigSection) {
         for item in file.oneOrMore("never") {
             guard let entries = item.entries else {
                 addExpression(item, file.problems)
@@ -31,26 +33,16 @@ package struct NeverRules {
                 continue
             }
             let section = ConfigSection(item, path: "never", keys: Self.keys, problems: file.problems)
-            forbidsCrashes = section.value("crash", as: .boolean, default: forbidsCrashes)
+            if let isForbidden = section.value("crash", as: .boolean) { crashes = isForbidden ? .forbidden : .allowed }
             if let text = section.value("alike", as: .verbatim), Self.compile(text, in: item, file.problems) != nil {
                 // The outer group makes the whole match count, whatever groups the user has written.
                 if let whole = Self.compile("(\(text))", in: item, file.problems) { alike.append(whole) }
             }
         }
-        if expressions.isEmpty, !forbidsCrashes {
-            if !alike.isEmpty {
-                file.report(
-                    "never",
-                    "needs a pattern for the lines that must not be logged. "
-                        + "Its entry `alike` only groups similar lines"
-                )
-            }
-            return nil
-        }
-        if !forbidsCrashes, let word = expressions.map(\.text).first(where: ["crash", "crashes"].contains) {
+        if crashes != .forbidden, let word = expressions.map(\.text).first(where: ["crash", "crashes"].contains) {
             let warning =
                 "this `never` rule only forbids the word '\(word)' in the logs; "
-                + "to forbid crashes, write {crash: true} instead"
+                + "to forbid every exit, write {crash: true} instead"
             file.problems.warn(warning, at: file.position(of: "never"))
         }
     }

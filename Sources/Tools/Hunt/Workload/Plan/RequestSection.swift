@@ -16,7 +16,7 @@ struct RequestSection {
         ("headers", "Further headers of the HTTP request."),
         ("path", "The path of the WebSocket."),
         ("port", "A name from worker.ports, instead of the node's first port."),
-        ("role", "The role whose nodes take the request; by default that of write."),
+        ("role", "The role whose nodes take the request; by default all for read, and otherwise that of write."),
         ("yes", "An expression that successful answers match. For an HTTP write, it may be a list of statuses."),
         ("no", "An expression, or statuses, for answers after which the request certainly has no effect."),
         ("timeout", "How long to wait for the answer."),

@@ -141,6 +141,17 @@ import Testing
         #expect(reasons(kills, kinds: [.kill, .power]) == ["no power cut has happened"])
     }
 
+    @Test(arguments: [nil, 0]) func readsCollideWithWritesUnderEveryPromise(volume: Int?) throws {
+        var generator = StoryGenerator(seed: 1)
+        var profile = profile
+        profile.asksForReads = true
+        profile.volume = Volume(wanted: volume)
+        let attempts = (0..<8).map { _ in generator.next(for: profile, within: .seconds(60)) }
+        let story = try #require(attempts.first { $0.strategies == [.collisions] }).story
+        #expect(story.faults.isEmpty && story.requests.contains(where: \.isRepeatedRead))
+        #expect(story.writeCount >= 40 && (story.volume == 0) == (volume == 0) && story.isLoadable(profile.cast))
+    }
+
     @Test func eachNodeStaysAwayForAnElectionIfClientsSeeNoLeader() {
         var generator = StoryGenerator(seed: 1)
         var profile = Profile(nodes: 3, settle: .seconds(10))

@@ -15,13 +15,18 @@ import Testing
     /// Plays a whole shrinking with four clusters.
     ///
     /// - Parameter breaches: in how many of four lives an attempt breaks the promise.
-    private func shrink(_ story: Story, life: Duration = .milliseconds(100), breaches: (Attempt) -> Int)
+    private func shrink(
+        _ story: Story,
+        life: Duration = .milliseconds(100),
+        foundAfter: Duration? = nil,
+        breaches: (Attempt) -> Int
+    )
         -> (result: Candidate, told: Duration?, ended: Duration, isUnfinished: Bool)
     {
         let breach = Breach(of: "equal", .convergence, "")
         var profile = profile
         profile.startTime = life * 0.8
-        var shrinker = Shrinker(story, breach, took: life, lull: .zero, profile)
+        var shrinker = Shrinker(story, breach, took: life, lull: .zero, profile, foundAfter: foundAfter)
         var running: [(attempt: Attempt, end: Duration)] = []
         var lives = [story: 1]
         var time = Duration.zero
@@ -70,6 +75,26 @@ import Testing
             $0.story.faults.count(where: \.kind.kills) == 3 ? 4 : 0
         }
         #expect(end.result.story.stepCount <= 6 && end.result.strategies.contains(.restarts))
+    }
+
+    @Test func oneKillWithItsWritesIsPreferredToFourKillsWithout() {
+        let kills = (0..<4).map { Fault(kind: .kill, at: 10 * $0, length: 5, titles: [.leader]) }
+        let result = shrink(story.changed { $0.faults = kills }) {
+            $0.story.faults.count == 4 || !$0.story.faults.isEmpty && $0.story.requests.count >= 30 ? 4 : 0
+        }.result
+        #expect(result.story.faults.count == 1)
+    }
+
+    @Test func theFirstAttemptHasNoFault() {
+        let shrinker = Shrinker(story, Breach(of: "equal", .convergence, ""), took: .seconds(1), lull: .zero, profile)
+        #expect(shrinker.next(beside: [])?.story == story.changed { $0.faults = [] })
+    }
+
+    @Test func aStoryThatFailsEveryTimeIsFinalEarly() {
+        func end(foundAfter: Duration?) -> Duration {
+            shrink(story, life: .seconds(2), foundAfter: foundAfter) { $0.story.faults.isEmpty ? 0 : 4 }.ended
+        }
+        #expect(end(foundAfter: .seconds(10)) <= .seconds(20) && end(foundAfter: nil) > .seconds(20))
     }
 
     @Test func aShorterStoryThatRepeatsBadlyIsRefused() {

@@ -28,7 +28,7 @@ package struct TestEnding: Sendable {
 
     /// Returns whether reads that are sent at this time are the last ones.
     package func isLastRound(at time: Duration) -> Bool {
-        waits.suffice(for: .convergence, sinceChange: time, sinceHealing: time)
+        waits.suffice(for: .convergence, sinceChange: time, sinceProgress: time, sinceHealing: time)
     }
 
     /// Checks the record's final reads, which were sent at `time`. Returns when to read again; nil if never.

@@ -1,9 +1,13 @@
 import Basics
 
-/// Recognises the reports of the tools that check a running program for errors of memory, races and undefined behaviour.
-package enum SanitizerReport {
+/// Recognises the lines in which a program that may keep running reports a bug: the panic of a thread in Rust, and the
+/// reports of the tools that check for errors of memory, races and undefined behaviour.
+package enum BugReport {
     /// Returns what a line of a log says about such an error; nil for all lines but one of each report.
     package static func summary(in line: String) -> String? {
+        if line.hasPrefix("thread '"), let place = line[...].cut(at: " panicked at ")?.after {
+            return "panic at \(place.hasSuffix(":") ? place.dropLast() : place)"
+        }
         if !line[...].has("SUMMARY: "), !line[...].has(": runtime error: "), line != "WARNING: DATA RACE" { return nil }
         let text = ColouredText(line).plain[...]
         // Go's race detector.

@@ -95,7 +95,8 @@ def test_reads_reach_the_roles_that_take_no_writes(store):
     config = store.folder / "cluster.yaml"
     config.write_text(config.read_text() + "roles: {primary: {nodes: 1}, replica: {nodes: 2}}\n")
     store.promises("ordered", request("write", "PUT /log/{value}", "role: primary") + LOG.removeprefix(ADD), settle="200ms")
-    assert "node-3" in store.finding("0ms write v10 at node-1")["steps"][-1]
+    store.story("0ms write v10 at node-1")
+    assert "node-3" in store.report(*AGAIN, code=BROKEN)["stories"][0]["steps"][-1]
 
 
 def test_a_story_remembers_that_its_bug_is_rare(store, tmp_path):

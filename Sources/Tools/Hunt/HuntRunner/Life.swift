@@ -133,7 +133,8 @@ final class Life {
             try step(try previous.get())
         } catch {
             let subject: Sentence = story.startsOld && start == nil ? "with the old version, " : ""
-            result = .failure(Failure(error.exitCode, subject + error.message, advice: error.advice))
+            let failure = Failure(error.exitCode, subject + error.message, advice: error.advice)
+            result = .failure(start == nil ? failure.unlessFinding(.configuration) : failure)
         }
     }
 

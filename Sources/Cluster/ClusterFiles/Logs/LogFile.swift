@@ -88,8 +88,12 @@ package final class LogFile {
     }
 
     /// Returns a few last lines, including an incomplete one.
-    package func tail(lines count: Int) -> [LogLine] {
+    ///
+    /// - Parameter start: an earlier ``end``, before which no line is returned.
+    package func tail(lines count: Int, from start: Int64 = 0) -> [LogLine] {
         begin(last: count)
+        // A log that is shorter than it was has been replaced.
+        if start <= historyEnd { position = position.map { max($0, start) } }
         var lines: [LogLine] = []
         while let more = nextOfHistory() { lines = (lines + more).suffix(count) }
         return (lines + finish()).suffix(count)

@@ -64,6 +64,8 @@ package struct NodeStatus: Equatable, Sendable {
     /// The number of restarts by policy.
     package var restarts: Int
     package var lastExit: LastExit?
+    /// The position in the log at which the run began that has last ended; nil for the beginning, or if it is unknown.
+    package var lastRunLogStart: Int?
     /// Why the node has failed, is not ready yet or cannot be reached; nil if all is well, or if the reason is unknown.
     package var reason: Sentence?
     /// The nodes of earlier roles for which this one waits before it starts.
@@ -129,6 +131,7 @@ extension NodeStatus: APIDocument {
         fields.required("stored_nothing", &hasStoredNothing, .flag)
         fields.nullable("guarded_pid", &guardedPID, .count)
         fields.nullable("last_exit", &lastExit, .object(named: "LastExit"))
+        fields.optional("last_run_log_start", &lastRunLogStart, .largeCount)
         fields.nullable("reason", &reason, .sentence)
         fields.optional("labelled_reason", &reason.labelledText, .text)
         fields.required("updated", &updated, .texts)

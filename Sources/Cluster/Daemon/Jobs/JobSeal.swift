@@ -29,7 +29,7 @@ struct JobSeal {
 
     /// Warns if the seal has refused something. Call this before the job learns of its exit.
     func finish(after status: ExitStatus, of job: Node) {
-        let log = LogFile(of: job.name, at: job.logPath, timeout: .zero).tail(lines: Self.searchedLines).map(\.text)
+        let log = job.latestOutput(lines: Self.searchedLines)
         guard let attempt = seal.finish(after: log, in: job), job.state != .stopping else { return }
         let purpose: Sentence =
             attempt.isAtLocalServer

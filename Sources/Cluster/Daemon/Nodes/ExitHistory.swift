@@ -11,6 +11,8 @@ struct ExitHistory {
 
     /// When the latest process exited.
     var exitedAt: Timestamp?
+    /// The position in the log at which the run began that has last ended, or has failed to start.
+    var logStart: Int64 = 0
     /// Why the latest process has ended, if its driver has found out.
     var explanation: LastExit.Explanation?
     /// What the driver has found out about the latest exit; nil if the exit status says all.
@@ -50,8 +52,9 @@ struct ExitHistory {
         if case .startupTimedOut = reason { hasMissedStartup = true }
     }
 
-    mutating func exited(at time: Timestamp) {
+    mutating func exited(at time: Timestamp, logStart: Int64) {
         exitedAt = time
+        self.logStart = logStart
         lastHung = hung
         lastMissedStartup = hasMissedStartup
     }
@@ -90,6 +93,7 @@ extension ExitHistory {
     /// Begins the history of a new process, which keeps only the last exit.
     private init(after earlier: ExitHistory) {
         exitedAt = earlier.exitedAt
+        logStart = earlier.logStart
         explanation = earlier.explanation
         lastHung = earlier.lastHung
         lastMissedStartup = earlier.lastMissedStartup

@@ -62,6 +62,7 @@ extension Node {
         }
         status.restarts = lifecycle.restarts
         status.lastExit = lastExit
+        if history.logStart > 0 { status.lastRunLogStart = Int(history.logStart) }
         status.updated = ledger.applied.copiedFiles
         status.outdated = ledger.applied.skippedFiles
         status.outOfDate = ledger.pending.names

@@ -77,6 +77,8 @@ final class Node {
     private var restartedAt: Instant?
     private(set) var stopPurpose = StopPurpose.request
     private(set) var history = ExitHistory()
+    /// The position in the log at which the latest process of a user's program began to write; 0 if it was adopted.
+    private(set) var logStart: Int64 = 0
     /// Whether the node has had a process under this daemon since the latest reset.
     private(set) var hasRun = false
     /// Whether the node is a job, and its latest run has succeeded.
@@ -134,6 +136,11 @@ final class Node {
     /// Returns where the daemon finds one of the node's ports, in the order in which it should try.
     func addresses(of port: Int) -> [SocketAddress] {
         services.loopback.actualAddresses(of: number, port: UInt16(clamping: port))
+    }
+
+    /// Returns the last lines that the latest process has logged. It does not wait for a rotation of the log.
+    func latestOutput(lines count: Int) -> [String] {
+        LogFile(of: name, at: logPath, timeout: .zero).tail(lines: count, from: logStart).map(\.text)
     }
 
     func report(_ event: Event) { services.report(self, event) }
@@ -246,6 +253,8 @@ final class Node {
     func beginDeparture() { isDeparting = true }
     /// Spares the folder when the node is removed. No later request can undo that.
     func keepFolder() { keepsFolder = true }
+    /// Keeps the lines that the log has so far out of every report on the next process.
+    func markLogStart() { logStart = LogFile(of: name, at: logPath, timeout: .zero).end }
     /// Records why the latest process has ended; nil if nobody knows, or if the cause has been removed.
     func explainExit(_ explanation: LastExit.Explanation?) { history.explanation = explanation }
     func blameExit(on blame: ExitBlame) { history.blame = blame }
@@ -395,7 +404,7 @@ final class Node {
         isDone = settings.isJob && status.isSuccess && state != .stopping
         if isDone { succeededOn.formUnion(foldersOfServers.values.joined()) }
         if state != .stopping, wasWatched { recordOutputs() }
-        history.exited(at: Timestamp.now())
+        history.exited(at: Timestamp.now(), logStart: logStart)
         handle { $0.exited(id, status: status, at: loop.now, using: &random) }
     }
 
@@ -459,6 +468,8 @@ final class Node {
     }
 
     private func spawnFailed(_ id: SpawnID, _ failure: SpawnFailure, refusal: Sentence? = nil) {
+        markLogStart()
+        history.logStart = logStart
         history.explanation = nil
         history.refusal = refusal
         handle { $0.spawnFailed(id, failure, at: loop.now, using: &random) }

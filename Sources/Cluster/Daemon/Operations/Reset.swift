@@ -249,10 +249,9 @@ struct Reset: Operation {
 
     /// Returns what the supervisor knows and what the program has said, each after a colon.
     private func reason(of node: Node) -> Sentence {
-        let log = LogFile(of: node.name, at: node.logPath, timeout: .zero)
         let said: Sentence? =
             node.history.explanation?.summary
-            ?? ErrorLine.telling(in: log.tail(lines: ErrorLine.searchedLines).map(\.text)).map {
+            ?? ErrorLine.telling(in: node.latestOutput(lines: ErrorLine.searchedLines)).map {
                 Sentence(String($0.prefix(Self.maxQuoteLength)))
             }
         let known: Sentence? = node.status().reason ?? node.lifecycle.lastExit.map { "\($0.status)" }

@@ -21,8 +21,6 @@ final class OwnProgram {
 
     private unowned let node: Node
     private let network: Network
-    /// The position in the log at which the latest process began to write; 0 if it was adopted.
-    private var logStart: Int64 = 0
     /// The port for which the next process has to wait.
     private var blockedPort: UInt16?
     /// Whether such a wait has timed out since a ready process has last exited.
@@ -42,7 +40,7 @@ final class OwnProgram {
     }
 
     /// Keeps the log lines of the last process out of the explanation for the next one.
-    func forgetLastProcess() { logStart = log.end }
+    func forgetLastProcess() { node.markLogStart() }
 
     // MARK: End
 
@@ -61,7 +59,7 @@ final class OwnProgram {
         )
         if listener == nil {
             let isEarly = if case .startupTimedOut = reason { true } else { false }
-            blame(suspect, log: lines(from: logStart), isEarly: isEarly)
+            blame(suspect, log: lines(from: node.logStart), isEarly: isEarly)
         }
         // Warns only when the advice has changed. A wrong listener was reported when it was found.
         guard let found = explanation, let advice = found.advice, advice != before, listener == nil else {
@@ -92,7 +90,7 @@ final class OwnProgram {
         if isEarly, hasOwnPort { awaitPortIfBlocked() }
         // A blocked port explains the exit, unless the probe is a suspect: its own connection may be the one that blocks.
         guard blockedPort == nil || suspect != nil else { return node.blameExit(on: .nothing) }
-        let log = lines(from: logStart)
+        let log = lines(from: node.logStart)
         if !status.isSuccess {
             let reason = CrashReason(log: log)
             explanation = reason.map(LastExit.Explanation.init)

@@ -48,7 +48,7 @@ final class HangInspector {
     var activityAndLastLine: String? {
         guard let activity else { return nil }
         log.output.flush()
-        let lines = LogFile(of: node.name, at: node.logPath).tail(lines: ErrorLine.searchedLines).map(\.text)
+        let lines = node.latestOutput(lines: ErrorLine.searchedLines)
         guard let said = ErrorLine.telling(in: lines) else { return activity }
         return "\(activity); its last \(said == lines.last ? "log line" : "error"): \(said.prefix(Self.maxQuoteLength))"
     }
@@ -104,15 +104,16 @@ final class HangInspector {
 
     private func report(_ silence: NodeLifecycle.Silence, of pid: Int32) {
         let key = node.state == .starting ? "health.startup" : "health.timeout"
+        let limit = (silence.overdueFrom - silence.since).brief
         let facts = [
-            "\(lack) after \((silence.overdueFrom - silence.since).brief)",
+            "\(lack) after \(limit)",
             node.driver.complaint ?? ProcessTree.activity(under: pid), Self.doubt,
         ]
         node.warn(
             Sentence(facts.compactMap(\.self).joined(separator: "; ")),
             advice:
                 Advice.restart([node]).instruction("If it hangs, restart it")
-                + ". To kill such a node automatically, set \(key) in cluster.yaml"
+                + ". To kill such a node automatically, set \(key) in cluster.yaml to a time other than \(limit)"
         )
     }
 }

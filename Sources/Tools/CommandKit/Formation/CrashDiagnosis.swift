@@ -91,10 +91,7 @@ package struct CrashDiagnosis: Equatable {
 extension CrashDiagnosis.Crash {
     /// Takes the daemon's explanation, or else the last telling lines of the node's log.
     init(_ node: NodeStatus, in layout: Layout) {
-        let log = LogFile(of: node.name, at: layout.logPath(of: node.name)).tail(
-            lines: CrashDiagnosis.searchedLineCount
-        )
-        var lines = Array(CrashDiagnosis.relevantLines(log).suffix(CrashDiagnosis.lineCount))
+        var lines = Array(node.linesOfLastRun(in: layout.logPath(of: node.name)).suffix(CrashDiagnosis.lineCount))
         if let exit = node.lastExit, let explanation = exit.explanation {
             let quotesLog = exit.hung == nil && exit.cause != .code(0)
             lines = explanation.lines + (quotesLog ? [] : lines.map { "\(node.name) | \($0)" })
@@ -119,6 +116,14 @@ extension LastExit.Explanation {
 }
 
 extension NodeStatus {
+    /// Returns the relevant lines at the end of a log. Those of earlier runs are left out: their errors may have been fixed.
+    func linesOfLastRun(in path: String) -> [String] {
+        let log = LogFile(of: name, at: path)
+        return CrashDiagnosis.relevantLines(
+            log.tail(lines: CrashDiagnosis.searchedLineCount, from: Int64(lastRunLogStart ?? 0))
+        )
+    }
+
     /// `node-2 failed: gave up after 5 restarts in 30 s`, and below it why the last process has ended.
     package var failureText: Sentence {
         "\(node: name) failed: \(reason ?? "see its log")\(lastExit?.explanation?.indentedLines ?? "")"

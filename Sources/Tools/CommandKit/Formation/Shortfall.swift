@@ -236,8 +236,9 @@ extension NodeStatus {
             }
             // Do not quote the log after SIGKILL, about which it says nothing.
             if exit.cause == .signal(Signal.kill.name) { return nil }
-            let log = LogFile(of: name, at: "\(directory)/node.log").tail(lines: CrashDiagnosis.searchedLineCount)
-            return ErrorLine.telling(in: CrashDiagnosis.relevantLines(log)).map { "\(exit.cause.text): \($0)" }
+            return ErrorLine.telling(in: linesOfLastRun(in: "\(directory)/node.log")).map {
+                "\(exit.cause.text): \($0)"
+            }
         }
         let hasWordOfJob = stateWord != state.rawValue
         let predicate = hasWordOfJob ? "is \(stateWord)" : state.predicate

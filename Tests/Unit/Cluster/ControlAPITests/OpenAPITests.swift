@@ -45,6 +45,7 @@ import Testing
         mesh.crashLoops = ["node-1": CrashLoop(crashes: 2, uptime: .seconds(1))]
         var node = NodeStatus(name: "node-1", number: 1, state: .ready, port: 4001, isPublic: true, directory: "/x")
         node.isSlowToStart = true
+        node.lastRunLogStart = 80
         node.catchingUpTo = 9
         node.problems = ["refuses transactions"]
         node.isJob = true

@@ -38,10 +38,10 @@ import Testing
     @Test func aMissedStartupIsRememberedUntilTheNextProcessExits() {
         var history = ExitHistory()
         history.hung(.startupTimedOut(.seconds(1)), complaint: nil, activity: nil)
-        history.exited(at: Timestamp.now())
+        history.exited(at: Timestamp.now(), logStart: 0)
         history.note(.started(SpawnID(2)))
         #expect(history.lastMissedStartup)
-        history.exited(at: Timestamp.now())
+        history.exited(at: Timestamp.now(), logStart: 0)
         #expect(!history.lastMissedStartup)
     }
 

@@ -48,6 +48,17 @@ class TestVariables:
         assert "cluster.yaml:2:8: the variable LAB_NODES is not set" in result.stderr
 
 
+def test_a_misspelt_file_is_refused_while_the_cluster_runs(cluster: Cluster) -> None:
+    (cluster.directory / "cluster.yaml").rename(cluster.directory / "own.yaml")
+    cluster.do("up", 1, "--file", "own.yaml")
+    for verb in (["up"], ["add"], ["restart", "all"], ["down"]):
+        result = cluster.run(*verb, "--file", "onw.yaml")
+        assert result.returncode == WRONG_CONFIGURATION and "onw.yaml does not exist" in result.stderr
+        assert "down --keep" not in result.stderr
+    (cluster.directory / "own.yaml").unlink()
+    cluster.do("down", "--file", "own.yaml")
+
+
 class TestKillForAWhile:
     def test_the_node_stays_dead_until_somebody_starts_it(self, mesh: Cluster) -> None:
         for command in (["start", 2], ["up"]):

@@ -48,6 +48,7 @@ package struct Invocation {
             return Layout(directory: directory)
         }
         let here = try exactLayout()
+        try refuseMissingFile(in: here)
         let search = ClusterSearch(from: here)
         let near = search.layout(looksDown: !arguments.has(.directory))
         // A script that names a directory asks about that very one.
@@ -55,6 +56,21 @@ package struct Invocation {
             project.isOwn
         else { return near }
         return project.layout
+    }
+
+    /// Throws if `--file` is misspelt. A running daemon has its own file, so nothing else would try to read this one.
+    private func refuseMissingFile(in layout: Layout) throws(Failure) {
+        guard let file = layout.file, try reporting(FileInfo.ifExists(at: layout.configFile)) == nil,
+            let pid = layout.runningDaemon, let daemon = try reporting(DaemonStart.Predecessor(pid))
+        else { return }
+        let running = Layout(directory: layout.directory, file: daemon.file)
+        // The cluster's own file may have been deleted, and `down` still has to work.
+        if File.normalised(running.configFile) == File.normalised(layout.configFile) { return }
+        throw Failure(
+            .configuration,
+            "\(file) does not exist; the running cluster was started with \(running.configName)",
+            advice: "Correct the name, or leave out --file"
+        )
     }
 
     var usesCopyOfRun: Bool { copyOfRun?.isEmpty == false && !arguments.has(.directory) }

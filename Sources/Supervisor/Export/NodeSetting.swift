@@ -108,7 +108,7 @@ enum NodeSetting: String, CaseIterable {
         case (.hangs, .kubernetes):
             fate(
                 .noted("Kubernetes restarts a node whose port has closed, but not one that hangs"),
-                if: node.hangLimit != nil
+                if: node.hangLimit != nil && (node.isBuiltIn || node.readiness == nil)
             )
         case (.hangs, .compose), (.hangs, .systemd): fate(lacking, if: node.hangLimit != nil)
 
@@ -223,9 +223,9 @@ extension NodeSettings {
     /// How often an engine retries a job that fails. Nobody watches a deployed job, so there is always a limit.
     var retriesOfJob: Int { lifecycle.restart == .never ? 0 : (lifecycle.limit ?? IntensityLimit()).count }
 
-    /// How long a start may take; nil unless the user has set a limit.
+    /// How long a start may take; nil unless the user has changed the limit.
     var startupLimit: Duration? { lifecycle.health.flatMap { $0.isStartupStrict ? $0.startup : nil } }
 
-    /// How long the node may fail its health check; nil unless the user has set a limit.
-    var hangLimit: Duration? { lifecycle.health.flatMap { $0.isTimeoutStrict && readiness == nil ? $0.timeout : nil } }
+    /// How long the node may fail its health check; nil unless the user has changed the limit.
+    var hangLimit: Duration? { lifecycle.health.flatMap { $0.isTimeoutStrict ? $0.timeout : nil } }
 }

@@ -8,14 +8,23 @@ extension LifecyclePolicy {
     ]
 
     /// Reads the sections `restart`, `stop` and `health`.
-    init(in file: ConfigSection, health healthSection: ConfigSection, defaults: LifecyclePolicy) {
+    ///
+    /// - Parameter times: the times that `health` inherits, even from a section with `check: none`.
+    init(
+        in file: ConfigSection,
+        health healthSection: ConfigSection,
+        times: HealthPolicy = HealthPolicy(),
+        defaults: LifecyclePolicy
+    ) {
         self = defaults
         let section = file.section("restart", keys: Self.restartKeys)
         restart = section.value("policy", as: .oneOf, default: restart)
         backoff = Backoff(in: section, defaults: backoff)
         limit = IntensityLimit(in: section, defaults: limit ?? IntensityLimit())
         stop = StopPolicy(in: file, defaults: stop)
-        health = HealthPolicy.read(in: healthSection, defaults: health)
+        let check = healthSection.value("check", as: .oneOf, default: health == nil ? HealthPolicy.Check.none : .auto)
+        let ownTimes = HealthPolicy(in: healthSection, defaults: times)
+        health = check == .none ? nil : ownTimes
     }
 }
 
@@ -88,41 +97,31 @@ extension HealthPolicy {
     static let keys: ConfigKeys = [
         ("check", "With none, only an exit counts as a failure."),
         ("interval", "The time between two checks."),
-        ("timeout", "If set, a node that fails the check this long is killed."),
+        ("timeout", "A node that fails the check this long is reported. With any value but the default, it is killed."),
         ("startup", "How long a process may take to become ready."),
-        ("ready", "A command that succeeds once the node is ready."),
+        ("ready", "A command that succeeds while the node is ready."),
     ]
 
     /// The values of `health.check`.
-    private enum Check: String, CaseIterable {
+    fileprivate enum Check: String, CaseIterable {
         /// Heartbeats of the built-in worker, connections to the port of any other program.
         case auto
         case none
     }
 
-    /// Returns nil for `check: none`.
-    fileprivate static func read(in section: ConfigSection, defaults: HealthPolicy?) -> HealthPolicy? {
-        let (usual, builtIn) = (defaults ?? HealthPolicy(), HealthPolicy())
-        let check = section.value("check", as: .oneOf, default: defaults == nil ? Check.none : .auto)
+    init(in section: ConfigSection, defaults usual: HealthPolicy) {
         let period = ConfigValueKind<Duration>.duration(ConfigLimits.period)
-        var health = HealthPolicy(
+        self.init(
             interval: section.value("interval", as: period, default: usual.interval),
             timeout: section.value("timeout", as: period, default: usual.timeout),
             startup: section.value("startup", as: period, default: usual.startup)
         )
-        // `init` and `config` write out every key, so in such a section a default value is not the user's choice.
-        let isComplete = ["check", "interval", "timeout", "startup"].allSatisfy { section.node($0) != nil }
-        health.isTimeoutStrict =
-            isComplete ? health.timeout != builtIn.timeout : section.node("timeout") != nil || usual.isTimeoutStrict
-        health.isStartupStrict =
-            isComplete ? health.startup != builtIn.startup : section.node("startup") != nil || usual.isStartupStrict
-        if health.timeout < health.interval {
-            let (shorter, longer) = (DurationFormat.text(health.timeout), DurationFormat.text(health.interval))
+        if timeout < interval {
+            let (shorter, longer) = (DurationFormat.text(timeout), DurationFormat.text(interval))
             section.problems.report(
                 "\(section.path).timeout (\(shorter)) is shorter than \(section.path).interval (\(longer))",
                 at: section.position(of: section.node("timeout") == nil ? "interval" : "timeout")
             )
         }
-        return check == .none ? nil : health
     }
 }

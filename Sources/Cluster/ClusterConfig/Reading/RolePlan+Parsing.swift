@@ -37,7 +37,8 @@ extension RolePlan {
                 : "is not a name; expected \(RoleName.expectation)"
             file.problems.report("'\(entry.key.abridged)' in roles \(problem)", at: entry.keyPosition)
         }
-        var roles = entries.map { RolePlan($0, among: entries.map(\.key), defaults: defaults, file.problems) }
+        let times = HealthPolicy(in: file.section("health", keys: HealthPolicy.keys), defaults: HealthPolicy())
+        var roles = entries.map { RolePlan($0, among: entries.map(\.key), defaults: defaults, times, file.problems) }
         let isBuiltIn = { (role: RolePlan) in role.worker.command == NodeProgram.builtIn }
         for (entry, role) in zip(entries, roles)
         where isBuiltIn(role) && !roles.allSatisfy(isBuiltIn) && entry.value["command"] == nil {
@@ -75,7 +76,13 @@ extension RolePlan {
         return paths
     }
 
-    private init(_ entry: YAMLEntry, among names: [String], defaults: RolePlan, _ problems: ConfigProblems) {
+    private init(
+        _ entry: YAMLEntry,
+        among names: [String],
+        defaults: RolePlan,
+        _ healthTimes: HealthPolicy,
+        _ problems: ConfigProblems
+    ) {
         self = defaults
         let section = ConfigSection(
             entry.value,
@@ -92,7 +99,7 @@ extension RolePlan {
         keepsData = section.value("keep_data", as: .boolean) ?? keepsData
         worker = WorkerPlan(in: section, defaults: worker)
         let health = section.section("health", keys: HealthPolicy.keys)
-        lifecycle = LifecyclePolicy(in: section, health: health, defaults: lifecycle)
+        lifecycle = LifecyclePolicy(in: section, health: health, times: healthTimes, defaults: lifecycle)
         readiness = health.command("ready", example: "[etcdctl, endpoint, health]") ?? readiness
         hooks = HookPlan(inRole: section, defaults: hooks)
         network = NodeOverride(networkIn: section, default: true)

@@ -34,9 +34,8 @@ package enum DefaultConfiguration {
         stop: {signal: TERM, timeout: 5s}   # how to stop a node; after the timeout, its processes are killed
 
         # A node is reported if it fails the health check for `timeout`, or is not ready after `startup`.
-        # With the four values below, your own program is killed only if it is really stuck, and not if it is merely slow.
+        # With the values below, your own program is killed only if it is really stuck, and not if it is merely slow.
         # If you change `timeout` or `startup`, the program is always killed when that time is over.
-        # If you delete one of the four keys, a remaining `timeout` or `startup` has that effect too.
         health: {check: auto, interval: 1s, timeout: 5s, startup: 30s}
 
         hooks: {timeout: 30s}       # your own commands for certain moments: build, init, ready, adding, added, removed

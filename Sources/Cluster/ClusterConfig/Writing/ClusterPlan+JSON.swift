@@ -10,15 +10,11 @@ extension ClusterPlan {
     package var yaml: String { yaml(after: { $0 }) }
 
     /// Returns that text, after a change to the document that it is made from.
-    package func yaml(after change: (JSONValue) -> JSONValue) -> String {
-        YAMLText.text(of: change(json(keepingStrictness: true)))
-    }
+    package func yaml(after change: (JSONValue) -> JSONValue) -> String { YAMLText.text(of: change(json)) }
 
     /// The plan with the keys and notations of cluster.yaml.
-    package var json: JSONValue { json(keepingStrictness: false) }
-
-    private func json(keepingStrictness: Bool) -> JSONValue {
-        let shared = unnamedRole.sections(over: HealthPolicy(), keepingStrictness)
+    package var json: JSONValue {
+        let shared = unnamedRole.sections
         var members: JSONObject = [
             "name": .string(name), "nodes": .number(JSONNumber(nodes)), "base_port": .number(JSONNumber(basePort)),
             "hosts": .string(hosts.rawValue), "template": template.json, "worker": .object(worker.members),
@@ -36,7 +32,7 @@ extension ClusterPlan {
         ]
         if !roles.isEmpty {
             members["nodes"] = nil
-            members["roles"] = .members(roles.map { ($0.name ?? "", $0.json(over: unnamedRole, keepingStrictness)) })
+            members["roles"] = .members(roles.map { ($0.name ?? "", $0.json(over: unnamedRole)) })
         }
         if network != NetworkPlan() { members["network"] = network.json }
         members["sources"] = sources.map(JSONValue.strings)
@@ -59,7 +55,7 @@ extension ClusterPlan {
 
 extension RolePlan {
     /// Returns the keys in which the role differs from the one that it inherits from.
-    fileprivate func json(over base: RolePlan, _ keepsStrictness: Bool) -> JSONValue {
+    fileprivate func json(over base: RolePlan) -> JSONValue {
         var members: JSONObject = ["nodes": .number(JSONNumber(nodes))]
         if let job { members["job"] = .string(job.rawValue) }
         if !after.isEmpty { members["after"] = .strings(after) }
@@ -74,8 +70,7 @@ extension RolePlan {
         inherited.environmentFiles = []
         if own.publish.isEmpty, !inherited.publish.isEmpty { members["publish"] = .strings([]) }
         members.add(own.members, unlessIn: inherited.members)
-        let health = base.lifecycle.health
-        members.add(sections(over: health, keepsStrictness), unlessIn: base.sections(over: health, keepsStrictness))
+        members.add(sections, unlessIn: base.sections)
         if isJob { members["health"] = nil }
         var ownHooks = JSONObject()
         ownHooks.add(hooks.members(HookPlan.Name.ofRole), unlessIn: base.hooks.members(HookPlan.Name.ofRole))
@@ -84,11 +79,9 @@ extension RolePlan {
         return .object(members)
     }
 
-    /// Returns the sections `restart`, `stop` and `health`.
-    ///
-    /// - Parameter inherited: the policy from which the parser takes the keys that `health` omits.
-    fileprivate func sections(over inherited: HealthPolicy?, _ keepsStrictness: Bool) -> JSONObject {
-        var health = lifecycle.health.map { keepsStrictness ? $0.json(over: inherited) : $0.json } ?? ["check": "none"]
+    /// The sections `restart`, `stop` and `health`.
+    fileprivate var sections: JSONObject {
+        var health = lifecycle.health?.json ?? ["check": "none"]
         health["ready"] = readiness.map(JSONValue.strings)
         return [
             "restart": lifecycle.restartJSON,
@@ -170,19 +163,6 @@ extension HealthPolicy {
             "check": "auto", "interval": .duration(interval), "timeout": .duration(timeout),
             "startup": .duration(startup),
         ]
-    }
-
-    /// The parser takes a default deadline as strict only in an incomplete section, so this omits keys where needed.
-    fileprivate func json(over inherited: HealthPolicy?) -> JSONObject {
-        let usual = HealthPolicy()
-        guard isTimeoutStrict && timeout == usual.timeout || isStartupStrict && startup == usual.startup else {
-            return json
-        }
-        var members: JSONObject = inherited == nil ? ["check": "auto"] : [:]
-        if inherited != nil || interval != usual.interval { members["interval"] = .duration(interval) }
-        if isTimeoutStrict { members["timeout"] = .duration(timeout) }
-        if isStartupStrict { members["startup"] = .duration(startup) }
-        return members
     }
 }
 

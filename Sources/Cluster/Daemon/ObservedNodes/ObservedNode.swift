@@ -133,7 +133,7 @@ final class ObservedNode: NodeDriver {
         status.transactions = pool?.report?.transactions
         status.hasStoredNothing = pool?.hasStoredNothing ?? false
         let listener = refusedPeer.map(hasNoLink) == true ? ipv6Only : wrongListener
-        let others = listener?.text ?? complaint
+        let others = listener?.text ?? complaint.map { node.state == .unready ? "unhealthy: \($0)" : $0 }
         status.reason = program.portProblem ?? refusal?.summary ?? others.map { Sentence($0) }
         if status.reason == nil, probe != nil, harm.explainsHang { status.reason = harmText }
     }
@@ -174,12 +174,15 @@ final class ObservedNode: NodeDriver {
             return ReadinessCheck(
                 interval: health.interval,
                 loop: node.loop,
-                attempt: { [unowned node] done in
+                attempt: { [unowned node] lastSuccess, done in
                     // A command that is slow, or lacks a processor, gets more time with each attempt.
-                    let waited = health.isTimeoutStrict ? nil : node.lifecycle.silence.map { node.loop.now - $0.since }
-                    let timeout = max(health.timeout, (waited ?? .zero) * 2)
+                    let waited = node.lifecycle.silence.map { node.loop.now - $0.since } ?? .zero
+                    let needed = health.isTimeoutStrict ? .zero : max(waited, lastSuccess) * 2
+                    let timeout = max(health.timeout, needed)
                     return node.spawner.run(command, timeout: timeout, splitsOutput: false, done: done)
                 },
+                // The policy has no `health` with `check: none`, and in a hunt.
+                isWatching: { [unowned node] in node.state == .ready && node.lifecycle.policy.health != nil },
                 report: report
             )
         }

@@ -67,7 +67,7 @@ extension NodeLifecycle {
         /// When the shell should begin to look for evidence of a hang, so that it has enough soon after ``overdueFrom``.
         package let suspectFrom: Instant
         package let overdueFrom: Instant
-        /// Whether the user has set the deadline, so that it kills without evidence.
+        /// Whether the user has changed the deadline, so that it kills without evidence.
         package let isStrict: Bool
     }
 

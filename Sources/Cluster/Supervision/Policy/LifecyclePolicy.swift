@@ -65,10 +65,12 @@ package struct HealthPolicy: Hashable, Sendable {
     package let timeout: Duration
     /// The time that a new process has to get ready.
     package let startup: Duration
-    /// Whether the user has set ``timeout``. A strict deadline kills without evidence of a hang.
-    package var isTimeoutStrict = false
-    /// Whether the user has set ``startup``.
-    package var isStartupStrict = false
+
+    /// Whether ``timeout`` is strict: it then kills without evidence of a hang. The default is not strict even where
+    /// cluster.yaml spells it out, as the files of `init` and `config` do.
+    package var isTimeoutStrict: Bool { timeout != HealthPolicy().timeout }
+    /// The same for ``startup``.
+    package var isStartupStrict: Bool { startup != HealthPolicy().startup }
 
     package init(interval: Duration = .seconds(1), timeout: Duration = .seconds(5), startup: Duration = .seconds(30)) {
         self.interval = interval.bounded

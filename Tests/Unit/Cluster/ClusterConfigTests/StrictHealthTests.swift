@@ -4,16 +4,31 @@ import Testing
 @testable import ClusterConfig
 
 struct StrictHealthTests {
-    @Test(arguments: [
-        ("interval: 2s", false, false), ("timeout: 5s", true, false), ("startup: 30s", false, true),
-        ("timeout: 5s, startup: 30s", true, true), ("timeout: 5s, startup: 9s", true, true),
-        ("check: auto, interval: 1s, timeout: 5s, startup: 30s", false, false),
-        ("check: auto, interval: 1s, timeout: 9s, startup: 30s", true, false),
-    ])
-    func onlyADeadlineThatTheUserHasChosenIsStrict(keys: String, timeout: Bool, startup: Bool) throws {
-        let read = try plan("health: {\(keys)}")
+    /// Every subset of the keys, each with its default value.
+    private static let sections = ["check: auto", "interval: 1s", "timeout: 5s", "startup: 30s"].reduce([[String]()]) {
+        sections,
+        key in sections + sections.map { $0 + [key] }
+    }
+
+    private func health(_ keys: [String]) throws -> HealthPolicy {
+        let read = try plan("health: {\(keys.joined(separator: ", "))}")
         #expect(try plan(read.yaml) == read, "a copy gets its plan from this text")
-        let health = try #require(read.lifecycle.health)
-        #expect(health.isTimeoutStrict == timeout && health.isStartupStrict == startup)
+        return try #require(read.lifecycle.health)
+    }
+
+    @Test(arguments: sections)
+    func onlyAChangedDeadlineIsStrictWhateverTheOtherKeys(keys: [String]) throws {
+        let usual = try health(keys)
+        #expect(!usual.isTimeoutStrict && !usual.isStartupStrict)
+        let timeout = try health(keys.filter { !$0.hasPrefix("timeout") } + ["timeout: 9s"])
+        #expect(timeout.isTimeoutStrict && !timeout.isStartupStrict)
+        let startup = try health(keys.filter { !$0.hasPrefix("startup") } + ["startup: 9s"])
+        #expect(!startup.isTimeoutStrict && startup.isStartupStrict)
+    }
+
+    @Test func aRoleInheritsTheTimesOfASectionWithoutACheck() throws {
+        let read = try plan("{health: {check: none, timeout: 9s}, roles: {a: {command: a, health: {check: auto}}}}")
+        #expect(read.node(1).lifecycle.health?.timeout == .seconds(9))
+        #expect(try plan(read.yaml) == read)
     }
 }

@@ -26,6 +26,8 @@ final class Cluster {
     var page: PageRecord? { didSet { saver.changed() } }
     /// The ``ClusterRecord/compatibility`` to record. A daemon that starts no processes keeps the earlier number.
     var compatibility = Version.compatibility
+    /// The ``ClusterRecord/variables`` of the earlier daemon, if this one starts no processes.
+    var earlierVariables: [String: String]?
     /// Called when cluster.yaml gives the page another address.
     var pageChanged: () -> Void = {}
     /// Called when the cluster is down, with whether its state is kept.
@@ -173,6 +175,8 @@ final class Cluster {
             hosts: parts.plan.separateHosts
         )
         record.compatibility = compatibility
+        // No later command starts a temporary cluster again.
+        if parts.copy == nil { record.variables = earlierVariables ?? parts.applied.current.referencedVariables }
         record.isSetUp = nodes.isSetUp
         record.isCreated = nodes.isCreated
         return record

@@ -26,7 +26,10 @@ struct RunningDaemon {
         DaemonLog.noting(Bin(layout).finishInterruptedSwap)
         var record = try StateMigration(layout: layout).load()
         if !isForStopping, record?.hasIncompatibleNodes(in: layout) == true { throw .incompatibleCluster }
-        var setup = isForStopping ? ClusterSetup.forStopping(layout) : try ClusterSetup.load(layout)
+        let shell = CurrentProcess.environment()
+        let variables = record?.variables(under: shell) ?? shell
+        var setup: ClusterSetup =
+            isForStopping ? .forStopping(layout, variables: variables) : try .load(layout, variables: variables)
         // The copy of `hunt` or `check` has a loopback of its own, so its addresses are in nobody's way.
         let needsHosts =
             setup.plan.hosts == .separate && setup.canStart && (try? TemporaryRoot(around: layout))?.isForRun != false
@@ -55,7 +58,7 @@ struct RunningDaemon {
                 plan,
                 layout,
                 transport.loop,
-                environment: CurrentProcess.environment(),
+                environment: variables,
                 mayStart: setup.canStart,
                 copy: copy,
                 gateways: gateways?.block
@@ -73,7 +76,10 @@ struct RunningDaemon {
             }
             DaemonLog.noting { () throws(SystemCallError) in try FolderAccess.closeOpenFolders(in: layout) }
             if setup.canStart { server.page.open(plan, last: record?.page, on: transport) }
-            if let record, !setup.canStart { cluster.compatibility = record.compatibility }
+            if let record, !setup.canStart {
+                cluster.compatibility = record.compatibility
+                cluster.earlierVariables = record.variables
+            }
             cluster.page = server.page.address ?? record?.page
             parts.network.start(after: record, mayStartWire: setup.canStart)
             if let record { try cluster.restore(record) }

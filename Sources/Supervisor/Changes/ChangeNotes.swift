@@ -85,7 +85,7 @@ struct ChangeNotes {
         }
     }
 
-    /// Which inherited variables these nodes have lost with their start, or got anew.
+    /// Which inherited variables these nodes have got anew with their start.
     func newVariables(of names: [String]) -> [String] {
         groups(of: names, by: \.changedVariables).map { nodes, items in
             "\(text(of: nodes)) \(nodes.count == 1 ? "was" : "were") started with the environment variables of "
@@ -107,17 +107,7 @@ struct ChangeNotes {
 
     /// Leaves out the values, which may be secret.
     private static func differences(in variables: [String]) -> String {
-        let shell = CurrentProcess.environment()
-        let unset = variables.filter { shell[$0] == nil }
-        let changed = variables.filter { shell[$0] != nil }
-        var parts: [String] = []
-        if !unset.isEmpty {
-            parts.append("\(ReadableText.list(unset)) \(unset.count == 1 ? "is" : "are") no longer set")
-        }
-        if !changed.isEmpty {
-            parts.append("\(ReadableText.list(changed)) \(changed.count == 1 ? "has a new value" : "have new values")")
-        }
-        return parts.joined(separator: ", and ")
+        "\(ReadableText.list(variables)) \(variables.count == 1 ? "has a new value" : "have new values")"
     }
 
     /// What these nodes have got with their start.

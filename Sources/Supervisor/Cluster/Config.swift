@@ -34,7 +34,7 @@ enum Config {
         if invocation.arguments.has(schema) { return try invocation.console.print(ClusterPlan.schema.text(.pretty)) }
         let layout = try invocation.announcedLayout()
         let secrets = invocation.console.secrets
-        if !invocation.arguments.has(showSecrets) { secrets.add(from: layout) }
+        if !invocation.arguments.has(showSecrets) { secrets.add(from: layout, shell: layout.clusterVariables()) }
         let plan = try layout.loadPlan()
         invocation.noteUnused(by: plan, in: layout)
         // There may be no file; any other problem with it was reported above.

@@ -1,4 +1,5 @@
 import Basics
+import ClusterConfig
 import ClusterFiles
 import CommandKit
 import ControlAPI
@@ -45,8 +46,12 @@ enum Undelete {
     private static func bringBack(_ number: Int?, _ invocation: Invocation) throws(Failure) {
         let up = try Up(invocation, count: nil)
         // An empty bin is no reason to build the program and start a daemon.
-        _ = try converting(Bin(up.layout).entry(number))
-        let daemon = try up.findOrStartDaemon(for: up.readConfiguration())
+        let entry = try converting(Bin(up.layout).entry(number))
+        // A cluster that `down` has deleted as a whole comes back with the variables that it had.
+        let variables = try converting(entry.record())?.variables(under: up.layout.clusterVariables())
+        // The daemon reports an error in cluster.yaml.
+        let plan = try? ClusterPlan.load(up.layout, variables: variables ?? up.layout.clusterVariables())
+        let daemon = try up.findOrStartDaemon(for: plan, environment: variables)
         try up.reportingInterruption { () throws(Failure) in
             let formation = try Formation(daemon.client, up.console)
             let answer = try daemon.client.undelete(number, shell: daemon.isNew ? nil : CurrentProcess.environment())

@@ -99,7 +99,7 @@ enum Export {
         }
         let layout = try invocation.layout()
         let deferred = DeferredVariables()
-        let plan = try layout.loadPlan(deferring: deferred)
+        let plan = try layout.loadPlanForOtherCluster(deferring: deferred)
         try NodeSetting.requireExportable(plan, to: engine)
         try requireHostNames(ofRolesIn: plan)
         let files = try readFiles(of: plan, layout, deferred)
@@ -111,8 +111,8 @@ enum Export {
             if main != nil, !plan.roles.isEmpty {
                 throw .usage("--main has no meaning with roles, which name the StatefulSets", of: invocation.verb)
             }
-            // Only a variable that is demanded with `${NAME:?}` can make this fail, and the export does not need it.
-            let filled = deferred.all.isEmpty ? nil : try? layout.loadPlan()
+            // Only an unset variable can make this fail, and the export does not need its value.
+            let filled = deferred.all.isEmpty ? nil : try? layout.loadPlanForOtherCluster()
             let manifest = try KubernetesManifest(plan, filled: filled, files, images, namespace: namespace, main: main)
             try invocation.console.write(manifest.text.utf8)
             notes = manifest.notes

@@ -28,10 +28,11 @@ struct ComposeFile {
 
     init(_ source: DraftInput) throws(YAMLError) {
         self.source = source
-        let expanded = EnvironmentFile(source.read(source.dotEnvPath) ?? [], variables: ["PWD": source.folder]).known
+        let expanded = try source.expandedDotEnv(over: ["PWD": source.folder])
         variables = ComposeVariables(values: source.variables(in: source.dotEnvPath).merging(expanded) { $1 })
         let contents = source.contents
         let root = try YAMLNode.parse(contents.span)
+        try variables.checkSize(of: root, .forVariables())
         let top = (root.entries ?? []).filter { !$0.key.hasPrefix("x-") }
         // The first version of the format has the services at the top level.
         let isFlat =

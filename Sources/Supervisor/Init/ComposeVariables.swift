@@ -1,4 +1,5 @@
 import ClusterConfig
+import YAML
 
 /// Translates the variables in the values of a compose file (Compose Specification, "Interpolation").
 ///
@@ -16,6 +17,18 @@ struct ComposeVariables {
     /// Returns the text with the values of `.env` and the defaults filled in.
     func resolved(_ text: String) -> String {
         Self.dialect.tokens(in: text).map { $0.supportedReference.map(value) ?? $0.text }.joined()
+    }
+
+    /// Throws if the variables in a document insert more text than the draft could hold.
+    func checkSize(of node: YAMLNode, _ budget: ExpansionBudget) throws(YAMLError) {
+        for child in node.items ?? node.entries?.map(\.value) ?? [] { try checkSize(of: child, budget) }
+        do {
+            for reference in Self.references(in: node.scalarText ?? "") {
+                try budget.spend(on: values[reference.name] ?? "")
+            }
+        } catch {
+            throw YAMLError(error.message, at: node.position)
+        }
     }
 
     /// Returns the text as cluster.yaml writes it. Variables stay variables, so no secret is copied from `.env`.

@@ -16,7 +16,8 @@ extension Draft {
     /// Reads the draft as `up` would, and returns its nodes with their placeholders filled in.
     func nodes(in source: DraftInput, shell: Shell) throws -> [NodeSettings] {
         let bytes = Array(text(withRemarks: false).utf8)
-        let plan = try ClusterPlan.parse(bytes.span, file: "", variables: variables(of: shell, in: source)) { path in
+        let variables = variables(of: shell, in: source)
+        let plan = try ClusterPlan.parse(bytes.span, file: "", variables: variables, isDraft: true) { path in
             source.read(DraftInput.path(of: path, in: source.clusterDirectory)).map(Result.success)
                 ?? .failure(MissingFile())
         }

@@ -35,6 +35,15 @@ struct DraftInput {
     /// Returns the variables in a file such as `.env`, or none if it is missing.
     func variables(in path: String) -> [String: String] { DotEnv(read(path) ?? []).values }
 
+    /// Returns the variables of `.env` as an `env_file` has them, together with the given ones.
+    func expandedDotEnv(over variables: [String: String]) throws(YAMLError) -> [String: String] {
+        do {
+            return try EnvironmentFile(read(dotEnvPath) ?? [], path: ".env", variables: variables).known
+        } catch {
+            throw YAMLError("\(error)", at: .start)
+        }
+    }
+
     /// Returns a path as cluster.yaml names it.
     func rebased(_ path: String) -> String { Self.relativePath(to: path, from: clusterDirectory) }
 

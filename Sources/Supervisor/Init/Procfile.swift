@@ -16,10 +16,13 @@ struct Procfile {
     private static let platformFiles = ["app.json", ".profile", ".profile.d"]
 
     private let source: DraftInput
+    /// The variables of `.env` as `env_file` reads them.
+    private let expandedDotEnv: [String: String]
     private var processes: [(name: String, command: String)] = []
 
     init(_ source: DraftInput) throws(YAMLError) {
         self.source = source
+        expandedDotEnv = try source.expandedDotEnv(over: [:])
         for (number, line) in zip(1..., DraftInput.lines(of: source.contents))
         where !line.isEmpty && !line.hasPrefix("#") {
             let position = YAMLPosition(line: number, column: 1)
@@ -61,8 +64,8 @@ struct Procfile {
 
     /// Reports the values of `.env` in which `env_file` replaces a dollar sign, and foreman does not.
     private func reportAlteredValues(in top: inout Draft.Section) {
-        let ours = EnvironmentFile(source.read(source.dotEnvPath) ?? [], variables: [:]).known
-        let names = source.variables(in: source.dotEnvPath).filter { $1.contains("$") && ours[$0] != $1 }.keys.sorted()
+        let names = source.variables(in: source.dotEnvPath).filter { $1.contains("$") && expandedDotEnv[$0] != $1 }.keys
+            .sorted()
         if names.isEmpty { return }
         top.addGap(
             ".env has a `$` in \(ReadableText.few(names)), which foreman does not expand, but the supervisor does: "

@@ -119,7 +119,9 @@ struct VariableCheck {
         var values: [String: String] = [:]
         for path in node.worker.environmentFiles {
             let contents = role.source.read(DraftInput.path(of: path, in: role.source.clusterDirectory)) ?? []
-            values.merge(EnvironmentFile(contents, variables: values).values) { _, later in later }
+            // The node comes from a draft that was parsed, so its files are within the limit.
+            let file = try? EnvironmentFile(contents, path: path, variables: values)
+            values.merge(file?.values ?? [:]) { _, later in later }
         }
         return values.merging(node.environment) { _, own in own }
     }

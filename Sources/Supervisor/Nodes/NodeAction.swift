@@ -101,8 +101,10 @@ struct NodeAction: Sendable {
         action.parameters = ["update": updates]
         if updates {
             action.body = ShellVariables(environment: CurrentProcess.environment()).json.bytes()
-            if let plan = try? client.layout.loadPlan() {
-                WithheldVariables.notes(for: plan, in: client.layout).forEach(invocation.console.note)
+            if let plan = try? client.layout.loadPlan(),
+                let note = OverriddenVariables.note(for: plan, in: client.layout)
+            {
+                invocation.console.note(note)
             }
         }
         return action

@@ -172,11 +172,18 @@ struct Up {
     // MARK: Step 2: the daemon
 
     /// Connects to the cluster's daemon. If none is running, this runs the hook `build` and starts one.
-    func findOrStartDaemon(for plan: ClusterPlan?) throws(Failure) -> Daemon {
+    ///
+    /// - Parameter environment: the variables of a new daemon; nil for those of this command.
+    func findOrStartDaemon(for plan: ClusterPlan?, environment: [String: String]? = nil) throws(Failure) -> Daemon {
         // Look now, because a new daemon writes a state file of its own.
         let hadNodes = layout.hasRecord || OriginalNode(layout) != nil
         let timeBeforeBuild = Timestamp.now()
-        let start = DaemonStart(layout, console, DaemonWaiter(invocation, layout, interruption))
+        let start = DaemonStart(
+            layout,
+            console,
+            DaemonWaiter(invocation, layout, interruption),
+            environment: environment
+        )
         let (client, running) = try start.findOrStart { () throws(Failure) in
             // Under --watch, the user may correct cluster.yaml after a failed build.
             try build { (watchMode == nil ? plan : try? layout.loadPlan()).flatMap(Build.init) }
@@ -188,7 +195,7 @@ struct Up {
         } else if let plan {
             try noteNewDaemon(for: plan)
         }
-        if let plan { WithheldVariables.notes(for: plan, in: layout).forEach(console.note) }
+        if let plan, let note = OverriddenVariables.note(for: plan, in: layout) { console.note(note) }
         return daemon
     }
 

@@ -154,7 +154,10 @@ def test_an_inherited_variable_is_named_before_and_when_it_changes(project):
     project.say("restart", "all", "--update", LEVEL="two")
     assert project.seen("LEVEL") == ["two"] * 3
     project.write("server.py", program(2))
-    assert "your current shell, which differ from the earlier ones: LEVEL is no longer set" in project.say("up", "--update")
+    assert "LEVEL" not in project.say("up", "--update")
+    assert project.seen("LEVEL") == ["two"] * 3
+    project.write("server.py", program(3))
+    assert "which differ from the earlier ones: LEVEL has a new value" in project.say("up", "--update", LEVEL="three")
 
 
 def test_moved_and_linked_folders_count(project):
@@ -257,8 +260,8 @@ def test_a_variable_of_the_shell_that_does_not_arrive_is_named(project):
     project.write("app.env", "DATABASE=real\n")
     project.configure(roles={"app": {"env_file": "app.env"}})
     project.say("up")
-    said = project.say("up", "--update", DATABASE="test", LOG_LEVEL="debug")
-    assert "your shell and `env_file` both set DATABASE" in said and "do not inherit LOG_LEVEL from your shell" in said
+    said = project.say("up", "--update", DATABASE="test")
+    assert "your shell and `env_file` both set DATABASE" in said
     assert "To use the variables of this shell" not in said
     assert "your shell and `env_file` both set DATABASE" in project.say("restart", "all", "--update", DATABASE="test")
 

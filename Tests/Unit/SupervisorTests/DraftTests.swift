@@ -1,3 +1,4 @@
+import Basics
 import ClusterConfig
 import Posix
 import Testing
@@ -20,7 +21,8 @@ struct DraftTests {
         ).draft()
         var errors: [ConfigError] = []
         do {
-            _ = try ClusterPlan.parse(draft.text, file: "cluster.yaml", variables: [:])
+            let variables = DotEnv(Array((files[".env"] ?? "").utf8)).values
+            _ = try ClusterPlan.parse(draft.text, file: "cluster.yaml", variables: variables)
         } catch {
             errors = error.list
         }

@@ -54,6 +54,8 @@ package struct ClusterPlan: Equatable, Sendable {
     package var overrides: [Int: NodeOverride] = [:]
     /// What is valid in the file, but may be a mistake; each with line and column.
     package var warnings: [String] = []
+    /// The names of the variables that the file and its `env_file`s refer to.
+    package var variableNames: Set<String> = []
 
     package init() {}
 

@@ -382,13 +382,6 @@ extension NodeSettings {
 }
 
 extension NodeSettings {
-    /// The settings of the built-in node, which no node inherits from the user's shell.
-    package static let uninheritedVariables = [
-        "PORT", "BIND", "ADVERTISE", "KNOWN_PEERS", "PUBLIC", "WEBSOCKET", "TOPOLOGY", "DEGREE", "DURABILITY",
-        "NODE_ID",
-        "MY_PUBLIC_KEY", "LOG_LEVEL", "ALLOWED_ORIGINS", "ALLOWED_HOSTS", "INSECURE",
-    ]
-
     /// Returns the variables that stand for the keys of `mesh`.
     ///
     /// The user's program may use a variable such as ALLOWED_ORIGINS for its own purpose. So if the user has set the

@@ -6,7 +6,8 @@ import YAML
 //
 //     Shorthands         rewrites the forms of Compose, such as a command in one text
 //     Variables          replaces `${NAME}` in the values, from the shell and the EnvironmentFiles
-//     ShellLexer         finds the quotes and variables in a text, for these two and for `init --from`
+//     ScriptCheck        finds the unset variables in scripts, which the node's shell replaces
+//     ShellLexer         finds the quotes and variables in a text, for these three and for `init --from`
 //     ConfigSection      reads one mapping, and checks each value against a ConfigValueKind
 //     ConfigProblems     collects all errors, so that the user sees them at once; NearestName suggests keys
 //     ConfigSchema       records what the sections are asked for, and makes a JSON Schema of it
@@ -22,6 +23,7 @@ extension ClusterPlan {
     ///   - defaults: the values of the keys that the file omits.
     ///   - deferred: collects the `${NAME}` references in commands and in `env`, which are then left unexpanded; nil to
     ///     expand all of them.
+    ///   - isDraft: whether the text is only tried out, without the user's shell, so that variables may be unset.
     ///   - read: reads the files of `env_file`; nil to leave them unchecked.
     /// - Throws: the first syntax error, all errors in variables, or all errors in the values.
     package static func parse(
@@ -30,6 +32,7 @@ extension ClusterPlan {
         variables: [String: String],
         defaults: ClusterPlan = ClusterPlan(),
         deferring deferred: DeferredVariables? = nil,
+        isDraft: Bool = false,
         read: EnvironmentFile.Reader? = nil
     ) throws(ConfigErrors) -> ClusterPlan {
         let root: YAMLNode
@@ -41,14 +44,19 @@ extension ClusterPlan {
         }
         let problems = ConfigProblems(file: file)
         let expanded = Shorthands(variables: variables, lists: root["lists"], problems: problems).expand(root)
-        let files = EnvironmentFiles(root: expanded, shell: variables, read: read, problems: problems)
-        let filled = Variables.replace(in: expanded, problems, deferring: deferred) { role in
-            variables.merging(files.variables(of: role)) { ofShell, _ in ofShell }
-        }
+        let files = EnvironmentFiles(root: expanded, shell: variables, read: read, isProvisional: isDraft, problems)
+        // An export leaves the files, and their variables, to its target.
+        if deferred == nil { files.checkVariablesAreSet() }
+        // A file with an error sets no variables, and each use of one would be reported too.
+        try problems.check()
+        let filled = Variables.replace(in: expanded, by: files, problems, deferring: deferred)
         // Stop after errors in variables, because parsing would report each unfilled value a second time.
         try problems.check()
         var plan = ClusterPlan(filled, defaults: defaults, problems)
         try problems.check()
+        if let read, deferred == nil { ScriptCheck(root: expanded, plan: plan, files: files, read: read).run(problems) }
+        try problems.check()
+        plan.variableNames = Variables.names(in: root).union(files.variableNames)
         files.warnOfLostVariables(in: plan)
         files.warnOfVariablesOfOtherRoles()
         RoleHostCheck(plan: plan, files: files).run()

@@ -48,6 +48,13 @@ package struct ShellLexer: Sequence, IteratorProtocol {
             dollarEscape: "$${",
             hasComments: true
         )
+        /// The same script, with the variables that are left to the node's shell.
+        static let nodeShell = Dialect(
+            variables: .outsideSingleQuotes,
+            hasBareNames: false,
+            dollarEscape: "$${",
+            hasComments: true
+        )
 
         package func tokens(in text: Substring) -> ShellLexer { ShellLexer(dialect: self, rest: text) }
         package func tokens(in text: String) -> ShellLexer { tokens(in: text[...]) }

@@ -22,7 +22,7 @@ struct Variables {
     /// The final consumer of a value, which decides how its variables are replaced.
     private enum Reader {
         case supervisor
-        /// A node's program. It gets its own `${PORT}`, and whatever cannot be replaced as it is written.
+        /// A node's program. It gets its own `${PORT}`, and a `${…}` that is no variable of ours as it is written.
         case program
         /// A node's shell. It replaces variables itself, and knows more of them: the node's, and those of its script.
         case shell
@@ -34,22 +34,23 @@ struct Variables {
     /// The placeholders for the variables that differ from node to node.
     private let ofNode: [String: String]
     private let problems: ConfigProblems
+    private let budget: ExpansionBudget
     private var reader: Reader
     /// The variables that `env` gives a fixed value. A program gets them, but `${NAME}` does not.
     private var namesInEnv: Set<String> = []
+    /// The files of `env_file`, which may explain why a variable is unset.
+    private var files: EnvironmentFiles?
     /// Takes the variables of the programs' texts, if these are for an export.
     private var deferred: DeferredVariables?
     /// Whether the value is a text of a list, which ends up in a command or a variable.
     private var isOfList = false
 
     /// Returns the contents of the file with their variables replaced. Keys stay as they are.
-    ///
-    /// - Parameter values: returns the variables for a role, or for the keys outside of `roles`.
     static func replace(
         in root: YAMLNode,
+        by files: EnvironmentFiles,
         _ problems: ConfigProblems,
-        deferring deferred: DeferredVariables? = nil,
-        by values: (YAMLNode?) -> [String: String]
+        deferring deferred: DeferredVariables?
     ) -> YAMLNode {
         let workers = [root["worker"]] + (root["roles"]?.entries ?? []).map(\.value)
         let ports = workers.flatMap {
@@ -60,11 +61,13 @@ struct Variables {
             let entries = [root["worker"], worker].flatMap { $0?["env"]?.entries ?? [] }
             let fixedEntries = entries.filter { $0.value.text?.contains("${") == false }
             return Variables(
-                values: values(worker),
+                values: files.shell.merging(files.variables(of: worker)) { ofShell, _ in ofShell },
                 ofNode: placeholders(ownID: ownID, ports: ports),
                 problems: problems,
+                budget: files.budget,
                 reader: .supervisor,
                 namesInEnv: Set(fixedEntries.map(\.key)),
+                files: files,
                 deferred: deferred
             )
         }
@@ -78,15 +81,24 @@ struct Variables {
         }
     }
 
-    /// Returns a text with its variables replaced; nil if that fails.
-    static func replace(in text: String, by values: [String: String], isOfFile: Bool = false) -> String? {
+    /// Returns a path of `env_file` with its variables replaced; nil if that fails, which the parser reports.
+    static func replace(inPath path: String, by values: [String: String], _ budget: ExpansionBudget) -> String? {
         try? Variables(
             values: values,
             ofNode: [:],
             problems: ConfigProblems(file: ""),
-            reader: isOfFile ? .file : .supervisor
+            budget: budget,
+            reader: .supervisor
         )
-        .replaced(in: text[...], depth: 0)
+        .replaced(in: path[...], depth: 0)
+    }
+
+    /// Returns a value of an `env_file` with its variables replaced.
+    static func replace(inValueOfFile text: String, by values: [String: String], _ budget: ExpansionBudget)
+        throws(Problem) -> String
+    {
+        try Variables(values: values, ofNode: [:], problems: ConfigProblems(file: ""), budget: budget, reader: .file)
+            .replaced(in: text[...], depth: 0)
     }
 
     /// Returns a command from another file with its variables replaced as in `worker.command`.
@@ -97,7 +109,20 @@ struct Variables {
         _ problems: ConfigProblems
     ) -> YAMLNode {
         let ofNode = placeholders(ownID: worker.environment["NODE_ID"], ports: worker.ports)
-        return Variables(values: values, ofNode: ofNode, problems: problems, reader: .program).replaced(in: command)
+        return Variables(values: values, ofNode: ofNode, problems: problems, budget: .forVariables(), reader: .program)
+            .replaced(in: command)
+    }
+
+    /// Returns the names of all variables that the file may read, also through a script or as a bare item of `env`.
+    static func names(in node: YAMLNode, under key: String = "") -> Set<String> {
+        switch node.content {
+        case .scalar(let scalar):
+            if key == "env", EnvironmentName.isValid(scalar.text) { return [scalar.text] }
+            guard scalar.text.utf8.contains(UInt8(ascii: "$")) else { return [] }
+            return Set(ShellLexer.Dialect.anyShell.references(in: scalar.text).map(\.name))
+        case .sequence(let items): return Set(items.flatMap { names(in: $0, under: key) })
+        case .mapping(let entries): return Set(entries.flatMap { names(in: $0.value, under: $0.key) })
+        }
     }
 
     private static func placeholders(ownID: String?, ports: [String]) -> [String: String] {
@@ -142,7 +167,7 @@ struct Variables {
         guard scalar.text.contains("${") else { return scalar }
         do throws(Problem) {
             let text = try replaced(in: scalar.text[...], depth: 0) { problem in
-                guard reader != .supervisor, !problem.isDemanded else { return false }
+                guard reader != .supervisor, mayPassOn(problem) else { return false }
                 problems.warn("this is passed to the program unchanged: \(problem.message)", at: position)
                 return true
             }
@@ -157,10 +182,25 @@ struct Variables {
         }
     }
 
-    private struct Problem: Error {
+    struct Problem: Error {
+        enum Kind: Equatable {
+            /// The text is no variable of ours. It may be in a program's own syntax, such as `${sys:user}`.
+            case malformed
+            case unset(name: String)
+            case overLimit
+        }
+
+        let kind: Kind
         let message: String
-        /// Whether the user has asked for this error, with `${NAME:?reason}`.
-        var isDemanded = false
+    }
+
+    /// Whether a program gets the text as it is written, in spite of a problem.
+    private func mayPassOn(_ problem: Problem) -> Bool {
+        switch problem.kind {
+        case .malformed: true
+        case .unset: files?.isProvisional == true
+        case .overLimit: false
+        }
     }
 
     /// - Parameter forgives: whether a variable with this problem stays as it is written.
@@ -169,7 +209,7 @@ struct Variables {
         depth: Int,
         forgives: (Problem) -> Bool = { _ in false }
     ) throws(Problem) -> String {
-        if depth > Self.maxDepth { throw Problem(message: "variables are nested too deeply") }
+        if depth > Self.maxDepth { throw Problem(kind: .overLimit, message: "variables are nested too deeply") }
         let dialect: ShellLexer.Dialect =
             reader == .file ? .compose : reader == .shell && depth == 0 ? .clusterScript : .cluster
         var result = ""
@@ -191,7 +231,7 @@ struct Variables {
         case .escapedDollar: return "$"
         case .unclosedVariable:
             let rest = String(text[token.source.startIndex...].dropFirst(2)).abridged
-            throw Problem(message: "'${\(rest)' has no closing brace; write $${ for a literal ${")
+            throw Problem(kind: .malformed, message: "'${\(rest)' has no closing brace; write $${ for a literal ${")
         // `$NAME` counts only if that variable is set, because a password may contain a dollar sign.
         case .variable(let reference) where token.source.hasPrefix("${") || values[reference.name] != nil:
             return try value(of: reference, depth: depth)
@@ -206,29 +246,40 @@ struct Variables {
                 name.isEmpty
                 ? "is not a variable; expected a name such as ${HOME}, or $${ for a literal ${"
                 : "is not supported; expected ${\(name)}, ${\(name):-default} or ${\(name):?reason}"
-            throw Problem(message: "'${\((name + reference.operation + reference.argument).abridged)}' \(problem)")
+            throw Problem(
+                kind: .malformed,
+                message: "'${\((name + reference.operation + reference.argument).abridged)}' \(problem)"
+            )
         }
         func expand(_ text: String) throws(Problem) -> String { try replaced(in: text[...], depth: depth + 1) }
         let ownValue = reader == .supervisor ? nil : ofNode[name]
         let found = ownValue ?? values[name]
         if ownValue == nil, let mark = try mark(for: reference) { return mark }
-        if let value = try reference.value(given: found, expand: expand) { return value }
-        if reference.operation.isEmpty, namesInEnv.contains(name) {
-            throw Problem(
-                message: "${\(name)} is filled in from your shell or from an `env_file`, but not from `env`; "
-                    + "write the value here, or move \(name) to an `env_file`"
-            )
+        guard let value = try reference.value(given: found, expand: expand) else {
+            let reason = try expand(reference.argument)
+            throw Problem(kind: .unset(name: name), message: message(onUnset: reference, reason: reason))
         }
-        if reference.operation.isEmpty {
-            let advice =
-                "set it, or write ${\(name):-default}. To pass the text to the program unchanged, write $${\(name)}"
-            throw Problem(message: "the variable \(name) is not set; \(advice)")
+        do {
+            if value == found { try budget.spend(on: value) }
+        } catch {
+            throw Problem(kind: .overLimit, message: error.message)
         }
-        let reason = try expand(reference.argument)
-        throw Problem(
-            message: "the variable \(name) is not set" + (reason.isEmpty ? "" : ": \(reason)"),
-            isDemanded: true
-        )
+        return value
+    }
+
+    /// - Parameter reason: the text of `${NAME:?reason}`.
+    private func message(onUnset reference: VariableReference, reason: String) -> String {
+        let name = reference.name
+        guard reference.operation.isEmpty else {
+            return "the variable \(name) is not set" + (reason.isEmpty ? "" : ": \(reason)")
+        }
+        if namesInEnv.contains(name) {
+            return "${\(name)} is filled in from your shell or from an `env_file`, but not from `env`; "
+                + "write the value here, or move \(name) to an `env_file`"
+        }
+        return files?.complaint(aboutUseOf: name)
+            ?? "the variable \(name) is not set; set it, or write ${\(name):-default}. "
+            + "To pass the text to the program unchanged, write $${\(name)}"
     }
 
     /// Returns the character that stands for a variable in an export; nil if the variable is replaced as usual.
@@ -252,11 +303,11 @@ struct Variables {
             }
         case "?": break
         default:
-            // Such a text is meant for the program, which has the variable itself.
-            if value == nil, reader == .shell || namesInEnv.contains(name) { return nil }
+            // `up` refuses this too.
+            if value == nil, namesInEnv.contains(name) { return nil }
         }
         guard let mark = deferred.mark(for: target) else {
-            throw Problem(message: "there are too many variables for an export", isDemanded: true)
+            throw Problem(kind: .overLimit, message: "there are too many variables for an export")
         }
         return mark
     }

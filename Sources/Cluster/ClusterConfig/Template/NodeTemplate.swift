@@ -6,6 +6,7 @@ import YAML
 //     NodeTemplate       holds the files, and renders them for a node; DefaultTemplate is the built-in one
 //     TemplateRenderer   finds the placeholders in a text
 //     TemplateValues     gives their values for the node; NodeList defines those that list other nodes
+//     ExpansionBudget    limits how much text they insert
 
 /// The files from which every node's folder is made.
 package struct NodeTemplate: Equatable, Sendable {

@@ -8,7 +8,8 @@ package enum TemplateRenderer {
     /// - Parameters:
     ///   - file: the name of the file in error messages.
     ///   - isForeign: whether braces belong to another program and are copied; gets nil if they are not closed.
-    /// - Throws: if a placeholder is unknown or not closed on its line, or if its variable is not set.
+    /// - Throws: if a placeholder is unknown or not closed on its line, if its variable is not set, or if the
+    ///   placeholders exceed their ``ExpansionBudget``.
     package static func render(
         _ text: String,
         values: TemplateValues,
@@ -18,6 +19,7 @@ package enum TemplateRenderer {
         let source = Array(text.utf8)
         var output: [UInt8] = []
         var index = 0
+        let budget = ExpansionBudget.forPlaceholders()
         while index < source.count {
             if !hasPair("{", in: source, at: index) {
                 output.append(source[index])
@@ -38,7 +40,9 @@ package enum TemplateRenderer {
                             "'{{' has no '}}' on the same line; add it, or write '{{{{' for two literal braces"
                         )
                     }
-                    output += try values.text(for: trimmed(source[index + 2..<end])).utf8
+                    let value = try values.text(for: trimmed(source[index + 2..<end]))
+                    try budget.spend(on: value)
+                    output += value.utf8
                     index = end + 2
                 } catch {
                     throw TemplateError(file: file, before: source[..<index], message: error.message)

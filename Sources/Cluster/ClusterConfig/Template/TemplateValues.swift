@@ -97,13 +97,13 @@ package struct TemplateValues: Equatable, Sendable {
         var filled: [String] = []
         let scripts = PrintedID.scripts(in: command)
         var values = at(place)
+        let budget = ExpansionBudget.forPlaceholders()
         for (index, text) in command.enumerated() {
             values.isInScript = scripts.contains(index)
-            if let list = wholeList(text) {
-                filled += try values.parts(of: list)
-            } else {
-                filled.append(try values.fill(text, in: place))
-            }
+            let words =
+                if let list = wholeList(text) { try values.parts(of: list) } else { [try values.fill(text, in: place)] }
+            for word in words { try budget.spend(on: word) }
+            filled += words
         }
         return filled
     }
@@ -210,11 +210,15 @@ package struct TemplateValues: Equatable, Sendable {
             ? [] : TemplateRenderer.placeholders(in: list.each, values: self).filter { $0.hasPrefix("port.") }
         let names = ports.map { String($0.dropFirst("port.".count).prefix { !" +-".contains($0) }) }
         var parts: [String] = []
+        let budget = ExpansionBudget.forPlaceholders()
         // A node may restart while an added one still runs its hook `init`, and must not get a part with an empty id.
         for member in members where list.includes(member) && !(member.awaitsID && usesIDs(list.each, in: .list)) {
             guard names.allSatisfy(member.worker.ports.contains) else { continue }
             let values = TemplateValues(node: member, nodes: [], known: [], isInScript: isInScript)
-            parts.append(try values.fill(list.each, in: .list))
+            let part = try values.fill(list.each, in: .list)
+            try budget.spend(on: part)
+            try budget.spend(on: list.separator ?? "")
+            parts.append(part)
         }
         return parts
     }
@@ -280,7 +284,12 @@ extension NodeSettings {
         let values = values(among: nodes())
         var filled = self
         filled.worker.command = try values.fill(worker.command)
-        for (name, text) in environment { filled.worker.environment[name] = try values.fill(text, in: .variable) }
+        let budget = ExpansionBudget.forPlaceholders()
+        for (name, text) in environment {
+            let value = try values.fill(text, in: .variable)
+            try budget.spend(on: value)
+            filled.worker.environment[name] = value
+        }
         return filled
     }
 

@@ -6,14 +6,24 @@ import Posix
 extension ClusterPlan {
     private static let limitInBytes = 1 << 20
 
-    /// Loads cluster.yaml.
+    /// Loads cluster.yaml for the cluster in its directory, with ``Layout/clusterVariables()``.
+    package static func load(_ layout: Layout) throws(APIError) -> ClusterPlan {
+        let shell = CurrentProcess.environment()
+        // The state file is large, and most files need none of its variables. The second attempt reports any error.
+        if let plan = try? load(layout, variables: shell), plan.variableNames.allSatisfy({ shell[$0] != nil }) {
+            return plan
+        }
+        return try load(layout, variables: layout.clusterVariables())
+    }
+
+    /// Loads cluster.yaml with these variables only.
     ///
     /// If there is none, but a node-1 of the user's own whose program is recognised, the plan is to run that. Otherwise
     /// the defaults hold.
     /// - Throws: ``ControlAPI/APIError/Code/configuration`` with file, line and column of every error.
     package static func load(
         _ layout: Layout,
-        variables: [String: String] = CurrentProcess.environment(),
+        variables: [String: String],
         deferring deferred: DeferredVariables? = nil
     ) throws(APIError) -> ClusterPlan {
         guard let bytes = try read(layout) else {
@@ -68,6 +78,13 @@ extension ClusterPlan {
 }
 
 extension Layout {
+    /// Returns the variables of this process, and those that it lacks from the start of the cluster in this directory.
+    package func clusterVariables() -> [String: String] {
+        let shell = CurrentProcess.environment()
+        // A damaged state file is reported by the daemon, and `up --recover` has to read cluster.yaml in spite of it.
+        return (try? StateFile.load(self))?.variables(under: shell) ?? shell
+    }
+
     /// The advice that deletes all nodes of the recorded cluster.
     package var deletion: Advice {
         let isMarked = (try? StateFile.load(self))?.nodes.contains(where: \.isMarked) == true

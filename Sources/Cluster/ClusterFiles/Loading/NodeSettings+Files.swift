@@ -11,14 +11,21 @@ extension NodeSettings {
     /// Reads the files of `env_file`. A later one overrides an earlier one.
     ///
     /// - Parameter inherited: the values for `${NAME}` that the files do not set.
-    package func variablesOfFiles(in layout: Layout, inheriting inherited: [String: String]) throws(SystemCallError)
+    package func variablesOfFiles(in layout: Layout, inheriting inherited: [String: String]) throws(TemplateError)
         -> [String: String]
     {
         var values: [String: String] = [:]
         var known = inherited
+        let budget = ExpansionBudget.forVariables()
         for path in worker.environmentFiles {
-            let contents = try File.read(layout.path(of: path), limitInBytes: DotEnv.limitInBytes)
-            let file = EnvironmentFile(contents, variables: known)
+            let contents: [UInt8]
+            do {
+                contents = try File.read(layout.path(of: path), limitInBytes: DotEnv.limitInBytes)
+            } catch {
+                throw TemplateError(file: path, message: "\(error)")
+            }
+            let file = try EnvironmentFile(contents, path: path, variables: known, budget)
+            if let error = file.errors(in: path).first { throw error }
             known = file.known
             values.merge(file.values) { _, later in later }
         }
@@ -27,7 +34,7 @@ extension NodeSettings {
 
     /// Returns these settings with the variables of `env_file` beneath those of `env`. Fill the placeholders first, because
     /// the files have none.
-    package func withVariablesOfFiles(in layout: Layout, inheriting inherited: [String: String]) throws(SystemCallError)
+    package func withVariablesOfFiles(in layout: Layout, inheriting inherited: [String: String]) throws(TemplateError)
         -> NodeSettings
     {
         var settings = self

@@ -22,11 +22,11 @@ extension Secrets {
             add(value, named: "")
         }
         var known = shell
+        let budget = ExpansionBudget.forVariables()
         for path in roots.first.map({ EnvironmentFile.paths(in: $0, shell: shell) }) ?? [] {
-            guard let contents = try? File.read(layout.path(of: path), limitInBytes: DotEnv.limitInBytes) else {
-                continue
-            }
-            let file = EnvironmentFile(contents, variables: known)
+            guard let contents = try? File.read(layout.path(of: path), limitInBytes: DotEnv.limitInBytes),
+                let file = try? EnvironmentFile(contents, path: path, variables: known, budget)
+            else { continue }
             for (name, value) in file.values { add(value, named: name) }
             for (name, written) in DotEnv(contents).values { addVariables(in: written, under: name, known) }
             known = file.known
@@ -48,6 +48,9 @@ extension Secrets {
     package func add(fromRunning layout: Layout) {
         add(from: layout)
         guard let record = try? StateFile.load(layout) else { return }
+        if !record.variables.isEmpty {
+            add(from: layout, shell: CurrentProcess.environment().merging(record.variables) { $1 })
+        }
         // The daemon has the variables of the first `up`, and each node those of its own start.
         let processes = [layout.runningDaemon].compactMap(\.self) + record.nodes.compactMap(\.process?.pid)
         let written = Self.text(at: layout.configFile) ?? ""
@@ -81,6 +84,7 @@ extension Secrets {
     private func addVariables(in text: String, under label: String, _ known: [String: String]) {
         guard text.contains("$") else { return }
         let dialect = ShellLexer.Dialect.anyShell
+        var names: Set<String> = []
         for token in dialect.tokens(in: text) {
             guard let reference = token.reference else { continue }
             let before = text[..<token.source.startIndex].suffix(Self.maxOptionLength).split(
@@ -90,7 +94,9 @@ extension Secrets {
             let ownLabel = token.source.utf8.count == text.utf8.count ? label : option ?? ""
             if let value = known[reference.name] {
                 add(value, named: "\(reference.name) \(ownLabel)")
-                if SecretRule.secrets(in: value, named: reference.name).contains(value) {
+                if names.insert(reference.name).inserted,
+                    SecretRule.secrets(in: value, named: reference.name).contains(value)
+                {
                     variables[reference.name] = value
                 }
             }

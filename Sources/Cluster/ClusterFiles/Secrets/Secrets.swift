@@ -29,6 +29,8 @@ package final class Secrets {
 
     private var values: Set<String> = []
     private var patterns: [SecretPattern] = []
+    /// The values that were judged under each name. A file may refer to a long value thousands of times.
+    private var judged: [String: Set<String>] = [:]
     /// The variables of this process that are secrets, by name.
     var variables: [String: String] = [:]
 
@@ -38,6 +40,7 @@ package final class Secrets {
     ///
     /// - Parameter name: the name of the variable, the header or the option.
     package func add(_ value: String, named name: String) {
+        guard judged[name, default: []].insert(value).inserted else { return }
         for secret in SecretRule.secrets(in: value, named: name) where values.insert(secret).inserted {
             patterns += SecretPattern.all(for: secret)
         }

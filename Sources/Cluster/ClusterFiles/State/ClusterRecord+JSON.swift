@@ -23,7 +23,7 @@ extension ClusterRecord {
             "nodes": .array(nodes.map { $0.json(among: configurations, inputs) }), "faults": faults.json,
             "page": page?.json ?? .null,
             "hosts": .optional(hosts?.base, JSONValue.integer), "configurations": .strings(configurations),
-            "set_up": .bool(isSetUp), "created": .bool(isCreated),
+            "set_up": .bool(isSetUp), "created": .bool(isCreated), "variables": .variables(variables),
             "inputs": .array(
                 inputs.map { .variables(Dictionary($0.map { ($0.text, $1.text) }) { first, _ in first }) }
             ),
@@ -133,6 +133,7 @@ extension ClusterRecord {
         name = try reader.string("name")
         isSetUp = try reader.optional("set_up", reader.bool) ?? false
         isCreated = try reader.optional("created", reader.bool) ?? false
+        variables = try reader.optional("variables", reader.object)?.variables() ?? [:]
         nodes = []
         let configurations = try reader.optional("configurations", reader.strings) ?? []
         let inputs = try (reader.optional("inputs", reader.objects) ?? []).map { files throws(DocumentError) in

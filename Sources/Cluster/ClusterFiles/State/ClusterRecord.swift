@@ -30,6 +30,8 @@ package struct ClusterRecord: Equatable, Sendable {
     package var isSetUp = false
     /// Whether the cluster counts as created, even if no node is left; see ``CreationMark``.
     package var isCreated = false
+    /// The values of the shell's variables that cluster.yaml refers to, for a later shell that lacks them. They may be secret.
+    package var variables: [String: String] = [:]
 
     package init(
         directory: String,
@@ -64,6 +66,11 @@ package struct ClusterRecord: Equatable, Sendable {
         guard let own = node.workingDirectory else { return process.worksIn(layout.nodePath(node.name)) }
         // A cluster and its copy may share a directory such as `..`.
         return process.worksIn(Directory.resolved(layout.path(of: own))) && !Layout(directory: directory).hasRecord
+    }
+
+    /// Returns the variables of a shell, and the recorded ones that it does not set.
+    package func variables(under shell: [String: String]) -> [String: String] {
+        variables.merging(shell) { _, ofShell in ofShell }
     }
 
     /// Whether the node's recorded process still runs.

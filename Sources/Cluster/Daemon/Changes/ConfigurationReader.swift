@@ -45,7 +45,8 @@ struct ConfigurationReader {
         guard let shell, !isCopy else { return applied.current.environment }
         switch mode {
         case .plain: return applied.current.completing(shell)
-        case .update: return shell
+        // An update takes the shell's PATH as it is, so that the user can switch back to an earlier program.
+        case .update: return applied.current.environment.merging(shell) { _, new in new }
         }
     }
 

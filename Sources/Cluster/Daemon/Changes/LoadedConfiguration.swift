@@ -8,6 +8,8 @@ final class LoadedConfiguration {
     var renames = RoleRenames()
     /// The plan for the state file.
     lazy var text = plan.yaml
+    /// The part of ``environment`` for the state file. The rest of a shell does not belong on the disk.
+    lazy var referencedVariables = environment.filter { plan.variableNames.contains($0.key) }
 
     init(_ plan: ClusterPlan, environment: [String: String]) {
         self.plan = plan

@@ -6,14 +6,17 @@ import WireCalls
 
 /// Builds the environment of a node's process.
 struct NodeEnvironment {
-    /// The worker's settings, which nodes must not inherit from the user's shell.
-    static let workerSettings = Set(
-        NodeSettings.uninheritedVariables
-            + [
-                "SUPERVISOR_SOCKET", "SUPERVISOR_FAULTS", ProcessMarker.variable, TemporaryRoot.clusterVariable,
-                ClusterMark.variable,
-            ]
-    )
+    /// The variables that only the supervisor sets, so that no node inherits them from the user's shell.
+    static let reservedNames: Set<String> = [
+        "PORT", "NODE_ID", "PUBLIC", "WEBSOCKET", "SUPERVISOR_SOCKET", "SUPERVISOR_FAULTS", ProcessMarker.variable,
+        TemporaryRoot.clusterVariable, ClusterMark.variable,
+    ]
+    /// The settings that the built-in node does not inherit either. A `BIND` that is meant for another program must not
+    /// open it to the network.
+    private static let builtInSettings: Set<String> = [
+        "BIND", "ADVERTISE", "KNOWN_PEERS", "TOPOLOGY", "DEGREE", "DURABILITY", "MY_PUBLIC_KEY", "LOG_LEVEL",
+        "ALLOWED_ORIGINS", "ALLOWED_HOSTS", "INSECURE",
+    ]
 
     /// The variables that differ between any two terminals of a user, and the beginnings of such names. Of PATH, only the
     /// programs matter that a node finds there.
@@ -43,11 +46,11 @@ struct NodeEnvironment {
     /// The environment of the command that has configured the node.
     let inherited: [String: String]
 
-    /// Returns the variables that a node would lose, or get with a new value, if it inherited those of another shell.
+    /// Returns the variables that a node would get with a new value if it inherited those of another shell.
     func names(differingIn shell: [String: String], for settings: NodeSettings) -> [String] {
         if settings.traits.comesWithSupervisor || shell == inherited { return [] }
         return Set(inherited.keys).union(shell.keys).filter { name in
-            inherited[name] != shell[name] && settings.environment[name] == nil && !Self.workerSettings.contains(name)
+            inherited[name] != shell[name] && settings.environment[name] == nil && !Self.reservedNames.contains(name)
                 && !Self.sessionNames.contains(name) && !Self.sessionPrefixes.contains(where: name.hasPrefix)
         }.sorted()
     }
@@ -56,7 +59,9 @@ struct NodeEnvironment {
     ///   - settings: the node's settings, whose variables override those of `.env`.
     ///   - marker: identifies the process as the node's; see ``ProcessMarker``.
     func variables(of settings: NodeSettings, with additions: Additions, marker: String) -> [String: String] {
-        var variables = inherited.filter { !Self.workerSettings.contains($0.key) }
+        var variables = inherited.filter { name, _ in
+            !Self.reservedNames.contains(name) && !(settings.isBuiltIn && Self.builtInSettings.contains(name))
+        }
         variables.merge(additions.defaults) { own, _ in own }
         variables.merge(additions.place) { _, own in own }
         if settings.host != NodeSettings.sharedHost {

@@ -65,7 +65,7 @@ struct CommandWalk {
     private mutating func read(_ script: ScriptWords, in bases: [String]) {
         var bases = bases
         for name in script.variables where !Self.unrelated.contains(name) && node.environment[name] == nil {
-            guard !NodeEnvironment.workerSettings.contains(name), let value = environment[name] else { continue }
+            guard !NodeEnvironment.reservedNames.contains(name), let value = environment[name] else { continue }
             inputs.all[.variable(name)] = .init(state: .content(Fingerprint(of: Array(value.utf8))))
             read(operand: value, in: bases, isValue: true)
         }

@@ -20,7 +20,7 @@ struct Takeover {
     func end(_ pid: Int32, isForStopping: Bool) throws(APIError) {
         var record = try StateFile.load(layout)
         if !isForStopping {
-            let plan = try ClusterSetup.load(layout).plan
+            let plan = try ClusterSetup.load(layout, variables: layout.clusterVariables()).plan
             record?.holdBackNodes(movedBy: plan, in: layout)
             try Preflight(plan: plan, layout: layout).checkRestart(of: record)
         }

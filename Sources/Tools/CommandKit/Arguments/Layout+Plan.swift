@@ -1,11 +1,22 @@
 import ClusterConfig
 import ClusterFiles
+import Posix
 
 extension Layout {
-    /// Reads cluster.yaml, and reports its errors as a command's failure.
-    package func loadPlan(deferring deferred: DeferredVariables? = nil) throws(Failure) -> ClusterPlan {
+    /// Reads cluster.yaml for the cluster in this directory, and reports its errors as a command's failure.
+    package func loadPlan() throws(Failure) -> ClusterPlan {
         do {
-            return try ClusterPlan.load(self, deferring: deferred)
+            return try ClusterPlan.load(self)
+        } catch {
+            throw Failure(error)
+        }
+    }
+
+    /// Reads cluster.yaml for a temporary copy or an export. These get only the variables of the user's shell, because a
+    /// value that the existing cluster has kept may lead to real data.
+    package func loadPlanForOtherCluster(deferring deferred: DeferredVariables? = nil) throws(Failure) -> ClusterPlan {
+        do {
+            return try ClusterPlan.load(self, variables: CurrentProcess.environment(), deferring: deferred)
         } catch {
             throw Failure(error)
         }
@@ -28,10 +39,12 @@ extension Invocation {
     /// This also makes the console mask the cluster's secrets, because the output of these commands ends up in CI logs.
     package func builtPlan(in layout: Layout) throws(Failure) -> ClusterPlan {
         console.secrets.add(from: layout)
-        var plan = try layout.loadPlan()
-        try Build(plan)?.run(in: layout, console, until: deadline)
+        let planBeforeBuild = try layout.loadPlanForOtherCluster()
+        guard let build = Build(planBeforeBuild) else { return planBeforeBuild }
+        try build.run(in: layout, console, until: deadline)
         // The build may have written an `env_file`.
-        if plan.hooks.build != nil { console.secrets.add(from: layout) }
+        console.secrets.add(from: layout)
+        var plan = try layout.loadPlanForOtherCluster()
         plan.hooks.build = nil
         return plan
     }

@@ -138,7 +138,7 @@ package struct Build {
         var request = SpawnRequest(
             command: command[0],
             arguments: Array(command.dropFirst()),
-            environment: CurrentProcess.environment().merging([Self.variable: layout.directory]) { _, new in new },
+            environment: layout.clusterVariables().merging([Self.variable: layout.directory]) { _, new in new },
             workingDirectory: layout.directory,
             // Standard output is for the result of the verb, such as its JSON.
             output: .descriptors(output: 2, error: 2)

@@ -20,9 +20,12 @@ package struct DaemonStart {
     private let layout: Layout
     private let console: Console
     private let waiter: DaemonWaiter
+    private let environment: [String: String]?
 
     /// - Parameter waiter: limits the search as well as the requests of the resulting client.
-    package init(_ layout: Layout, _ console: Console, _ waiter: DaemonWaiter) {
+    /// - Parameter environment: the variables of a daemon that has no predecessor; nil for those of this process.
+    package init(_ layout: Layout, _ console: Console, _ waiter: DaemonWaiter, environment: [String: String]? = nil) {
+        self.environment = environment
         self.layout = layout
         self.console = console
         self.waiter = waiter
@@ -188,7 +191,9 @@ package struct DaemonStart {
             command: executable,
             arguments: arguments,
             // Without this a daemon started by a node of another cluster would be killed with that node.
-            environment: (old?.environment ?? CurrentProcess.environment()).filter { $0.key != ProcessMarker.variable },
+            environment: (old?.environment ?? environment ?? CurrentProcess.environment()).filter {
+                $0.key != ProcessMarker.variable
+            },
             workingDirectory: layout.directory,
             output: .append(toFile: layout.daemonLogPath),
             standing: .sessionLeader,

@@ -35,10 +35,25 @@ import Testing
     }
 
     @Test func aVariableThatOnlyEnvSetsIsExplained() throws {
-        let fixed = try plan("worker: {command: [app, '${LEVEL}'], env: {LEVEL: 5}}")
-        #expect(fixed.warnings.count == 1 && fixed.warnings[0].contains("but not from `env`"))
-        let passedOn = try plan("worker: {command: [app], env: {LEVEL: '${LEVEL}'}}")
-        #expect(passedOn.warnings.count == 1 && passedOn.warnings[0].contains("the variable LEVEL is not set"))
+        let fixed = try errors("worker: {command: [app, '${LEVEL}'], env: {LEVEL: 5}}")
+        #expect(fixed.count == 1 && fixed[0].contains("but not from `env`"))
+    }
+
+    @Test(arguments: [
+        "worker: {env: {A: '${WORD}'}}", "worker: {env: ['A=${WORD}']}", "worker: {command: [app, '-p${WORD}']}",
+        "worker: {env: {A: '${NONE:-${WORD}}'}}", "hooks: {build: [make, '${WORD}']}",
+        "health: {ready: [a, '${WORD}']}",
+        "roles: {a: {command: [a, '${WORD}']}}", "overrides: {node-1: {env: {A: '${WORD}'}}}",
+        #"worker: {command: [sh, -c, "app '${WORD}'"]}"#,
+    ])
+    func anUnsetVariableIsAnErrorEverywhere(text: String) throws {
+        let found = try errors(text)
+        #expect(found.count == 1 && found[0].contains("the variable WORD is not set; set it, or write"))
+    }
+
+    @Test func thePlanNamesTheVariablesThatItMayRead() throws {
+        let text = #"{name: "${A:-${B:-b}}", worker: {env: [C, D=1], command: "app $E"}}"#
+        #expect(try plan(text).variableNames == ["A", "B", "C", "E"])
     }
 
     @Test(arguments: [
@@ -90,7 +105,7 @@ import Testing
         #expect(warnings == [])
     }
 
-    @Test(arguments: ["`${port}`", "pa${ss", "${sys:user}", "{{hostname}}"])
+    @Test(arguments: ["pa${ss", "${sys:user}", "{{hostname}}"])
     func whatMayBeAMistakeIsPassedOnWithAWarning(text: String) throws {
         let (words, warnings) = try command("[x, '\(text)']")
         #expect(words == ["x", text])

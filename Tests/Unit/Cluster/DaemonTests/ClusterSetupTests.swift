@@ -16,8 +16,8 @@ import Testing
 
     @Test func nodesCanBeStoppedWhateverTheFileSays() throws {
         try withLayout("nodes: [\n") { layout in
-            #expect(throws: APIError.self) { try ClusterSetup.load(layout) }
-            let setup = ClusterSetup.forStopping(layout)
+            #expect(throws: APIError.self) { try ClusterSetup.load(layout, variables: [:]) }
+            let setup = ClusterSetup.forStopping(layout, variables: [:])
             #expect(!setup.canStart)
             #expect(setup.plan.lifecycle.restart == .never)
             #expect(setup.plan.lifecycle.health == nil)
@@ -26,8 +26,8 @@ import Testing
 
     @Test func theWayToStopIsKeptWhereOnlyTheTemplateIsWrong() throws {
         try withLayout("template: missing\nstop: {signal: INT, timeout: 2s}\n") { layout in
-            #expect(throws: APIError.self) { try ClusterSetup.load(layout) }
-            let setup = ClusterSetup.forStopping(layout)
+            #expect(throws: APIError.self) { try ClusterSetup.load(layout, variables: [:]) }
+            let setup = ClusterSetup.forStopping(layout, variables: [:])
             #expect(setup.plan.lifecycle.stop.signal == .interrupt)
             #expect(setup.plan.lifecycle.stop.timeout == .seconds(2))
         }

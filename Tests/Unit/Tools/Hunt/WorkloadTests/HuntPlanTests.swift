@@ -91,10 +91,10 @@ struct HuntPlanTests {
     }
 
     @Test func readsTheOldCommandLikeTheWorkers() throws {
-        let text = "from: ['${OLD}/node', '${PORT}', '{{name}}', '${UNSET}']"
+        let text = "from: ['${OLD}/node', '${PORT}', '{{name}}', '$${UNSET}']"
         let plan = try HuntPlan.parse(Array(text.utf8), file: "hunt.yaml", for: ClusterPlan(), variables: ["OLD": "v1"])
         #expect(plan.oldCommand == ["v1/node", "{{port}}", "{{name}}", "${UNSET}"])
-        #expect(plan.warnings.count == 1)
+        #expect(throws: ConfigErrors.self) { _ = try huntPlan("from: [old, '${UNSET}']") }
         #expect(throws: ConfigErrors.self) { _ = try huntPlan("from: [old, '{{port.none}}']") }
     }
 

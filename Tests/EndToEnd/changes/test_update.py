@@ -284,15 +284,18 @@ def test_add_starts_what_the_files_say_or_refuses(running):
     assert "your changes have not been applied" in running.say("up")
 
 
-def test_variables_are_those_of_the_present_command(project):
+def test_a_variable_changes_only_in_a_command_that_sets_it(project):
     project.worker(env={"LEVEL": "${WANTED:-info}"})
     project.say("up", WANTED="debug")
     project.say("add")
     assert project.seen("LEVEL") == ["debug"] * 4, "a second terminal does not lose a variable"
-    assert "out of date because of changes to env.LEVEL" in project.say("up")
+    assert "out of date" not in project.say("up")
+    assert "out of date because of changes to env.LEVEL" in project.say("up", WANTED="trace")
     project.say("up", "--update", WANTED="trace")
     assert project.seen("LEVEL") == ["trace"] * 4 and project.out_of_date() == [[]] * 4
     project.say("up", "--update")
+    assert project.seen("LEVEL") == ["trace"] * 4
+    project.say("up", "--update", WANTED="")
     assert project.seen("LEVEL") == ["info"] * 4
 
 

@@ -180,6 +180,7 @@ def test_it_follows_go_run_through_a_checkout(project):
 
 def test_it_keeps_the_variables_of_an_update_in_a_second_terminal(project, monkeypatch):
     project.worker(env={"LEVEL": "${MODE:-dev}"})
+    monkeypatch.setenv("MODE", "test")
     with project.watching() as output:
         output.expect("3 nodes ready")
         monkeypatch.setenv("MODE", "prod")

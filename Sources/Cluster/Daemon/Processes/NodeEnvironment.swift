@@ -60,7 +60,8 @@ struct NodeEnvironment {
     ///   - marker: identifies the process as the node's; see ``ProcessMarker``.
     func variables(of settings: NodeSettings, with additions: Additions, marker: String) -> [String: String] {
         var variables = inherited.filter { name, _ in
-            !Self.reservedNames.contains(name) && !(settings.isBuiltIn && Self.builtInSettings.contains(name))
+            !Self.reservedNames.contains(name)
+                && !(settings.traits.comesWithSupervisor && Self.builtInSettings.contains(name))
         }
         variables.merge(additions.defaults) { own, _ in own }
         variables.merge(additions.place) { _, own in own }

@@ -326,7 +326,7 @@ final class Cluster {
     }
 
     private func handle(_ faults: Faults) {
-        parts.mesh.change { $0.faults = faults }
+        parts.mesh.change { $0.apply(faults, onDemandLinks: parts.network.onDemandLinks) }
         parts.network.apply(faults)
         for node in nodes.all { node.driver.applyFaults() }
     }

@@ -123,7 +123,7 @@ final class StatusReport {
         // In a partial mesh, other links may have replaced the lost ones.
         let formation = parts.mesh.current.formation
         if !formation.isPartial || !formation.isFormed { status.notes += network.notesOnLostLinks }
-        status.notes += hooks.notes + parts.mesh.current.notesOnCrashes
+        status.notes += hooks.notes + parts.mesh.current.notes
         if let noteOnHostNames { status.notes.append(noteOnHostNames) }
         if parts.plan.hooks.build != nil, let failure = BuildResult.failure(in: parts.layout) {
             status.notes.append(

@@ -5,7 +5,7 @@ import Supervision
 
 // Mesh decides whether the nodes have all expected links and the same transactions. It only computes; MeshTracker passes in
 // the time and the links. The links come from the wire process if one runs, and otherwise from KernelLinks.
-// CrashSplit finds the nodes that a crash has left apart, and CrashLoops those that crash again after each start.
+// MeshSplits finds the nodes that an exit or a fault has left apart, and CrashLoops those that crash after each start.
 // With several roles, IdleNodes lets the mesh count as formed although some nodes have no links. Introductions joins the
 // parts of a split mesh of built-in nodes. PoolCensus knows the transactions outside the ready nodes.
 
@@ -23,6 +23,8 @@ struct Mesh {
         /// Whether some nodes open a connection only when they have a request to send, as HTTP clients do. Two such
         /// nodes are often not connected, although both are healthy.
         var isOnDemand = false
+        /// The pairs of such nodes. Only a mesh that ``Mesh/hasSplits`` needs them.
+        var onDemandLinks: Set<NodePair> = []
     }
 
     /// Why the process of a node has exited.
@@ -46,12 +48,7 @@ struct Mesh {
     /// Whether the daemon finds the links. Otherwise the nodes report them.
     let isObserved: Bool
     var formation: ClusterFormation
-    var faults = Faults() {
-        didSet {
-            linksCut = nil
-            if oldValue.isEmpty, !faults.isEmpty { idle?.faultsBegin(in: &formation) }
-        }
-    }
+    private(set) var faults = Faults()
     /// Nil unless the mesh may form without some nodes.
     private var idle: IdleNodes?
     /// Whether any two observed nodes have ever been linked; some programs make no links.
@@ -73,7 +70,7 @@ struct Mesh {
     private var settleAt: Instant?
     private var quietAt: Instant?
     private var settings: [String: NodeSettings] = [:]
-    private var split = CrashSplit()
+    private var splits = MeshSplits()
     private var loops = CrashLoops()
     /// The links that an exit or a fault has ended, and that have not come back. Only a mesh with idle nodes needs them.
     private var lostLinks: Set<NodePair> = []
@@ -132,6 +129,7 @@ struct Mesh {
         settings[name] = nil
         lastPools[name] = nil
         idle?.forget(name)
+        splits.forget(name)
         lostLinks = lostLinks.filter { $0.first != name && $0.second != name }
         formation.nodeRemoved(name)
     }
@@ -143,6 +141,29 @@ struct Mesh {
         if state != .ready, reaches[name] != nil { isDisturbed = true }
         formation.readinessChanged(name, isReady: state == .ready)
     }
+
+    /// Replaces the faults. Call this before the links that they cut have closed.
+    ///
+    /// - Parameter onDemandLinks: the links that exist only for single requests. These have nothing to dial again.
+    mutating func apply(_ new: Faults, onDemandLinks: @autoclosure () -> Set<NodePair>) {
+        let old = exchange(&faults, with: new)
+        linksCut = nil
+        guard idle != nil, !new.isEmpty else { return }
+        if old.isEmpty { idle?.faultsBegin(in: &formation) }
+        let onDemand = onDemandLinks()
+        for node in settings.values {
+            for name in formation.peers(of: node.name) where node.name < name && new.isCut(node.name, name) {
+                guard let peer = settings[name], node.isPeer(of: peer), !onDemand.contains(NodePair(node.name, name))
+                else { continue }
+                splits.linkLost(between: node, peer, to: .fault)
+            }
+        }
+    }
+
+    var hasSplits: Bool { !splits.isEmpty }
+
+    /// Stops expecting lost links back, because all nodes begin anew.
+    mutating func forgetSplits() { splits = MeshSplits() }
 
     /// - Parameter pool: nil if the pool of the node is unknown.
     mutating func poolReported(by name: String, _ pool: PoolReport?) {
@@ -163,15 +184,28 @@ struct Mesh {
         at now: Instant
     ) {
         if let node = settings[name] {
-            let peers = Set(formation.peers(of: name) + split.recentPeers(of: name, at: now)).subtracting(onDemandPeers)
+            let peers = Set(formation.peers(of: name) + splits.recentPeers(of: name, at: now)).subtracting(
+                onDemandPeers
+            )
             if idle != nil { lostLinks.formUnion(peers.map { NodePair(name, $0) }) }
-            if cause != .other {
-                split.crashed(node, peers: peers.compactMap { settings[$0] }, wasKilled: cause == .kill)
-            }
+            for peer in peers.compactMap({ settings[$0] }) { noteLoss(ofLinkBetween: node, peer, by: cause) }
         }
         loops.exited(name, status, wasReady: cause == .crash, at: now)
         formation.processEnded(name)
         if cause == .crash, reaches[name] != nil { idle?.crashed(name) }
+    }
+
+    /// - Parameter node: the node whose process has exited.
+    private mutating func noteLoss(ofLinkBetween node: NodeSettings, _ peer: NodeSettings, by cause: ExitCause) {
+        switch cause {
+        case .crash: splits.linkLost(between: node, peer, to: .crash(of: node.name))
+        case .kill: splits.linkLost(between: node, peer, to: .kill(of: node.name))
+        case .other:
+            // An update restarts a database under a web server, which may reconnect only at its next request. So after
+            // a usual stop, only the links within a role are expected back, and only if the peer has kept running.
+            guard idle != nil, node.role?.name == peer.role?.name, formation.isReady(peer.name) else { return }
+            splits.linkLost(between: node, peer, to: .stop(of: node.name))
+        }
     }
 
     mutating func observed(from: String, to: String, isOpen: Bool, at now: Instant) {
@@ -181,7 +215,7 @@ struct Mesh {
             formation.linkOpened(from: from, to: to)
         } else {
             if idle != nil, faults.isCut(from, to) { lostLinks.insert(NodePair(from, to)) }
-            split.linkClosed(NodePair(from, to), at: now)
+            splits.linkClosed(NodePair(from, to), at: now)
             formation.linkClosed(from: from, to: to)
         }
     }
@@ -193,11 +227,11 @@ struct Mesh {
         for (node, peers) in links { formation.peersReported(by: node, peers) }
     }
 
-    /// What the status says about crashes that keep the mesh from being formed.
-    var notesOnCrashes: [Sentence] {
+    /// What the status says about the crashes and splits that keep the mesh from being formed.
+    var notes: [Sentence] {
         let current = loops.current
         let looping = Dictionary(grouping: current.keys.sorted(by: NodePair.isBefore)) { current[$0]?.text ?? "" }
-        let separated = faults.isEmpty && expected != .none ? split.note(on: formation) : nil
+        let separated = faults.isEmpty && expected != .none ? splits.note : nil
         let notes: [Sentence] = looping.map { "\(nodes: $1) \($0), and may crash again" }
         return notes.sorted(on: \.plain) + [separated].compactMap(\.self)
     }
@@ -215,13 +249,13 @@ struct Mesh {
         }
         let isComplete = formation.readyCount == reaches.count
         loops.advance(to: now)
-        split.advance(formation, meantToRun: meantToRun)
+        splits.advance(formation, settings, faults: faults, onDemandLinks: traffic.onDemandLinks)
         idle?.advance(
             &formation,
             to: now,
             isComplete: isComplete,
             hasFaults: !faults.isEmpty,
-            required: split.requiredNodes
+            required: splits.requiredNodes
         )
         if expected == .auto, policy.topology == .full { chooseShape(at: now, traffic) }
         if formation.readyCount == meantToRun.count, loops.hasNewcomers, progress(during: nil).mesh.isFormed {
@@ -272,19 +306,20 @@ struct Mesh {
     /// - Parameter hook: the name of the running hook.
     mutating func progress(during hook: String?) -> MeshProgress {
         let makesNoLinks = policy.links == .auto && isQuiet && !hasHadLinks
+        let linksExpected = linksExpected
         let isLinkless =
-            expected == .none || makesNoLinks
-            || idle != nil && formation.readyCount > 1 && formation.linksExpected == 0
+            expected == .none || makesNoLinks || idle != nil && formation.readyCount > 1 && linksExpected == 0
+        let isSplit = idle != nil && splits.missingLinks > 0
         // Programs without links have nothing left to wait for, unless their pools are known to differ.
         let isAtRest =
             formation.readyCount == 1 || isLinkless && formation.readyCount > 0 || hasHadJob && reaches.isEmpty
         let crashLoops = loops.current
         let isConverged = isAtRest ? !formation.hasDifferentPools : formation.isConverged
         var mesh = MeshStatus(
-            isFormed: (isAtRest || formation.isFormed) && crashLoops.isEmpty,
-            isConverged: isConverged.map { $0 && crashLoops.isEmpty && !hasHandovers },
+            isFormed: (isAtRest || formation.isFormed && !isSplit) && crashLoops.isEmpty,
+            isConverged: isConverged.map { $0 && !isSplit && crashLoops.isEmpty && !hasHandovers },
             links: isLinkless ? 0 : formation.links,
-            linksExpected: isLinkless ? 0 : formation.linksExpected,
+            linksExpected: isLinkless ? 0 : linksExpected,
             degree: policy.topology == .partial ? policy.degree : nil,
             linksCut: isLinkless ? 0 : countLinksCut(),
             faults: faults,
@@ -299,6 +334,11 @@ struct Mesh {
         return progress
     }
 
+    /// Peers that have split lack a link, even if the nodes of another role are linked with all of them.
+    private var linksExpected: Int {
+        idle == nil ? formation.linksExpected : max(formation.linksExpected, formation.links + splits.missingLinks)
+    }
+
     private var lostLinksOfIdleNodes: [NodePair] {
         let outsiders = formation.outsiders
         let areRunning = { (link: NodePair) in meantToRun.contains(link.first) && meantToRun.contains(link.second) }
@@ -311,6 +351,6 @@ struct Mesh {
         let count = linksCut ?? formation.countExpected(where: faults.isCut)
         linksCut = count
         // In a partial mesh no particular links are expected, only their number.
-        return formation.isPartial ? min(count, formation.linksExpected - formation.links) : count
+        return formation.isPartial ? min(count, linksExpected - formation.links) : count
     }
 }

@@ -36,7 +36,8 @@ final class MeshTracker {
     /// Called at the end of each turn in which anything has changed.
     func advance() {
         if isFrozen { return }
-        let traffic = Mesh.Traffic(hasDatagrams: network.hasDatagrams, isOnDemand: network.connectsOnDemand)
+        var traffic = Mesh.Traffic(hasDatagrams: network.hasDatagrams, isOnDemand: network.connectsOnDemand)
+        if current.hasSplits { traffic.onDemandLinks = network.onDemandLinks }
         current.advance(to: waiters.loop.now, traffic)
         timer.set(to: current.deadline)
         introductions.advance()

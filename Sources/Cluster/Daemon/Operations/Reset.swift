@@ -169,6 +169,7 @@ struct Reset: Operation {
             node.forgetPast(continuingWith: parts.nodes.options)
             parts.network.disk(of: node.name)?.reset()
         }
+        parts.mesh.change { $0.forgetSplits() }
         // The next daemon must not take the emptied nodes for members.
         saver.changed()
         saver.saveChanges()

@@ -58,6 +58,8 @@ struct LinkHistory {
 
     var nextExpiry: Instant? { lingering.values.map(\.until).min() }
 
+    var allLingeringLinks: some Sequence<Ends> { lingering.keys }
+
     func lingers(_ ends: Ends) -> Bool { lingering[ends] != nil }
 
     /// Returns the lingering links. A connection that has just closed counts only if it spoke HTTP, because the exit of a

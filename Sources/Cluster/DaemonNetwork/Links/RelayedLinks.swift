@@ -115,6 +115,12 @@ final class RelayedLinks {
         return Set(links.map { $0.from == node ? $0.to : $0.from })
     }
 
+    /// The pairs of nodes that speak HTTP, or that are between two of their short connections.
+    var onDemandLinks: Set<NodePair> {
+        let brief = history.allLingeringLinks.filter { !isOpen($0) && !isOpen($0.reversed) }
+        return Set((httpConnections.values + brief).map { NodePair($0.from, $0.to) })
+    }
+
     private var briefLinks: some Sequence<Ends> {
         history.lingeringLinks(at: loop.now).lazy.filter { !self.isOpen($0) && !self.isOpen($0.reversed) }
     }

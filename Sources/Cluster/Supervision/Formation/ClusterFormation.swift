@@ -208,22 +208,22 @@ extension ClusterFormation {
     var componentCount: Int { countComponents(withExcused: true) }
 
     /// The ready nodes outside the largest component, or of several such, outside that with the oldest node.
-    package var outsiders: Set<String> { outsiders(among: nil) }
+    package var outsiders: Set<String> { Set(components().dropFirst().joined()) }
 
-    package func contains(_ name: String) -> Bool { ordinals[name] != nil }
-
-    /// Returns the ``outsiders`` if only these nodes count. The other nodes may still connect them.
-    package func outsiders(among names: Set<String>?) -> Set<String> {
-        Set(components(among: names).dropFirst().joined())
-    }
+    package func isReady(_ name: String) -> Bool { member(name)?.isReady == true }
 
     /// Returns the ready nodes in groups that are not linked with each other, the largest first. Of groups with the same
     /// size, that with the oldest node comes first.
     ///
-    /// - Parameter names: the nodes that count; nil for all.
-    package func components(among names: Set<String>? = nil) -> [[String]] {
+    /// - Parameters:
+    ///   - names: the nodes that count; nil for all. The other nodes may still connect them.
+    ///   - isUsable: returns whether the link between two nodes counts.
+    package func components(
+        among names: Set<String>? = nil,
+        through isUsable: (String, String) -> Bool = { _, _ in true }
+    ) -> [[String]] {
         var components: [Int: [Member]] = [:]
-        _ = countComponents(withExcused: true) {
+        _ = countComponents(withExcused: true, through: isUsable) {
             if names?.contains($0.name) != false { components[$1, default: []].append($0) }
         }
         let ranked = components.values.sorted(on: { (-$0.count, $0.map(\.ordinal).min() ?? 0) }, by: <)
@@ -236,7 +236,11 @@ extension ClusterFormation {
     }
 
     /// - Parameter withExcused: whether a component counts that has only excused nodes.
-    private func countComponents(withExcused: Bool, visit: (Member, _ component: Int) -> Void = { _, _ in }) -> Int {
+    private func countComponents(
+        withExcused: Bool,
+        through isUsable: (String, String) -> Bool = { _, _ in true },
+        visit: (Member, _ component: Int) -> Void = { _, _ in }
+    ) -> Int {
         // The daemon counts in each turn with a change, so each member is looked up only once.
         var isUnseen = [Bool](repeating: false, count: Int(nextOrdinal))
         for member in members.values { isUnseen[Int(member.ordinal)] = member.isReady }
@@ -255,7 +259,7 @@ extension ClusterFormation {
             // In a dense mesh, such as a DHT, the links of a few nodes already lead to all.
             while unseen > 0, let next = pending.popLast() {
                 for ordinal in next.peers.elements + next.reportedBy.elements where isUnseen[Int(ordinal)] {
-                    if let peer = members[ordinal], isLinked(next, peer) { reach(peer) }
+                    if let peer = members[ordinal], isLinked(next, peer), isUsable(next.name, peer.name) { reach(peer) }
                 }
             }
         }

@@ -83,7 +83,7 @@ import Testing
         link(3, 1)
         crashAndRestart(1, linkedWith: [2, 3])
         #expect([isFormed(atSecond: 1), isFormed(atSecond: 60)] == [false, isAccepted])
-        #expect(mesh.notesOnCrashes.first?.plain.contains("After node-1 crashed, node-2 and node-3") == true)
+        #expect(mesh.notes.first?.plain.contains("After node-1 crashed, node-2 and node-3") == true)
     }
 
     @Test mutating func aLinkOnDemandDoesNotExcuseTheOtherLinksOfACrashedNode() throws {
@@ -95,6 +95,60 @@ import Testing
         #expect([isFormed(atSecond: 1), isFormed(atSecond: 60)] == [false, false])
         link(2, 1)
         #expect([isFormed(atSecond: 61)] == [true])
+    }
+
+    private static let peersAndOther = "{worker: {command: [program]}, roles: {peer: {nodes: 2}, other: {}}}"
+
+    /// Separates node-1 from node-2, and heals the partition.
+    private mutating func partitionAndHeal(onDemand: Set<NodePair> = []) throws {
+        var faults = Faults()
+        try faults.divide(into: [["node-1"], ["node-2"]])
+        mesh.apply(faults, onDemandLinks: onDemand)
+        _ = isFormed(atSecond: 0)
+        link(1, 2, isOpen: false)
+        _ = isFormed(atSecond: 0)
+        mesh.apply(Faults(), onDemandLinks: [])
+    }
+
+    @Test mutating func peersThatAFaultHasSplitHaveToReconnect() throws {
+        self = try MeshTests(Self.peersAndOther)
+        link(1, 2)
+        try partitionAndHeal()
+        #expect([isFormed(atSecond: 1), isFormed(atSecond: 60)] == [false, false])
+        #expect(mesh.notes.first?.plain.contains("After a fault cut links, node-2 did not") == true)
+        link(1, 2)
+        #expect([isFormed(atSecond: 61)] == [true])
+    }
+
+    @Test(arguments: [("[]", false, true), ("[]", true, false), ("[peer]", false, false)])
+    mutating func onlyAPeerConnectsPeers(after: String, isOnDemand: Bool, connects: Bool) throws {
+        self = try MeshTests("{worker: {command: [program]}, roles: {peer: {nodes: 2}, other: {after: \(after)}}}")
+        if isOnDemand { traffic.onDemandLinks = [NodePair("node-1", "node-3"), NodePair("node-2", "node-3")] }
+        linkAll()
+        try partitionAndHeal()
+        #expect([isFormed(atSecond: 1), isFormed(atSecond: 60)] == [connects, connects])
+    }
+
+    @Test(arguments: [("[]", true), ("[db]", false)])
+    mutating func aClientNeedNotReconnectAfterAFault(after: String, isOnDemand: Bool) throws {
+        self = try MeshTests("{worker: {command: [program]}, roles: {db: {}, web: {nodes: 2, after: \(after)}}}")
+        link(1, 2)
+        try partitionAndHeal(onDemand: isOnDemand ? [NodePair("node-1", "node-2")] : [])
+        #expect([isFormed(atSecond: 1), isFormed(atSecond: 60)] == [false, true])
+    }
+
+    @Test mutating func aPeerThatWasStoppedHasToReconnectUnlessAllBeginAnew() throws {
+        self = try MeshTests(Self.peersAndOther)
+        link(1, 2)
+        mesh.update("node-1", state: .stopping)
+        mesh.processEnded(of: "node-1", .code(0), by: .other, onDemandPeers: [], at: .origin)
+        mesh.update("node-1", state: .stopped)
+        link(1, 2, isOpen: false)
+        #expect([isFormed(atSecond: 0), isFormed(atSecond: 20)] == [false, true])
+        mesh.update("node-1", state: .ready)
+        #expect([isFormed(atSecond: 21), isFormed(atSecond: 60)] == [false, false])
+        mesh.forgetSplits()
+        #expect([isFormed(atSecond: 61), isFormed(atSecond: 90)].last == true)
     }
 
     /// Lets node-1 exit, and start again at once.
@@ -121,7 +175,7 @@ import Testing
         let wasFormed = isFormed(atSecond: 9)
         exit(.code(1), atSecond: 16)
         #expect([wasFormed, isFormed(atSecond: 17)] == [true, false])
-        #expect(mesh.notesOnCrashes == ["node-1 crashed 2 times after getting ready, and may crash again"])
+        #expect(mesh.notes == ["node-1 crashed 2 times after getting ready, and may crash again"])
         #expect([isFormed(atSecond: 32), isFormed(atSecond: 33)] == [false, true])
     }
 

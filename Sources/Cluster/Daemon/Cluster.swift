@@ -242,6 +242,7 @@ final class Cluster {
         case .added:
             if node.wanted.awaitsID, let id = store.id(of: node.wanted) { node.identify(as: id) }
             handle(.settingsChanged(from: node.settings), of: node)
+            faults.admit(node)
         case .removed:
             parts.mesh.change { $0.remove(node.name) }
             parts.network.remove(node.settings)

@@ -16,7 +16,8 @@ extension Verb {
             partition replaces the previous one.
 
             If you give one group, it is cut off from all other nodes. If you give several groups, a node that is in
-            none of them stays connected to all groups, and forwards transactions between them.
+            none of them stays connected to all groups, and forwards transactions between them. A node that you
+            add later joins one of the groups.
 
             Separate the groups with spaces, with /, or with a quoted |, as in '1,2 | 3'.
             """,

@@ -110,13 +110,22 @@ class TestPartition:
         assert "peer=node-1\n" not in joined and "peer=node-2\n" not in joined
 
         five.do("restart", "--rolling", 4)  # waits for no link that cannot be
-        five.do("add")  # in no group, it reaches both
-        assert peers(five, 6) == names(1, 2, 3, 4, 5)
-        five.do("partition", "1,2", "3,4,5,6")
-        eventually(lambda: peers(five, 6) == names(3, 4, 5), "the new node on one side")
+        added = five.run("add")
+        assert added.returncode == 0 and "node-6 joins the partition on the side of node-3" in added.stderr
+        assert peers(five, 6) == names(3, 4, 5) and five.pool(6) == []
         five.do("heal")
         five.wait_until_converged()
         five.eventually_all_store([sent])
+
+    def test_a_node_joins_one_side_however_it_is_added(self, mesh: Cluster) -> None:
+        mesh.do("partition", 1)
+        send(mesh, 3)
+        mesh.do("up", 4)
+        mesh.do("remove", 3)
+        mesh.do("undelete")
+        assert mesh.status()["mesh"]["faults"]["partition"] == [["node-1"], ["node-2", "node-3", "node-4"]]
+        wait_for_links(mesh)
+        assert peers(mesh, 1) == set() and mesh.pool(1) == []
 
     def test_it_outlives_the_daemon(self, five: Cluster) -> None:
         five.do("partition", 1, "2,3,4,5")

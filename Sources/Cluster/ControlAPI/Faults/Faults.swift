@@ -97,6 +97,18 @@ extension Faults {
         isPartitionSilent = silently && !groups.isEmpty
     }
 
+    /// Puts a new node into the group of the partition that has the most nodes of its role, or else the most nodes. Of
+    /// equal groups it joins the last one, which holds the other nodes if the user has cut off a single group.
+    ///
+    /// Does nothing without a partition, or if the node is in a group already.
+    package mutating func assignGroup(to node: String, sharesRole: (String) -> Bool) {
+        func rank(_ index: Int) -> (Int, Int, Int) {
+            (partition[index].count(where: sharesRole), partition[index].count, index)
+        }
+        guard groups[node] == nil, let index = partition.indices.max(by: { rank($0) < rank($1) }) else { return }
+        partition[index] = (partition[index] + [node]).sorted(by: NodePair.isBefore)
+    }
+
     /// Takes the link between two nodes down, and clears its impairments.
     ///
     /// - Parameter silently: whether connections hang instead of being refused.

@@ -51,6 +51,15 @@ final class ClusterFaults {
         changed(current)
     }
 
+    /// Puts a new node on one side of the partition. A node in no group would connect the sides.
+    func admit(_ node: Node) {
+        guard !current.partition.isEmpty, !node.wanted.isJob else { return }
+        let before = current
+        current.assignGroup(to: node.name) { nodes[$0].map { $0.role == node.role } ?? false }
+        current.revision = (before.revision ?? 0) + 1
+        announce(since: before)
+    }
+
     /// Removes the faults that name a removed node.
     func forget(_ name: String) {
         guard current.nodes.contains(name) else { return }

@@ -61,6 +61,19 @@ import Testing
         #expect(faults.isEmpty && !faults.isCut("node-1", "node-2") && faults.nodes.isEmpty)
     }
 
+    @Test(arguments: [
+        ([["node-1", "node-2"], ["node-3"]], "", "1,2,4 | 3"), ([["node-1"], ["node-2"]], "", "1 | 2,4"),
+        ([["node-1", "node-2"], ["node-3"]], "node-3", "1,2 | 3,4"),
+        ([["node-4"], ["node-1", "node-2"]], "", "4 | 1,2"),
+        ([], "", ""),
+    ])
+    func aNewNodeJoinsItsRoleOrTheLargestGroup(groups: [[String]], ofSameRole: String, expected: String) throws {
+        var faults = Faults()
+        try faults.divide(into: groups)
+        faults.assignGroup(to: "node-4") { $0 == ofSameRole }
+        #expect(faults.partitionText == expected)
+    }
+
     @Test func aNodeThatIsGoneIsForgotten() throws {
         var faults = Faults()
         try faults.divide(into: [["node-1", "node-2"], ["node-3"], ["node-4"]])

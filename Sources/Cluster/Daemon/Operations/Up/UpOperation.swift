@@ -177,7 +177,7 @@ final class UpOperation {
 
     /// Returns the answer for the command, without waiting for any node.
     func beginStartsAndRestarts(_ decision: UpDecision, new: [Node]) -> NodeNames {
-        let notes = prepareJobsAndHooks(decision, new: new)
+        let notes = prepareJobsAndHooks(decision, new: new) + notesOnSides(of: new.map(\.name))
         executor.begin(decision.plan.steps)
         // Marking a skipped job as done releases the roles that wait for it. That comes after the steps have begun, so
         // that those roles still wait for the jobs that do run.
@@ -185,6 +185,15 @@ final class UpOperation {
         hooks.retry()
         saver.saveChanges()
         return answer(to: decision, new: new, notesOnJobsAndHooks: notes)
+    }
+
+    /// Returns a sentence for each group of the partition that some of the new nodes have joined.
+    private func notesOnSides(of new: [String]) -> [Sentence] {
+        network.faults.partition.filter { $0.contains(where: new.contains) }.map { group in
+            let (joined, others) = (group.filter(new.contains), group.filter { !new.contains($0) })
+            let verb = joined.count == 1 ? "joins" : "join"
+            return "\(nodes: joined) \(verb) the partition on the side of \(nodes: others)"
+        }
     }
 
     /// Gives the jobs that run their permits, and returns the notes about jobs and hooks.

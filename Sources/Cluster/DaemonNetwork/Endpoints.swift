@@ -16,6 +16,9 @@ final class Endpoint {
     var wasRefusedRing = false
     /// The port that the latest process has not got, unless it has got one since.
     var refusedPort: RefusedPort?
+    /// What the node has spoken with other nodes over TCP, in any of its processes.
+    var protocols: Set<StreamProtocol> = []
+    var hasExchangedDatagrams = false
 
     init(_ settings: NodeSettings, _ loop: EventLoop) {
         self.settings = settings

@@ -45,21 +45,34 @@ extension Network {
             }
             try requireWire(for: "faults of datagrams")
         }
-        for (from, to, impairment) in faults.impaired where !impairment.drops.isEmpty {
-            try requireTypes(between: from, to)
-        }
     }
 
-    /// Refuses to drop messages by type between two nodes whose messages so far have had no type.
-    private func requireTypes(between one: String, _ other: String) throws(APIError) {
-        let (form, datagrams) = (links.streamProtocol(between: one, other), links.haveTypedDatagrams(one, other))
-        if datagrams == true || form == .webSocket || form == nil && datagrams == nil { return }
-        if form?.canDropByType == true { return try requireWire(for: "dropped lines") }
-        throw APIError(
-            .badRequest,
-            "\(one) and \(other) speak \(form?.name ?? "in datagrams without a type"), but only WebSocket messages "
-                + "and JSON messages can be dropped by their type; use --packet-loss, --delay or --down instead"
-        )
+    /// Throws if the fault of a link is new, and cannot affect what its nodes speak.
+    package func requireSuitableTraffic(for wanted: Faults) throws(APIError) {
+        let new = wanted.impaired.filter { $0.impairment != faults.impairment(from: $0.from, to: $0.to) }
+        if let obstacle = firstObstacle(to: new) { throw APIError(.badRequest, obstacle) }
+    }
+
+    /// Returns why one of these faults cannot affect the traffic of its link; nil if nothing rules any of them out.
+    func firstObstacle(to impaired: [(from: String, to: String, impairment: LinkImpairment)]) -> Sentence? {
+        let selective = impaired.filter { $0.impairment.losesMessages || $0.impairment.needsDatagrams }
+        guard hasWire, !selective.isEmpty else { return nil }
+        var open = OpenSockets(book)
+        let datagramUsers = endpoints.all.filter { node in
+            node.hasExchangedDatagrams || open.of(node.settings.number).contains { $0.transport == .udp }
+        }
+        let names = Set(datagramUsers.map(\.name))
+        // The wire does not report what the client speaks, so its links are skipped.
+        for (from, to, impairment) in selective {
+            guard let sender = endpoints[from], let receiver = endpoints[to] else { continue }
+            let traffic = LinkTraffic(
+                protocols: [sender.protocols, receiver.protocols],
+                mayUseDatagrams: names.contains(from) || names.contains(to),
+                haveTypedDatagrams: links.haveTypedDatagrams(from, to)
+            )
+            if let obstacle = traffic.obstacle(to: impairment) { return "\(node: from) and \(node: to) \(obstacle)" }
+        }
+        return nil
     }
 
     /// Closes all connections between nodes, and drops the messages that are delayed or held in them. NATs and

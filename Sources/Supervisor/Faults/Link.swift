@@ -25,7 +25,8 @@ extension Verb {
             To select several links, write a list such as 1,3 or 2-5, or `all`, in place of a node.
 
             TCP sends a lost packet again, so with --packet-loss every message still arrives, but late. A lost UDP
-            datagram is not sent again. Only UDP datagrams can be duplicated or reordered.
+            datagram is not sent again. Only UDP datagrams can be duplicated or reordered. --message-loss loses
+            only WebSocket messages and UDP datagrams. The command refuses a fault that cannot affect what the nodes speak.
 
             To use --packet-loss with built-in nodes, set `wire: all` in cluster.yaml. Between built-in nodes, --delay
             normally delays only the messages. With `wire: all`, --delay also makes their TCP connections take longer to

@@ -27,15 +27,21 @@ extension ControlServer {
         }
         if !wanted.isEmpty { try network.require(for: "faults") }
         try network.requireApplicable(wanted)
-        try replaceFaults(with: wanted, replyingWhenApplied: reply)
+        // A hunt gives all links the same fault, and learns from `met` whether the fault had an effect.
+        if !parts.isHuntCopy { try network.requireSuitableTraffic(for: wanted) }
+        try replaceFaults(with: wanted) { reply(.success($0)) }
     }
 
+    /// Ends every fault. The nodes come last, so that a resumed node finds its links healed.
     func answerHeal(_ reply: Reply) throws(APIError) {
         network.traps.releaseAll()
-        try replaceFaults(with: Faults(), replyingWhenApplied: reply)
+        try replaceFaults(with: Faults()) { [self] answer in
+            healNodes { error in reply(error.map { .failure($0) } ?? .success(answer)) }
+        }
     }
 
-    private func replaceFaults(with faults: Faults, replyingWhenApplied reply: Reply) throws(APIError) {
+    /// - Parameter applied: called with the answer to the request once the faults hold on all links.
+    private func replaceFaults(with faults: Faults, applied: @escaping (JSONValue) -> Void) throws(APIError) {
         try withAPIError(.internalError, "the faults were not set, because they cannot be saved") {
             try cluster.faults.set(faults)
         }

@@ -81,6 +81,10 @@ final class RelayedLinks {
 
     func speaks(_ id: Int, _ form: StreamProtocol) {
         connections[id]?.form = form
+        if let ends = connections[id]?.ends {
+            endpoints[ends.from]?.protocols.insert(form)
+            endpoints[ends.to]?.protocols.insert(form)
+        }
         httpConnections[id] = form == .http ? connections[id]?.ends : nil
         let mayGossip = form == .http && !hasSeenOtherProtocol && endpoints.all.contains { !$0.settings.usesWebSocket }
         if form == .webSocket { hasSeenWebSocket = true } else if !mayGossip { hasSeenOtherProtocol = true }
@@ -134,6 +138,7 @@ final class RelayedLinks {
         // The report may have crossed a cut or an exit.
         guard cut(ends) == nil, [from, to].allSatisfy({ endpoints[$0]?.pid != nil }) else { return }
         datagrams[ends] = areTyped
+        for node in [from, to] { endpoints[node]?.hasExchangedDatagrams = true }
         hasSeenOtherProtocol = true
         report(.link(from: from, to: to, isOpen: true))
     }
@@ -259,14 +264,6 @@ final class RelayedLinks {
         let shown = findings.sorted(on: \.plain).prefix(Self.maxFindings)
         let more: [Sentence] = rest > 0 ? ["and \(rest) more"] : []
         return shown + more + ["your program has to reconnect by itself after a connection is closed\(test)"]
-    }
-
-    /// Returns what two nodes speak with each other; if several protocols, one whose messages can be dropped by type.
-    /// Nil if they have not said anything yet.
-    func streamProtocol(between one: String, _ other: String) -> StreamProtocol? {
-        let pair = NodePair(one, other)
-        let forms = connections.values.filter { NodePair($0.ends.from, $0.ends.to) == pair }.compactMap(\.form)
-        return forms.first { $0 == .webSocket } ?? forms.first(where: \.canDropByType) ?? forms.first
     }
 
     /// Returns whether any datagram between two nodes has had a type; nil if they have exchanged none.

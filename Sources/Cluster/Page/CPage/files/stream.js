@@ -73,7 +73,7 @@ class Stream {
       case 'faults': await this.#changeFaults((faults) => ({ ...faults, ...details })); break;
       case 'partition': await this.#changeFaults((faults) => ({ ...faults, partition: details.groups })); break;
       case 'slow-motion': await this.#changeFaults((faults, status) => slowed(faults, status, details.on)); break;
-      case 'impair': await this.#changeFaults((faults) => impaired(faults, link.split(' '), details)); break;
+      case 'impair': await this.#impair(link.split(' '), details); break;
       default: await this.#ask('POST', `/v1/nodes/${node}/${verb}`);       // start, stop, restart, pause, resume
     }
     this.#askStatus();
@@ -348,6 +348,16 @@ class Stream {
 
   async #askJSON(path) { return JSON.parse(await this.#ask('GET', path)); }
 
+  // A loss is one of messages where the daemon can lose them, and otherwise one of packets.
+  async #impair(ends, details) {
+    try {
+      await this.#changeFaults((faults) => impaired(faults, ends, details));
+    } catch (error) {
+      if (error.status !== 400 || !details.loss) throw error;
+      await this.#changeFaults((faults) => impaired(faults, ends, { ...details, retransmits: true }));
+    }
+  }
+
   // Changes the present faults, and begins again if somebody else has changed them meanwhile.
   async #changeFaults(change) {
     for (let refused = null, revision = null; ;) {
@@ -402,11 +412,12 @@ function anyPayment() {
   return JSON.stringify({ from: PEOPLE[from], to: PEOPLE[to], amount: 1 + any(99) });
 }
 
-// Faults with other conditions on one link, in both directions: cut, delayMs, loss, rate, duplicate, reorder.
-function impaired(faults, [a, b], { cut, delayMs, loss, rate, duplicate, reorder }) {
+// Faults with other conditions on one link, in both directions: cut, delayMs, loss, retransmits, rate, duplicate, reorder.
+function impaired(faults, [a, b], { cut, delayMs, loss, retransmits, rate, duplicate, reorder }) {
   const change = {};
   if (delayMs !== undefined) change.delay_seconds = delayMs / 1000;
   if (loss !== undefined) change.loss = loss;
+  if (retransmits) change.retransmits = true;
   if (rate !== undefined) change.bytes_per_second = rate;
   if (duplicate !== undefined) change.duplicate = duplicate;
   if (reorder !== undefined) change.reorder = reorder;

@@ -317,7 +317,7 @@ extension Route.Operation {
         case .writeBack: [.conflict]
         case .releaseGuard: [.badRequest]
         case .setFaults, .cutPower: [.badRequest, .nodeNotFound, .conflict, .internalError]
-        case .heal: [.badRequest, .internalError]
+        case .heal: [.badRequest, .conflict, .internalError]
         }
     }
 }

@@ -23,6 +23,7 @@ extension Network {
         status.unreached = intercepted.notes + remarks.filter(\.limitsFaults).map(\.sentence)
         if let noteOnOutsideServers { status.unreached.append(noteOnOutsideServers) }
         status.hasClient = hasClient
+        status.traps = traps.all
         status.hasSharedSocket = book.hasSharedSocket
         status.interruptions = intercepted.interrupted.sentences(among: endpoints.all) { node in
             LogFile(of: node, at: layout.logPath(of: node), timeout: .zero).tail(lines: Self.searchedLogLines).map(

@@ -50,6 +50,12 @@ struct FaultChange {
         }
     }
 
+    /// Ends every fault, and returns the status before that and the new faults of links.
+    func healAll() throws(Failure) -> (before: ClusterStatus, faults: Faults) {
+        let before = try client.status()
+        return (before, try client.heal())
+    }
+
     /// Returns what the new faults do not reach. The status names servers outside the cluster only once there is a fault.
     func limits(after before: ClusterStatus) throws(Failure) -> [Sentence] {
         guard before.wirePID != nil, before.mesh.faults.isEmpty else { return before.unreached }

@@ -15,6 +15,7 @@ import pytest
 
 from browser import CHROMIUM
 from cluster import REPOSITORY, Cluster
+from control import Control
 from eventually import eventually
 from examples import ENVIRONMENT, copy_example
 from tab import PHONE, Tab, tab
@@ -64,6 +65,18 @@ def choose(page: Tab, choice: str, option: int) -> None:
         f"(() => {{ const list = document.querySelector('[data-choice={choice}]'); list.selectedIndex = {option};"
         " list.dispatchEvent(new Event('change')); })()"
     )
+
+
+def test_a_slow_disk_is_shown_and_healed(new_cluster: Callable[..., Cluster], tmp_path: Path) -> None:
+    cluster = new_cluster("wire: all\n")
+    cluster.do("up", 2)
+    with watching(cluster, tmp_path / "profile") as page, Control(cluster.directory) as control:
+        control.ask("POST", "/v1/nodes/1/disk?delay=0.05")
+        page.click("[data-node=node-1]")
+        page.wait("document.querySelector('[data-fact=faults]')?.textContent.includes('disk syncs delayed by 50')")
+        page.wait("document.querySelector('#heal:enabled')")
+        page.click("#heal")
+        page.wait("!document.querySelector('[data-fact=faults], #heal:enabled')")
 
 
 def test_a_transaction_is_seen_on_its_way_to_all_nodes(page: Tab) -> None:

@@ -52,6 +52,7 @@ extension NodeRecord {
         ]
         members["working_directory"] = workingDirectory.map(JSONValue.string)
         if isMarked { members["keep_data"] = true }
+        if clockOffsetSeconds != 0 { members["clock_offset_seconds"] = .integer(clockOffsetSeconds) }
         if isDone { members["done"] = true }
         if !succeededOn.isEmpty { members["succeeded_on"] = .strings(succeededOn.sorted()) }
         members["command_of_last_run"] = commandOfLastRun.map(JSONValue.strings)
@@ -185,6 +186,8 @@ extension NodeRecord {
         isPrivateByRequest = try reader.bool("private")
         folder = try FolderIdentity(ofNode: reader)
         process = reader.has("process") ? try Process(try reader.object("process")) : nil
+        let offsets = -Route.maxClockOffsetSeconds...Route.maxClockOffsetSeconds
+        clockOffsetSeconds = try reader.optionalInteger("clock_offset_seconds", in: offsets) ?? 0
         intent = try LifecycleRecord.Intent(reader)
         lastSpawn = SpawnID(try reader.unsigned("last_spawn"))
         restarts = try reader.integer("restarts", in: 0...Int.max)

@@ -164,6 +164,8 @@ package struct NodeRecord: Equatable, Sendable {
     package var isPrivateByRequest: Bool
     package var folder: FolderIdentity
     package var process: Process?
+    /// How far the wall clock of ``process`` has been moved. The process keeps that offset when the daemon exits.
+    package var clockOffsetSeconds = 0
     package var intent: LifecycleRecord.Intent
     package var lastSpawn: SpawnID
     /// The number of restarts by policy.

@@ -140,15 +140,6 @@ extension Faults {
         if isCut(one, other) { throw .keptApart(one, other, partition: partitionText) }
     }
 
-    /// Clears all faults.
-    package mutating func heal() {
-        partition = []
-        isPartitionSilent = false
-        down = []
-        silentlyDown = []
-        impairments = [:]
-    }
-
     /// Removes all faults that name a node. A partition with one group left ends.
     package mutating func forget(_ node: String) {
         let groups = partition.map { $0.filter { $0 != node } }.filter { !$0.isEmpty }

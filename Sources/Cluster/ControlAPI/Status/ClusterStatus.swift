@@ -64,6 +64,8 @@ package struct ClusterStatus: Equatable, Sendable {
     package var wirePID: Int?
     /// Whether faults may name `client`, the command of `run --client-faults`.
     package var hasClient = false
+    /// Ordered by name.
+    package var traps: [TrapStatus] = []
     /// Whether the nodes keep pools of transactions. If not, text for people leaves out pools and convergence.
     package var hasPools = true
     /// Whether anything suggests that the nodes understand `supervisor send`.
@@ -72,6 +74,8 @@ package struct ClusterStatus: Equatable, Sendable {
     /// The nodes of the mesh: all but the jobs.
     package var members: [NodeStatus] { nodes.filter { !$0.isJob } }
     package var takesTransactions: Bool { sample == nil }
+    /// The number of all faults: those of links, those of nodes, and traps.
+    package var faultCount: Int { nodes.reduce(mesh.faults.count + traps.count) { $0 + $1.faults.texts.count } }
 
     package init(name: String, directory: String, supervisor: Supervisor?, mesh: MeshStatus, nodes: [NodeStatus]) {
         self.name = name
@@ -108,6 +112,7 @@ extension ClusterStatus: APIDocument {
         fields.optional("lateness", &lateness, .object())
         fields.optional("roles", &roles, .objects(), default: [])
         fields.optional("other_pools", &otherPools, .objects(named: "OtherPool"), default: [])
+        fields.optional("traps", &traps, .objects(), default: [])
         fields.optional("client_faults", &hasClient, .flag, default: false)
         fields.optional("shared_socket", &hasSharedSocket, .flag, default: false)
         fields.optional("wire_pid", &wirePID, .count)

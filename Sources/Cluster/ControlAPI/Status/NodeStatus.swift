@@ -87,6 +87,8 @@ package struct NodeStatus: Equatable, Sendable {
     /// Nil if nobody counts the bytes, or if the counts were not requested.
     package var traffic: PeerTraffic?
     package var directory: String
+    /// The faults of the node itself. Those of its links are in ``MeshStatus/faults``.
+    package var faults = NodeFaults()
 
     package init(name: String, number: Int, state: NodeState, port: Int, isPublic: Bool, directory: String) {
         self.name = name
@@ -164,6 +166,7 @@ extension NodeStatus: APIDocument {
         fields.optional("region", &region, .region)
         fields.optional("uplink_bytes_per_second", &uplinkBytesPerSecond, .rate)
         fields.optional("downlink_bytes_per_second", &downlinkBytesPerSecond, .rate)
+        fields.optional("faults", &faults, .object(), default: NodeFaults())
         fields.optional("maelstrom_id", &protocolID, .text)
     }
 

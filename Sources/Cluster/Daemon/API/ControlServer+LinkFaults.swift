@@ -46,7 +46,7 @@ extension ControlServer {
             try cluster.faults.set(faults)
         }
         let (present, contacts) = (cluster.faults.current, network.keepContacts())
-        parts.syncs.request(within: nil) { _ in reply(.success(present.json(met: contacts()))) }
+        parts.syncs.request(within: nil) { _ in applied(present.json(met: contacts())) }
     }
 
     /// Empties the tables of a node's NAT, and answers when the wire process has done so, too.

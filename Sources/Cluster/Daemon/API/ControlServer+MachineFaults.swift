@@ -15,14 +15,58 @@ extension ControlServer {
             throw APIError(.badRequest, "seconds is \"\(text)\"; expected a whole number from \(-limit) to \(limit)")
         }
         if seconds != 0 { try requireMember(node) }
-        let answer = { reply(.success(node.statusJSON)) }
         // The next process begins with the right time.
-        if seconds == 0, node.lifecycle.process == nil { return answer() }
-        let change = try ClockChange(of: node, in: network, to: Int32(seconds)) { error in
-            if let error { reply(.failure(error)) } else { answer() }
+        if seconds == 0, node.lifecycle.process == nil { return reply(.success(node.statusJSON)) }
+        let before = node.status().faults
+        try moveClock(of: node, to: seconds) { [self] error in
+            announceFaults(of: node, since: before)
+            reply(error.map { .failure($0) } ?? .success(node.statusJSON))
+        }
+    }
+
+    private func moveClock(of node: Node, to seconds: Int, done: @escaping (APIError?) -> Void) throws(APIError) {
+        let change = try ClockChange(of: node, in: network, to: Int32(seconds)) { [cluster] error in
+            cluster.saver.saveChanges()
+            done(error)
         }
         network.noteStopForClock(of: node.name)
         change.proceed()
+    }
+
+    /// Ends the ``NodeFaults`` of all nodes.
+    ///
+    /// - Parameter done: called once, with the error of a clock that could not be restored, if there is one.
+    func healNodes(done: @escaping (APIError?) -> Void) {
+        let faulty = parts.nodes.all.map { (node: $0, faults: $0.status().faults) }.filter { $0.faults != NodeFaults() }
+        if faulty.isEmpty { return done(nil) }
+        var remaining = faulty.count
+        var firstError: APIError?
+        for (node, faults) in faulty {
+            let finish = { [self] (error: APIError?) in
+                // A paused node resumes last, so that it does not run on with its other faults.
+                if node.state == .paused { node.handle { $0.resumeRequested(at: node.loop.now) } }
+                if node.isKeptDown { node.start() }
+                announceFaults(of: node, since: faults)
+                firstError = firstError ?? error
+                remaining -= 1
+                if remaining == 0 { done(firstError) }
+            }
+            network.disk(of: node.name)?.reset()
+            do throws(APIError) {
+                if faults.clockOffsetSeconds == 0 { finish(nil) } else { try moveClock(of: node, to: 0, done: finish) }
+            } catch {
+                finish(error)
+            }
+        }
+    }
+
+    private func announceFaults(of node: Node, since before: NodeFaults) {
+        let (old, new) = (before.texts, node.status().faults.texts)
+        for (verb, texts, others) in [("healed", old, new), ("set", new, old)] {
+            for text in texts where !others.contains(text) {
+                parts.events.record(.faults, message: "\(verb): \(node: node.name): \(text)")
+            }
+        }
     }
 
     func setDisk(of node: Node, _ request: ControlRequest, _ reply: Reply) throws(APIError) {
@@ -31,9 +75,11 @@ extension ControlServer {
         if delay ?? .zero > .zero || fails == true { try requireMember(node) }
         if delay ?? .zero > .zero { try network.requireSlowDisks() }
         if fails == true { try network.requireDiskErrors() }
+        let before = node.status().faults
         // Each parameter leaves the other fault alone. A request without any ends the delay.
         let delayed = (fails == nil ? delay ?? .zero : delay).flatMap { disk?.setDelay($0) } ?? 0
         let failed = fails.flatMap { disk?.setFailing($0) } ?? 0
+        announceFaults(of: node, since: before)
         reply(.success(node.statusJSON.adding("delayed", .integer(delayed)).adding("failed", .integer(failed))))
     }
 

@@ -27,7 +27,7 @@ enum Metrics {
             "Pairs that faults keep from being linked.",
             Double(status.mesh.linksCut)
         )
-        page.gauge("supervisor_faults", "Faults that were set and not healed.", Double(status.mesh.faults.count))
+        page.gauge("supervisor_faults", "Faults that were set and not healed.", Double(status.faultCount))
         page.gauge("supervisor_log_readers", "Clients that read logs over the control socket.", Double(logReaders))
         page.counter(
             "supervisor_events_total",

@@ -17,6 +17,7 @@ final class ClockChange {
     private static let headerBytes = 64
 
     private let node: Node
+    private let spawn: SpawnID
     private let network: Network
     private let disk: NodeDisk?
     private let signalGuard: SignalGuard?
@@ -29,7 +30,7 @@ final class ClockChange {
     private var needsTracer = false
 
     init(of node: Node, in network: Network, to seconds: Int32, done: @escaping (APIError?) -> Void) throws(APIError) {
-        guard node.lifecycle.process != nil, let process = try? node.spawner.record?.identity() else {
+        guard let spawn = node.lifecycle.process, let process = try? node.spawner.record?.identity() else {
             throw Self.refusal(node, "it is not running")
         }
         let patch: ClockPatch?
@@ -41,6 +42,7 @@ final class ClockChange {
         }
         guard let patch else { throw Self.refusal(node, "that needs an x86-64 processor and Linux's usual vDSO") }
         self.node = node
+        self.spawn = spawn
         self.network = network
         disk = network.disk(of: node.name)
         signalGuard = network.signalGuard(under: process.pid)
@@ -71,6 +73,7 @@ final class ClockChange {
             }
             waiting.removeFirst()
         }
+        node.noteClock(of: spawn, movedBy: Int(seconds))
         done(nil)
     }
 
@@ -109,6 +112,8 @@ final class ClockChange {
         for (place, bytes) in patch.writes(forOffset: seconds) {
             guard try write(bytes, at: start + Int64(place), of: process, memory) else { return false }
         }
+        // The offset has to show in the status even if a later process cannot be changed.
+        if seconds != 0 { node.noteClock(of: spawn, movedBy: Int(seconds)) }
         for child in children {
             if let identity = try ProcessIdentity.of(pid: child) { waiting.append(identity) }
         }

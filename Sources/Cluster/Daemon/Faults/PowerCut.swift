@@ -37,7 +37,7 @@ struct PowerCut {
         gate.hold(nodes)
         for node in nodes {
             // The lifecycle refuses if the node has no process. Its files still have something to lose.
-            node.handle { $0.killRequested(at: now, restUntil: restartAt) }
+            node.kill(until: restartAt)
         }
         let areGone = {
             others.isEmpty() && zip(nodes, spawns).allSatisfy { $0.process == nil || $0.process?.spawn != $1 }

@@ -55,6 +55,9 @@ extension Node {
         status.pid = lifecycle.process == nil ? nil : process.map { Int($0.pid) }
         status.address = settings.isPublic ? settings.address : nil
         for port in settings.namedPorts { status.ports[port.name] = port.port }
+        status.faults.isPaused = state == .paused
+        status.faults.isKeptDown = isKeptDown
+        status.faults.clockOffsetSeconds = clockOffsetSeconds
         driver.describe(in: &status)
         spawner.describe(in: &status)
         if settings.awaitsID, state == .starting, process == nil {
@@ -119,6 +122,7 @@ extension Node {
         record.isDone = isDone
         record.succeededOn = succeededOn
         record.isMarked = isMarked
+        record.clockOffsetSeconds = clockOffsetSeconds
         if settings.worker.directory != nil { record.workingDirectory = settings.workingDirectory }
         // Membership matters only to hooks and roles. Without them, a constant saves a write when the nodes get ready.
         record.membership = wanted.hooks.commands.isEmpty && wanted.role == nil ? .member : membership

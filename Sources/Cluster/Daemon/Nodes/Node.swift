@@ -73,6 +73,10 @@ final class Node {
     private lazy var timer = DeadlineTimer(loop) { [unowned self] in deadlineReached() }
     private var random = SystemRandomNumberGenerator()
 
+    /// The latest offset of the wall clock. It ends with the process that has got it.
+    private var movedClock: (spawn: SpawnID, seconds: Int)?
+    /// When the latest `kill --for` ends.
+    private var endOfDowntime: Instant?
     /// When a request has restarted the node; nil once it is ready again.
     private var restartedAt: Instant?
     private(set) var stopPurpose = StopPurpose.request
@@ -496,6 +500,7 @@ final class Node {
             $0.adopted(survivor.spawn, startedAt: Instant(of: survivor.startedAt, now: now), paused: isPaused, at: now)
         }
         if let process { driver.attach(to: process) }
+        if survivor.kind != .unrecorded { movedClock = (survivor.spawn, recorded.clockOffsetSeconds) }
         history.wasAskedToStop = recorded.isStopping && survivor.kind != .unrecorded
         switch recorded.intent {
         case .stopped, .failed: stop(for: .request)
@@ -507,6 +512,27 @@ final class Node {
             spawner.mainProcessExited(survivor.spawn, .unknown)
         }
         return true
+    }
+
+    /// How far the wall clock of the node's present processes has been moved.
+    var clockOffsetSeconds: Int {
+        guard let movedClock, movedClock.spawn == lifecycle.process else { return 0 }
+        return movedClock.seconds
+    }
+
+    func noteClock(of spawn: SpawnID, movedBy seconds: Int) {
+        guard movedClock?.spawn != spawn || movedClock?.seconds != seconds else { return }
+        movedClock = (spawn, seconds)
+        services.report(self, .changed)
+    }
+
+    /// Whether the node's next start waits for the end of a `kill --for`, and not for the restart policy.
+    var isKeptDown: Bool { endOfDowntime != nil && lifecycle.nextRestart == endOfDowntime }
+
+    /// Kills the node, and restarts it at `end`. Without an `end`, the restart policy decides.
+    func kill(until end: Instant?) {
+        if let end { endOfDowntime = end }
+        handle { $0.killRequested(at: loop.now, restUntil: end) }
     }
 
     /// Passes on a heartbeat of the process. This is the most frequent event and causes no actions.

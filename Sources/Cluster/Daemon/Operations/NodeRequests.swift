@@ -62,6 +62,7 @@ struct NodeRequests {
         case .start: executor.begin(.start, for: accepted)
         case .restart: executor.begin(.restart, for: accepted)
         case .stop: executor.begin(.stop(.request), for: accepted)
+        case .kill: for node in accepted { node.kill(until: downtime.map { node.loop.now + $0 }) }
         default: for node in accepted { node.handle { $0.requested(operation, downtime: downtime, at: node.loop.now) } }
         }
     }

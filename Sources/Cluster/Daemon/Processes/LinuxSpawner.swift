@@ -151,6 +151,10 @@ final class LinuxSpawner: Spawner {
 
     func describe(in status: inout NodeStatus) {
         if launcher.copy?.root.isForRun == true { useActualAddresses(in: &status) }
+        if let disk = launcher.network.disk(of: node.name) {
+            status.faults.diskDelaySeconds = disk.delay.seconds
+            status.faults.isDiskFailing = disk.isFailing
+        }
         guard status.pid != nil else { return }
         status.cpuSeconds = census.processorTime(of: node)?.seconds
         status.memoryBytes = census.memoryBytes(of: node)

@@ -8,10 +8,10 @@ package final class NodeDisk {
     /// The oldest first. Each call suspends its thread, so a thread adds only one.
     private var waiting: [(thread: Int32, since: Instant, proceed: () -> Void)] = []
     private lazy var timer = DeadlineTimer(loop) { [weak self] in self?.releaseDue() }
-    private var delay = Duration.zero
+    package private(set) var delay = Duration.zero
     /// How many calls have begun to wait since the delay was last set.
     private var delayedCount = 0
-    private(set) var isFailing = false
+    package private(set) var isFailing = false
     /// How many calls have failed since ``setFailing(_:)``.
     var failedCount = 0
     /// Whether the disk is failing, and a call of the program has met that.

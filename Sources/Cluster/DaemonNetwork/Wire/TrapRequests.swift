@@ -27,6 +27,8 @@ package final class TrapRequests {
 
     var isEmpty: Bool { requests.isEmpty }
 
+    var all: [TrapStatus] { requests.sorted(on: \.key).map { TrapStatus(name: $0, isHolding: $1.waiting == nil) } }
+
     package func makeID() -> Int {
         lastID += 1
         return lastID

@@ -85,7 +85,7 @@ struct BenchConditions {
             parts.append("\(lines) \(rates.count == 1 ? "of" : "from") \(ReadableText.rate(slowest))")
         }
         if hidden > 0 { parts.append("\(hidden) behind NAT") }
-        if !before.mesh.faults.isEmpty { parts.append("with faults") }
+        if before.faultCount > 0 { parts.append("with faults") }
         return parts.isEmpty ? nil : parts.joined(separator: ", ")
     }
 }

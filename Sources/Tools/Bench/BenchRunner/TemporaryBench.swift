@@ -133,7 +133,7 @@ struct TemporaryBench {
                 ? "Only the number of nodes is taken from your running cluster"
                 : "Your running cluster has \(ReadableText.count(running.nodes.count, "node"))"
         )
-        if !running.mesh.faults.isEmpty {
+        if running.faultCount > 0 {
             sentences.append("The faults that you have set do not apply to the temporary cluster")
         }
         if options.churn == nil {

@@ -81,7 +81,7 @@ package struct Shortfall {
     }
 
     private func advice(includingPools: Bool) -> Sentence {
-        if !status.mesh.faults.isEmpty { return "Clear the faults with: supervisor heal" }
+        if status.faultCount > 0 { return "Clear the faults with: supervisor heal" }
         if let failed = status.nodes.first(where: { $0.state == .failed }) {
             return "Find out why \(node: failed.name) failed with: supervisor logs \(node: failed.name)"
         }

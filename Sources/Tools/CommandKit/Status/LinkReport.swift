@@ -73,7 +73,7 @@ extension ClusterStatus {
 
     var partitionLine: String? { mesh.faults.partitionLine(naming: NodeLabels(self).shortName) }
 
-    /// A line for the partition, and one for like faults of a node's links.
+    /// A line for the partition, for like faults of a node's links, for each node with faults, and for each trap.
     package var faultLines: [String] {
         let faults = mesh.faults
         let links = LinkReport(
@@ -82,6 +82,9 @@ extension ClusterStatus {
             among: members.count,
             NodeLabels(self)
         )
-        return (partitionLine.map { [$0] } ?? []) + links.lines
+        let ofNodes = nodes.filter { $0.faults != NodeFaults() }.map {
+            "\($0.label ?? $0.name): \($0.faults.texts.joined(separator: ", "))"
+        }
+        return (partitionLine.map { [$0] } ?? []) + links.lines + ofNodes + traps.map(\.text)
     }
 }

@@ -98,7 +98,7 @@ struct TopScreen {
             let jobs = state.status.nodes.count { $0.isJob && $0.stateWord == word }
             if jobs > 0 { parts.append(style(tone, "\(ReadableText.count(jobs, "job")) \(word)")) }
         }
-        let faults = mesh.faults.count
+        let faults = state.status.faultCount
         if faults > 0 { parts.append(style(.bad, "✂ " + ReadableText.count(faults, "fault"))) }
         return parts
     }

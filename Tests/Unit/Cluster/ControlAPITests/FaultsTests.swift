@@ -57,7 +57,7 @@ import Testing
         #expect(throws: FaultError.keptApart("node-1", "node-2", partition: "1 | 2")) {
             try faults.heal("node-1", "node-2")
         }
-        faults.heal()
+        try faults.divide(into: [])
         #expect(faults.isEmpty && !faults.isCut("node-1", "node-2") && faults.nodes.isEmpty)
     }
 

@@ -56,6 +56,7 @@ import Testing
         node.label = "web"
         node.reason = labelled
         node.keepsData = true
+        node.faults.isDiskFailing = true
         node.published = [8004: 8000]
         (node.role, node.index, node.waitsFor) = ("peer", 1, ["node-2"])
         node.nat = .symmetric
@@ -71,6 +72,7 @@ import Testing
         (status.notes, status.unreached) = ([labelled], [labelled])
         (status.caveats, status.interruptions) = ([labelled], [labelled])
         status.hasClient = true
+        status.traps = [TrapStatus(name: "t", isHolding: true)]
         status.hasSharedSocket = true
         status.roles = [ClusterStatus.Role("peer")]
         let otherPool = OtherPool(.keptFile, of: "node-3", transactions: 1, path: "/a", note: labelled)

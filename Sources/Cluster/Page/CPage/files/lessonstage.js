@@ -36,6 +36,7 @@ class Stage {
     await this.#look();
     if (this.source.silence) throw new Error(this.source.silence);
     await this.act('heal');
+    await this.#look();
     if (this.isLessonMesh && this.names.includes(LEARNER)) await this.act('remove', { node: LEARNER });
     await this.#until('a node does not stop', () => this.status.nodes.every(({ state }) => state !== 'stopping'));
     for (const { name, state } of this.status.nodes) if (REVIVALS[state]) await this.act(REVIVALS[state], { node: name });

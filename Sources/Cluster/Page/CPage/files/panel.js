@@ -109,7 +109,7 @@ class Panel {
   #ofNode({ node: name, time }) {
     const { state } = this.mesh.nodeAt(name, time);
     const { id, pid, host, port, listens, memoryBytes, restarts, transactions, catchingUpTo, sent, received } = this.mesh.factsAt(name, time);
-    const { nat, gateway, uplink, downlink } = this.mesh.factsAt(name, time);
+    const { nat, gateway, uplink, downlink, faults } = this.mesh.factsAt(name, time);
     const { role, isJob, keepsData, published, region = 'none', wall } = this.mesh.sites.get(name) ?? {};
     const links = [...this.mesh.links.values()].filter(({ ends }) => ends.includes(name));
     const possible = (ACTIONS[state] ?? []).filter((verb) => verb !== 'remove' || !keepsData);
@@ -132,7 +132,7 @@ class Panel {
         ...hasRow('sent') ? [['sent', bytes(sent)], ['received', bytes(received)]] : [],
         hasRow('listens') && ['listens on', listens === '' ? 'nothing' : listens ?? '–'],
         published && ['published', published.map((one) => `localhost:${one.port}${one.to === port ? '' : `→${one.to}`}`).join(' ')],
-        keepsData && ['data', 'protected from removal by keep_data'], id && ['id', id]].filter(Boolean),
+        faults && ['faults', faults], keepsData && ['data', 'protected from removal by keep_data'], id && ['id', id]].filter(Boolean),
       actions: this.source.isLive ? actions : [],
       heading: links.length ? 'Links' : '',
       items: links.map(({ key, ends }) => ({

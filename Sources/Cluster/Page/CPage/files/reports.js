@@ -42,6 +42,7 @@ class Reports {
     this.changed = new Map();     // node → when an event last told its state
     this.links = new Map();       // "node-1 node-2" → { key, ends, linked, shown }
     this.faults = { partition: [], down: [], links: [] };
+    this.hasOtherFaults = false;  // whether a node has a fault of its own, or a trap is set
     this.apart = () => false;     // whether faults cut the link of two nodes
     this.impaired = new Map();    // "node-1 node-2" → the faults of that direction
     this.roles = [];
@@ -91,12 +92,12 @@ class Reports {
       this.tell({
         event: 'facts', time: isOld(name) ? this.changed.get(name) : time, node: name, pid, host: node.host, port,
         listens: socketsOf(node), restarts, transactions, catchingUpTo: node.catching_up_to, memoryBytes, reason, labelledReason,
-        id: node.id, sent: node.bytes_sent, received: node.bytes_received,
+        faults: faultsOf(node), id: node.id, sent: node.bytes_sent, received: node.bytes_received,
         nat: node.nat, gateway: node.gateway, uplink: node.uplink_bytes_per_second, downlink: node.downlink_bytes_per_second,
       });
     }
     this.#learnLinks({ mesh, nodes });
-    this.#setFaults(mesh.faults, faultsSince);
+    this.#setFaults(mesh.faults, faultsSince, Boolean(status.traps) || nodes.some(({ faults }) => faults));
     this.#showLinks(time);
     this.#tellVerdict(mesh, nodes.filter(({ state }) => state === 'ready').length, time);
   }
@@ -273,14 +274,15 @@ class Reports {
     this.tell({ event: 'link', time: link.since, link: link.key, ...next });
   }
 
-  #setFaults(faults, time) {
+  #setFaults(faults, time, hasOtherFaults = this.hasOtherFaults) {
     const textOf = (one) => JSON.stringify({ ...one, revision: 0 });
-    if (textOf(this.faults) === textOf(faults)) return;
+    if (textOf(this.faults) === textOf(faults) && hasOtherFaults === this.hasOtherFaults) return;
     this.faults = faults;
+    this.hasOtherFaults = hasOtherFaults;
     this.apart = partedBy(faults);
     this.impaired = new Map(faults.links.map((way) => [`${way.from} ${way.to}`, way]));
     const { partition, down, down_silent: silent = [], links } = faults;
-    const any = partition.length + down.length + silent.length + links.length > 0;
+    const any = hasOtherFaults || partition.length + down.length + silent.length + links.length > 0;
     this.tell({ event: 'faults', time, partition, slowMotion: this.#isSlow(), any });
     this.#showLinks(time);
   }
@@ -362,4 +364,10 @@ function dated(entries) {
 function timeOf(written) {
   const [, microseconds = ''] = /\.\d{3}(\d{1,3})/.exec(written) ?? [];
   return Date.parse(written) + Number(microseconds.padEnd(3, '0')) / 1000;
+}
+
+// Returns the faults of a node's clock and disk in words; undefined if it has none. Its state tells of the others.
+function faultsOf({ faults: { clock_offset_seconds: offset, disk_delay_seconds: delay, disk_fails: fails } = {} }) {
+  return [offset && `clock ${Math.abs(offset)} s ${offset > 0 ? 'ahead' : 'behind'}`,
+    delay && `disk syncs delayed by ${milliseconds(delay * 1000)}`, fails && 'disk fails'].filter(Boolean).join(', ') || undefined;
 }

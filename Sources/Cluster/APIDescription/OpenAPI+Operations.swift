@@ -145,7 +145,7 @@ extension Route.Operation {
                 OpenAPI.parameter("nodes", in: "query", "Whether to compare the nodes, or only the settings.", nodes),
                 OpenAPI.parameter("lists", in: "query", "Whether to find the files that list earlier members.", flag),
             ]
-        case .join, .leave, .wipe, .setCommand, .reportWave, .fileCalls:
+        case .join, .leave, .wipe, .setCommand, .reportWave, .fileCalls, .failedDials:
             return []
         case .submit, .submitBatch, .transaction:
             return [node]
@@ -220,7 +220,7 @@ extension Route.Operation {
     var requestSchema: (name: String, isRequired: Bool)? {
         switch self {
         case .reset, .clock, .disk, .cutPower, .writeBack, .nodes, .faults, .environment, .join, .leave, .wipe,
-            .fileCalls, .releaseGuard, .transaction, .feed:
+            .fileCalls, .releaseGuard, .transaction, .feed, .failedDials:
             nil
         case .setCommand: ("OtherCommand", true)
         case .addNodes: ("AddNodes", false)
@@ -277,6 +277,7 @@ extension Route.Operation {
         case .submit: .json("Submitted", "The transaction is stored.")
         case .submitBatch: .json("SubmittedBatch", "Each transaction is stored or refused.")
         case .reportWave: .json("WatchedWave", "Whether anybody waits for further reports on this value.")
+        case .failedDials: .json("FailedDials", "The attempts, the oldest first.")
         case .faults: .json("Faults", "The faults that hold now.")
         case .setFaults, .heal: .json("Faults", "The faults that hold now, and what the replaced ones have affected.")
         case .setTrap: .json("HeldMessage", "The message is held.")
@@ -297,7 +298,7 @@ extension Route.Operation {
 
     private var ownErrors: [APIError.Code] {
         switch self {
-        case .metrics, .openAPI, .link, .page, .nodes, .faults, .fileCalls: []
+        case .metrics, .openAPI, .link, .page, .nodes, .faults, .fileCalls, .failedDials: []
         case .environment: [.badRequest, .nodeNotFound, .configuration]
         case .node: [.badRequest, .nodeNotFound]
         case .addNodes, .undelete: [.badRequest, .conflict, .portInUse, .configuration, .internalError]

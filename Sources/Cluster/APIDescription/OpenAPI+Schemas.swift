@@ -12,6 +12,7 @@ extension OpenAPI {
             "Faults": FaultsDocument.schema,
             "FaultyLink": FaultsDocument.Link.schema,
             "FaultContact": FaultContact.schema,
+            "FailedDials": FailedDials.schema,
             "HeldMessage": heldMessage,
             "ReleasedTrap": releasedTrap,
             "Node": NodeStatus.schema,

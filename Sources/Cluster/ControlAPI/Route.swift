@@ -10,7 +10,7 @@ package struct Route: Equatable, Sendable {
         case setTrap, releaseTrap
         case nodes, faults, environment, reportWave, compare
         case join, leave, wipe, setCommand
-        case transaction, feed
+        case transaction, feed, failedDials
 
         /// Whether the operation deletes, replaces or stops something. Such a request is refused unless all of it is
         /// understood, because the part that would be ignored may be the one that says "keep".
@@ -21,7 +21,7 @@ package struct Route: Equatable, Sendable {
                 true
             case .status, .node, .nodes, .faults, .environment, .addNodes, .start, .resume, .events, .submit,
                 .submitBatch, .logs, .messages, .metrics, .openAPI, .link, .page, .setTrap, .writeBack, .join,
-                .reportWave, .compare, .fileCalls, .releaseGuard, .transaction, .feed:
+                .reportWave, .compare, .fileCalls, .releaseGuard, .transaction, .feed, .failedDials:
                 false
             }
         }
@@ -34,7 +34,7 @@ package struct Route: Equatable, Sendable {
                 .submit, .setFaults, .heal, .logs, .messages, .openAPI, .nodes, .faults, .rebind:
                 true
             case .setTrap, .releaseTrap, .submitBatch, .down, .metrics, .link, .page, .reportWave, .compare, .fileCalls,
-                .releaseGuard, .transaction, .feed, .undelete:
+                .releaseGuard, .transaction, .feed, .undelete, .failedDials:
                 false
             }
         }
@@ -100,6 +100,7 @@ package struct Route: Equatable, Sendable {
         Route(.events, "GET", "/v1/events", "What happens, as server-sent events; Last-Event-ID resumes."),
         Route(.logs, "GET", "/v1/logs", "The lines of the nodes' logs, a JSON document a line."),
         Route(.messages, "GET", "/v1/messages", "The messages between nodes, as server-sent events."),
+        Route(.failedDials, "GET", "/v1/failed-dials", "The latest failed attempts to connect to another node."),
         Route(.submit, "POST", "/v1/transactions", "Submit a transaction to a node of the mesh."),
         Route(.submitBatch, "POST", "/v1/transactions/batch", "Submit several transactions, one a line."),
         Route(.transaction, "GET", "/v1/transactions/{id}", "One stored transaction."),

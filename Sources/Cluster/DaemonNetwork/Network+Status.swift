@@ -15,6 +15,10 @@ extension Network {
     /// What the traffic shows of programs that do not dial again.
     package var notesOnLostLinks: [Sentence] { links.notes }
 
+    package var onDemandLinks: Set<NodePair> { links.onDemandLinks }
+    /// The latest attempts to connect to another node that have failed, the oldest first.
+    package var failedDials: [FailedDial] { connector.failures.dials }
+
     package func onDemandPeers(of node: String) -> Set<String> { links.onDemandPeers(of: node) }
 
     /// Fills in the wire, the nodes' sockets, and what faults do not reach.

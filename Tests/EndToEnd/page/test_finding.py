@@ -62,7 +62,7 @@ def load(page: Tab, url: str, device: tuple[int, int, float] = DESKTOP) -> None:
 def show(found: Path, page: Tab, tmp_path: Path) -> Callable[..., None]:
     """Opens the page with another life in it. Times are milliseconds."""
 
-    def show(promise, text="it is broken", values=(), *, nodes=3, messages=(), logs=(), cited=(), labels=(), labelled=None, device=DESKTOP, **members):
+    def show(promise, text="it is broken", values=(), *, nodes=3, messages=(), dials=None, logs=(), cited=(), labels=(), labelled=None, device=DESKTOP, **members):
         breach = {"promise": promise, "text": text, "values": values, "messages": cited}
         history = {"keep": promise, "habits": [], "earlier": ["v0"], "initial": "v0", "healed": None, "breach": breach}
         history |= {"calls": [], "after": [], "faults": [], "crashes": []} | members
@@ -75,6 +75,8 @@ def show(found: Path, page: Tab, tmp_path: Path) -> Callable[..., None]:
             "steps": [*steps, {"time": date(60_000), "text": text}],
             "finding": {"start": date(0), "promise": "a promise", "story": f"nodes {nodes}", "history": history},
         }
+        if dials is not None:
+            run["failed_dials"] = dials
         for node, label in zip(run["status"]["nodes"], labels):
             node["label"] = label
         if labelled:
@@ -424,6 +426,44 @@ def test_a_large_life_opens_at_its_witness_without_the_heartbeats(show, page: Ta
         assert page.count("#steps li") == 224
         page.click("#all")
         assert page.count(".message") == 3000
+
+
+def test_failed_attempts_to_connect_are_drawn_once_for_each_fault_and_witness(show, page: Tab) -> None:
+    def dial(time: int, outcome: str, count: int = 1) -> dict:
+        return {"time": date(time), "from": "node-1", "to": "node-2", "address": HOSTILE, "outcome": outcome, "count": count}
+
+    faults = [fault("kill", [2], 10, 100), fault("cut", [2], 200, 300), fault("silence", [2], 400, 500)]
+    dials = [dial(-5, "refused"), dial(20, "refused", 5), dial(50, "refused"), dial(110, "refused")]
+    dials += [dial(210, "cut"), dial(260, "cut"), dial(410, "unanswered")]
+    show("command", faults=faults, dials=dials, calls=[call("write", 1, 250, 270, "v1", witness=True)])
+    assert texts(page, ".message") == ["connect refused", *["connect refused by the cut"] * 2, "connect unanswered"]
+    assert page.count(".message.telling") == 1
+    page.click(".message")
+    assert all(fact in page.text("#facts") for fact in ("was not listening", "6 more times", HOSTILE))
+    page.click("#close")
+    page.click("#all")
+    assert page.count(".message") == 6
+
+
+@pytest.mark.parametrize("kind", ["PING", None])
+def test_slow_heartbeats_of_a_full_mesh_leave_room_for_the_rest(show, page: Tab, kind: str | None) -> None:
+    links = [(one, other) for one in range(1, 6) for other in range(1, 6) if one != other]
+    beats = [message(1000 * second + n, *link, kind, "ping") for second in range(3) for n, link in enumerate(links)]
+    show("command", nodes=5, calls=[call("read", 1, 0, 3000, witness=True)], messages=[*beats, message(1500, 1, 2, "VOTE")])
+    assert "VOTE" in texts(page, ".message") and page.count(".message") == 5
+
+
+def test_a_hunt_records_the_dial_to_a_dead_node(page: Tab, tmp_path: Path) -> None:
+    environment = os.environ | {"TMPDIR": str(tmp_path)}
+    folder = tmp_path / "project"
+    (folder / "hunt").mkdir(parents=True)
+    subprocess.run([SUPERVISOR, "init", "--example", "backup"], cwd=folder, check=True, capture_output=True)
+    (folder / "hunt/1.story").write_text("nodes 3\n0ms kill node-2 for 1000ms\n300ms write v1 at node-1\n")
+    command = [SUPERVISOR, "hunt", "again", "1", "--slow", "--times", "3", "--clusters", "1"]
+    result = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=False)
+    assert result.returncode == 1, result.stdout + result.stderr
+    load(page, (folder / "hunt/1.html").as_uri())
+    assert page.count('.message.failed[title="connect from node-1 to node-2: refused"]') > 0
 
 
 def test_texts_of_nodes_stay_texts(show, page: Tab) -> None:

@@ -192,6 +192,7 @@ final class ControlServer: ConnectionDelegate {
         case .submit: submit(request, reply)
         case .submitBatch: try submitBatch(request, reply)
         case .reportWave: reply(.success(["watched": .bool(parts.events.record(try request.wave()))]))
+        case .failedDials: reply(.success(FailedDials(dials: network.failedDials).json))
         case .faults: reply(.success(cluster.faults.current.json))
         case .setFaults: try answerSetFaults(request, reply)
         case .heal: try answerHeal(reply)

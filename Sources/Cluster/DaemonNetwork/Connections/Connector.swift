@@ -21,6 +21,7 @@ final class Connector {
     var rules: ConnectRules
     var hanging = HangingAttempts()
     var contacts = FaultContacts()
+    private(set) var failures = FailedDialLog()
     private var plan: ClusterPlan
     private let layout: Layout
     private let wire: WireHandle
@@ -60,6 +61,7 @@ final class Connector {
         let cut = endpoints.faults.cut(from, to)
         if cut != nil { contacts.cut(from: from, to: to) }
         if cut == nil, takesTime(dial) { contacts.handshake(of: dial, among: endpoints) }
+        if !endpoints.faults.isEmpty, endpoints.roundTrip(of: dial) == nil { noteFailure(.unanswered, of: dial) }
         switch rules.connectCalled(from: from, to: to, cut: cut, isStarting: isStarting) {
         case .refuse: answer(refuse(socket, dial))
         // The daemon cannot abort the client's attempts at healing, so they go on then.
@@ -179,17 +181,28 @@ final class Connector {
         answer: (InterceptedCall.Result?) -> Void
     ) throws(SystemCallError) {
         try redirect(socket, dial, answer: answer) { [weak self] program in
+            if let self, dial.hasListener, !isCut(dial) { return hold(program, dial) }
+            self?.noteRefusal(of: dial)
             // Setting the option cannot fail.
-            if let self, dial.hasListener, !isCut(dial) { hold(program, dial) } else { try? program.resetWhenClosed() }
+            try? program.resetWhenClosed()
         }
     }
 
     /// Refuses a dial after the link's round trip, and returns the answer to the call. A dial from a port on which the
     /// program listens cannot wait.
     private func refuse(_ socket: borrowing FileDescriptor, _ dial: Dial) -> InterceptedCall.Result? {
+        noteRefusal(of: dial)
         guard takesTime(dial), let refusal = try? LateRefusal(of: socket, dial) else { return dial.refuse(socket) }
         handshakes.wait(for: dial, isRefused: true, then: refusal.refuse)
         return refusal.result
+    }
+
+    private func noteRefusal(of dial: Dial) { noteFailure(isCut(dial) ? .cut : .refused, of: dial) }
+
+    private func noteFailure(_ outcome: FailedDial.Outcome, of dial: Dial) {
+        guard dial.from != dial.to, dial.from != NodeName.clientNumber else { return }
+        let now = Timestamp.microsecondsNow()
+        failures.add(outcome, from: dial.from, to: dial.to, at: dial.dialled.unmapped, microseconds: now)
     }
 
     private func isCut(_ dial: Dial) -> Bool {
@@ -228,7 +241,8 @@ final class Connector {
     private func hold(_ program: consuming FileDescriptor, _ dial: Dial) {
         let connection = HeldConnection(program, dial, loop: loop) { [weak self] connection, ends in
             self?.held[ObjectIdentifier(connection)] = nil
-            guard let self, let ends else { return }
+            guard let self else { return }
+            guard let ends else { return noteRefusal(of: dial) }
             relay(ends.dialler, ends.accepter, dial)
         }
         held[ObjectIdentifier(connection)] = connection

@@ -122,6 +122,18 @@ package final class ControlClient {
         return try Self.read(Faults(parsing: bytes))
     }
 
+    /// Ends all faults of links and nodes, releases all traps, and returns the faults of links that then hold.
+    package func heal() throws(Failure) -> Faults {
+        let bytes = try request(APICall(.heal))
+        return try Self.read(Faults(parsing: bytes))
+    }
+
+    /// Returns the latest attempts to connect to another node that have failed.
+    package func failedDials() throws(Failure) -> [FailedDial] {
+        let bytes = try request(APICall(.failedDials))
+        return try Self.read(FailedDials(parsing: bytes)).dials
+    }
+
     /// Returns nil if the node has no token.
     package func credentials(of node: String) throws(Failure) -> NodeCredentials? {
         let surroundings = try surroundings(of: node)

@@ -90,6 +90,9 @@ struct Evidence {
             "history": shown.json(keep: plan.keep.name, breach: breach, labels: labels),
         ]
         finding["labelled_headline"] = title.labelledText.map(JSONValue.string)
+        if status.supervisor != nil {
+            run.add(try ControlClient(layout, DaemonWaiter(setup.invocation, layout)).failedDials())
+        }
         run.tell(finding: .object(finding))
         self.run = run.document(status, configuration: PublicConfiguration.text(in: setup.layout), savedAt: .now())
     }

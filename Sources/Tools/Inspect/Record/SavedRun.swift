@@ -13,7 +13,7 @@ import Supervision
 package struct SavedRun {
     /// The most bytes for each kind of document. With the page itself a file has at most 20 MB.
     enum Limits {
-        static let messages = 12_000_000
+        static let messages = 11_400_000
         static let events = 3_000_000
         static let logs = 3_000_000
         /// The most bytes of the status. A larger one is saved without the nodes' peers, which in a full mesh are as
@@ -22,6 +22,7 @@ package struct SavedRun {
         static let configuration = 500_000
         static let steps = 100_000
         static let formerNodes = 100_000
+        static let failedDials = 600_000
     }
 
     static let unwatched =
@@ -37,6 +38,7 @@ package struct SavedRun {
     private(set) var logLines = NewestDocuments(limitInBytes: Limits.logs)
     private var steps = NewestDocuments(limitInBytes: Limits.steps)
     private var formerNodes = NewestDocuments(limitInBytes: Limits.formerNodes)
+    private var failedDials = NewestDocuments(limitInBytes: Limits.failedDials)
     private var finding: JSONValue?
     /// The last event before the start for each node, for the mesh and for the faults: they say how things were then.
     private var earlier: [String: ClusterEvent] = [:]
@@ -80,6 +82,10 @@ package struct SavedRun {
     }
 
     package mutating func add(_ line: LogLine) { logLines.append(line.json.bytes()) }
+
+    package mutating func add(_ dials: [FailedDial]) {
+        for dial in dials where !isEarlier(dial.time) { failedDials.append(dial.json.bytes()) }
+    }
 
     /// Keeps a removed node's role and its place in the network, which the status at the end no longer says.
     mutating func add(former node: NodeStatus) {
@@ -151,7 +157,7 @@ package struct SavedRun {
         for (name, documents) in [
             ("events", earlier + events.documents), ("messages", Array(messages.documents)),
             ("logs", Array(logLines.documents)), ("steps", Array(steps.documents)),
-            ("former_nodes", Array(formerNodes.documents)),
+            ("former_nodes", Array(formerNodes.documents)), ("failed_dials", Array(failedDials.documents)),
         ] {
             output += Array(",\"\(name)\":[".utf8)
             output += documents.joined(separator: [UInt8(ascii: ",")])
@@ -163,7 +169,10 @@ package struct SavedRun {
 
     /// What is missing because there was too much of it; a sentence each.
     var omissions: [Sentence] {
-        let kinds = [(messages, "message"), (events, "event"), (logLines, "log line"), (steps, "step")]
+        let kinds = [
+            (messages, "message"), (events, "event"), (logLines, "log line"), (steps, "step"),
+            (failedDials, "failed dial"),
+        ]
         let busy: [Sentence] =
             missed > 0 ? ["\(ReadableText.count(missed, "message")) missing, because they were too many at once"] : []
         return busy

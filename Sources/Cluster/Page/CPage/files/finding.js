@@ -76,6 +76,9 @@
  * @property {string} [hex]
  * @property {string} [readable]
  * @property {number} [bytes] missing if only a fault names the message
+ * @property {'refused' | 'cut' | 'unanswered'} [outcome] only for a failed attempt to connect, which is drawn like a message
+ * @property {string} [address] what such an attempt has dialled
+ * @property {boolean} [isForWitness] whether the node made the attempt while it was answering a witness
  * @property {number} [count]
  * @property {boolean} [datagram]
  * @property {boolean} [lost]
@@ -85,7 +88,7 @@
  * @property {number} [delay_seconds]
  * @property {number} began when it was sent
  * @property {number} ended when a fault released it; otherwise the same as `began`
- * @property {'lost' | 'torn' | 'held' | 'withheld' | 'stalled' | 'queued' | 'endangered' | 'delayed' | 'caught'} [fate]
+ * @property {'lost' | 'torn' | 'held' | 'withheld' | 'stalled' | 'queued' | 'endangered' | 'delayed' | 'caught' | 'failed'} [fate]
  * @property {PastFault} [fault] the fault that began at this message
  * @property {boolean} [isMove] whether a race has let the message through, or the message answers one of those
  * @property {number} [times] how many messages its arrow stands for
@@ -143,6 +146,9 @@ class Finding {
     const messages = read([...known.values()], (message) => ({ is: 'message', ...moment(message) }));
     /** @type {PastMessage[]} */
     this.messages = withFates(messages, this.faults);
+    /** @type {PastMessage[]} the attempts to connect that have failed; only the pages of stories have them */
+    this.dials = read(run.failed_dials ?? [], (dial) => ({ is: 'message', type: 'connect', text: null, fate: 'failed', ...moment(dial) }))
+      .filter(({ began }) => began >= 0);
 
     /** @type {Witness[]} */
     this.witnesses = [...this.calls.filter((call) => call.witness), ...messages.filter(({ cursor }) => cited.has(cursor))];
@@ -154,7 +160,7 @@ class Finding {
     this.nodes = [...new Set([
       ...run.status.nodes.filter((/** @type {{job?: boolean}} */ node) => !node.job).map((/** @type {{name: string}} */ node) => node.name),
       ...[...this.calls, ...this.crashes].map(({ node }) => node),
-      ...this.messages.flatMap(({ from, to }) => [from, to]),
+      ...[...this.messages, ...this.dials].flatMap(({ from, to }) => [from, to]),
       ...movers,
     ])];
     if (movers.length) this.nodes.sort(new Intl.Collator('en', { numeric: true }).compare);

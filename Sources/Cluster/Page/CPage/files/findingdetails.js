@@ -22,6 +22,13 @@ const FATE_MEANINGS = {
   queued: 'it has waited behind the held message, if it took the same connection',
   endangered: 'it was sent after the hunt had asked to cut its link or kill its receiver; its arrival is not recorded',
   caught: 'it was on its way when a fault began; its arrival is not recorded',
+  failed: 'the connection was not established',
+};
+
+const DIAL_MEANINGS = {
+  refused: 'refused, because the other node was not listening at this address',
+  cut: 'refused, because a fault had cut the link',
+  unanswered: 'a fault has left it without an answer',
 };
 
 /**
@@ -69,6 +76,13 @@ function factsOf(item, { history }) {
       ['time', `${period}, by the hunt's clock; both ends take effect a little later`], ['kind', item.name],
       ['effect', item.met ? 'it affected traffic or a process' : changesMembers(item) ? 'it was not completed' : 'none'],
       ['unseen', closesConnections(item) && 'what a node writes into a cut connection is not recorded, and has no arrow'],
+    ];
+  }
+  if (item.outcome) {
+    const { times = 1 } = item;
+    return [
+      ['dialled', exactTime(item.began)], ['address', item.address], ['outcome', DIAL_MEANINGS[item.outcome]],
+      ['again', times > 1 && count(times - 1, 'more time')],
     ];
   }
   const isRecorded = item.bytes !== undefined;

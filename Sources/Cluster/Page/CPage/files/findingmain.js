@@ -70,6 +70,7 @@ class FindingPage {
   #draw() {
     const { finding, timeline } = this, arrows = chooseArrows(finding, this.wantsAll);
     countRepeats(finding.messages, arrows);
+    const dials = chooseDials(finding, this.wantsAll);
     const total = finding.messages.length, hidden = total - arrows.length, reads = finding.calls.length - timeline.calls.length;
     // A test has no connections, and its own notes say which messages its page has.
     const isStory = Boolean(finding.about.story), hasCut = isStory && finding.faults.some(closesConnections);
@@ -78,7 +79,8 @@ class FindingPage {
       !total && isStory && 'No message between nodes was recorded during the story',
       total && 'An arrow shows when a message was sent, not that it arrived',
       hidden && `${hidden} of ${count(total, 'message')} ${hidden === 1 ? 'is' : 'are'} left out${this.wantsAll ? ', near the end' : ''}`,
-      arrows.some(({ times = 1 }) => times > 1) && 'A number after × also counts the later repeats that have no arrow',
+      [...arrows, ...dials].some(({ times = 1 }) => times > 1) && 'A number after × also counts the later repeats that have no arrow',
+      dials.length === ARROW_LIMITS.dials && !this.wantsAll && 'Further failed attempts to connect may be left out',
       lists && finding.calls.some(({ burst }) => burst) && 'A bar with a double border sums up many transactions, including any that also have a bar of their own',
       lists && finding.finalReads.length && 'The final reads of other keys, if any, are left out',
       !lists && reads && `${count(reads, 'final read')} of other keys ${reads === 1 ? 'is' : 'are'} left out`,
@@ -87,8 +89,8 @@ class FindingPage {
     ];
     setText(this.#part('omissions'), sentences.filter(Boolean).map((sentence) => `${sentence}.`).join(' '));
     setText(this.#part('all'), this.wantsAll ? 'Show fewer messages' : total > ARROW_LIMITS.all ? 'Show more messages' : 'Show all messages');
-    this.#part('all').hidden = !hidden && !this.wantsAll;
-    timeline.draw(arrows);
+    this.#part('all').hidden = !hidden && dials.length === finding.dials.length && !this.wantsAll;
+    timeline.draw([...arrows, ...dials].sort(byBeginning));
     timeline.mark(this.selected);
     timeline.coverFrom(this.#coveredFrom());
   }

@@ -1,17 +1,27 @@
 'use strict';
 
-// What the faults did to the messages, and which messages are worth an arrow.
+// What the faults did to the messages, and which messages and failed attempts to connect are worth an arrow.
 
 const ARROW_LIMITS = {
-  /** If there are at most so many messages, all are drawn except repeats after healing. */
+  /** If there are at most so many messages, all are drawn except surplus heartbeats and repeats after healing. */
   few: 24,
   /** A type that a link has carried more often is routine, like a heartbeat. */
   rare: 4,
+  /** The most arrows for heartbeats, apart from those that matter to the breach. A few show that the nodes were talking. */
+  heartbeats: 4,
+  /** The most arrows at first for failed attempts to connect. */
+  dials: 24,
   /** The most arrows at first, apart from witnesses and the messages at which faults began. */
   chosen: 150,
   /** The most arrows when the reader asks for all, so that the browser stays quick. */
   all: 3000,
 };
+
+/** The daemon counts equal attempts to connect within so many microseconds as one entry. */
+const DIAL_REPEAT_SPAN = 100_000;
+
+/** Heartbeats are at least `leastGap` microseconds apart, and one gap differs from the next by at most this share. */
+const HEARTBEAT = { leastGap: 10_000, tolerance: 0.2 };
 
 /**
  * Returns the kind of a message; null if it has no type. The type alone is not enough, because it may be POST for every request.
@@ -164,13 +174,78 @@ function echoDetector() {
 }
 
 /**
+ * Returns whether three of these messages in a row have followed each other at an even pace, as a timer sends them.
+ * @param {PastMessage[]} messages in order of time
+ */
+function haveEvenPace(messages) {
+  const gaps = messages.slice(1).map(({ began }, index) => began - messages[index].began);
+  return gaps.slice(1).some((gap, index) => gap >= HEARTBEAT.leastGap && Math.abs(gap - gaps[index]) <= gap * HEARTBEAT.tolerance);
+}
+
+/**
+ * Returns the heartbeats: the messages without values whose kind some link carries at an even pace.
+ * @param {PastMessage[]} messages in order of time
+ */
+function heartbeatsAmong(messages) {
+  const candidates = messages.filter((message) => !valuesIn(message).length);
+  // Without a type, only the size tells a heartbeat from the other messages.
+  const kindOf = (/** @type {PastMessage} */ message) => typedKind(message) ?? message.bytes;
+  /** @type {Map<string, PastMessage[]>} */
+  const series = new Map();
+  for (const message of candidates) {
+    const key = `${message.from} ${message.to} ${kindOf(message)}`;
+    if (!series.get(key)?.push(message)) series.set(key, [message]);
+  }
+  const kinds = new Set([...series.values()].filter(haveEvenPace).map(([first]) => kindOf(first)));
+  return new Set(candidates.filter((message) => kinds.has(kindOf(message))));
+}
+
+/**
+ * Returns the failed attempts to connect that get an arrow, and sets how many attempts each arrow stands for. A node that
+ * keeps trying gets one arrow for each fault, and one for each witness that it was answering meanwhile.
+ * @param {Finding} finding
+ * @param {boolean} wantsAll
+ */
+function chooseDials({ dials, faults, witnesses }, wantsAll) {
+  /** @type {Map<string | number, PastMessage>} */
+  const arrows = new Map();
+  dials.forEach((dial, index) => {
+    const { from, to, outcome, began, count: attempts = 1 } = dial, last = began + (attempts > 1 ? DIAL_REPEAT_SPAN : 0);
+    const call = witnesses.findIndex((one) => one.is === 'call' && one.node === from && one.began <= last && began <= one.ended);
+    const phase = faults.filter((fault) => fault.began <= began).length;
+    const key = wantsAll ? index : [from, to, outcome, phase, call].join('\n'), first = arrows.get(key) ?? dial;
+    first.times = attempts + (first === dial ? 0 : first.times ?? 0);
+    dial.isForWitness = call >= 0;
+    arrows.set(key, first);
+  });
+  const ranked = [...arrows.values()].sort((one, other) => Number(other.isForWitness) - Number(one.isForWitness));
+  return ranked.slice(0, wantsAll ? ARROW_LIMITS.all : ARROW_LIMITS.dials);
+}
+
+/** @param {PastMessage} message */
+const isEssential = (message) => Boolean(message.letter || message.fault || message.isMove);
+
+/**
  * Returns the messages to draw.
  * @param {Finding} finding
  * @param {boolean} wantsAll
  */
-function chooseArrows({ messages, faults, breach, witnesses, history }, wantsAll) {
-  const isEssential = (/** @type {PastMessage} */ message) => Boolean(message.letter || message.fault || message.isMove);
+function chooseArrows(finding, wantsAll) {
+  const { messages } = finding;
   if (wantsAll) return messages.filter((message, index) => index < ARROW_LIMITS.all || isEssential(message));
+  const telling = tellingMessages(finding), heartbeats = heartbeatsAmong(messages);
+  const beats = telling.filter((message) => heartbeats.has(message) && !isEssential(message));
+  // One arrow for each kind and fate comes first, so that a heartbeat which a fault has stopped is among those drawn.
+  const isFirst = (/** @type {PastMessage} */ beat) => beats.find((one) => one.type === beat.type && one.fate === beat.fate) === beat;
+  const surplus = new Set([...beats.filter(isFirst), ...beats.filter((beat) => !isFirst(beat))].slice(ARROW_LIMITS.heartbeats));
+  return telling.filter((message) => !surplus.has(message));
+}
+
+/**
+ * Returns the messages that say something about the faults or the breach, in order of time.
+ * @param {Finding} finding
+ */
+function tellingMessages({ messages, faults, breach, witnesses, history }) {
   if (messages.length <= ARROW_LIMITS.few) {
     // After healing the hunt reads again and again, and nodes that forward the reads repeat the same messages.
     const late = messages.filter(({ began }) => began > (history.healed ?? Infinity));

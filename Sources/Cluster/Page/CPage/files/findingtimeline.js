@@ -180,7 +180,7 @@ class LifeTimeline {
   #arrowLabel(message) {
     const columns = [message.from, message.to].map((node) => this.#columnOf(node));
     const fate = fateText(message), isQuote = !message.type && !fate && !message.letter;
-    const look = { classes: `message ${message.reason ? 'dropped' : message.fate ?? ''}${columns[1] < columns[0] ? ' leftwards' : ''}${isQuote ? ' quote' : ''}`, columns };
+    const look = { classes: `message ${message.reason ? 'dropped' : message.fate ?? ''}${columns[1] < columns[0] ? ' leftwards' : ''}${isQuote ? ' quote' : ''}${message.isForWitness ? ' telling' : ''}`, columns };
     const { times = 1 } = message, label = element('bdi', times > 1 ? { 'data-times': times } : {}, messageName(message));
     const name = [...(message.letter ? [letterMark(message.letter), ' '] : []), label];
     return this.#button(message, 'arrow', look, element('span', {}, ...name, ...(fate ? [element('em', {}, ` ${fate}`)] : [])));
@@ -208,14 +208,14 @@ class LifeTimeline {
    * @param {PastMessage} message
    * @param {Extent} extent
    */
-  #arrow({ from, to, fate, reason, letter, began }, { top, bottom }) {
+  #arrow({ from, to, fate, reason, letter, began, isForWitness }, { top, bottom }) {
     const [x, goal] = [from, to].map((node) => this.columns[this.#columnOf(node)].middle), way = Math.sign(goal - x);
-    const isGone = fate === 'lost' || fate === 'torn', waits = fate === 'withheld' || fate === 'stalled' || fate === 'queued';
+    const isGone = fate === 'lost' || fate === 'torn' || fate === 'failed', waits = fate === 'withheld' || fate === 'stalled' || fate === 'queued';
     const endsEarly = isGone || waits || fate === 'caught' || fate === 'endangered';
     const [end, y] = endsEarly ? [goal - way * Math.min(56, Math.abs(goal - x) / 5), top] : [goal - way * 2, bottom];
     const turn = `translate(${end} ${y}) rotate(${(Math.atan2(y - top, end - x) * 180) / Math.PI})`;
     const tip = isGone ? 'M-5-5 5 5M-5 5 5-5' : waits ? 'M0-5V5M4-5V5' : 'M-7-4 0 0-7 4';
-    return shape('g', { class: `${reason ? '' : fate ?? ''}${letter ? ' witness' : ''}`, 'data-at': began },
+    return shape('g', { class: `${reason ? '' : fate ?? ''}${letter ? ' witness' : ''}${isForWitness ? ' telling' : ''}`, 'data-at': began },
       shape('circle', { cx: x, cy: top, r: 2.5 }),
       shape('path', { class: 'shaft', d: `M${x} ${top}L${end} ${y}` }),
       shape('path', { d: tip, transform: turn }));

@@ -8,6 +8,8 @@ const LABEL_VALUES = 3, LABEL_CHARACTERS = 28;
 /** @type {Record<string, string>} the fates whose label is not their name */
 const FATE_LABELS = { caught: 'at a fault', withheld: 'held', queued: 'may wait', stalled: 'may wait', endangered: 'may be lost' };
 
+const DIAL_LABELS = { refused: 'refused', cut: 'refused by the cut', unanswered: 'unanswered' };
+
 /** @param {string} text */
 const clipped = (text) => (text.length > LABEL_CHARACTERS ? `${text.slice(0, LABEL_CHARACTERS)}…` : text);
 
@@ -128,7 +130,8 @@ function messageName(message) {
  * Returns what faults have done to a message; empty if nothing is known.
  * @param {PastMessage} message
  */
-function fateText({ fate, began, ended, duplicated, reordered, reason }) {
+function fateText({ fate, began, ended, duplicated, reordered, reason, outcome }) {
+  if (outcome) return DIAL_LABELS[outcome];
   if (reason) return 'dropped';
   const length = fate === 'delayed' ? ` ${spanText(ended - began).replace(' ', '\u00a0')}` : '';
   return [fate && (FATE_LABELS[fate] ?? fate) + length, duplicated && 'doubled', reordered && 'reordered'].filter(Boolean).join(', ');

@@ -78,7 +78,7 @@ import Testing
     @Test func aFileHasAtMost20MB() {
         typealias Limits = SavedRun.Limits
         let documents = Limits.messages + Limits.events + Limits.logs + Limits.status + Limits.configuration
-        #expect(documents + SavedPage.mesh.html(of: []).count < 20_000_000)
+        #expect(documents + Limits.failedDials + SavedPage.mesh.html(of: []).count < 20_000_000)
     }
 
     @Test func eventsBeforeTheStartSayHowThingsWereThen() throws {

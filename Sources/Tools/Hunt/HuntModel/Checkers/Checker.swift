@@ -71,4 +71,9 @@ package enum Checkers {
     package static let never: any Checker = NeverChecker()
     /// The checker that every life has to pass last, whatever `keep` says.
     package static let afterHealing: any Checker = WritesChecker()
+
+    /// Returns the checker for what a hunt forbids.
+    package static func never(logging expressions: [String], crashes: PassRule.Crashes) -> any Checker {
+        NeverChecker(expressions: expressions, crashes: crashes)
+    }
 }

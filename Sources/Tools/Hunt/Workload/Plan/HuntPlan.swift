@@ -71,7 +71,7 @@ package struct HuntPlan {
 
     /// The checker of `never` comes last, so that its breach wins. It ends a life before the nodes have settled.
     package var checkers: [any Checker] {
-        let last = NeverChecker(expressions: never.expressions.map(\.text), crashes: passRule.crashes)
+        let last = Checkers.never(logging: never.expressions.map(\.text), crashes: passRule.crashes)
         return [keep] + furtherCheckers + (forbidsAnything ? [last] : [])
     }
     package var forbidsAnything: Bool { passRule.crashes != .allowed || !never.expressions.isEmpty }

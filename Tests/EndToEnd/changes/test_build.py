@@ -41,7 +41,7 @@ def test_a_failed_build_shows_its_words_and_leaves_the_nodes(built, verb):
     built.say("up")
     pids = built.cluster.pids()
     built.write("server.py", "def (")
-    said = built.say(*verb.split(), code=1)
+    said = built.say(*verb.split(), code=4 if verb == "hunt" else 1)
     assert "SyntaxError" in said and "the build failed (exit code 1)" in said
     assert built.cluster.pids() == pids
 

@@ -53,7 +53,7 @@ def test_a_misspelt_file_is_refused_while_the_cluster_runs(cluster: Cluster) -> 
     cluster.do("up", 1, "--file", "own.yaml")
     for verb in (["up"], ["add"], ["restart", "all"], ["down"]):
         result = cluster.run(*verb, "--file", "onw.yaml")
-        assert result.returncode == WRONG_CONFIGURATION and "onw.yaml does not exist" in result.stderr
+        assert result.returncode == WRONG_USAGE and "onw.yaml does not exist" in result.stderr
         assert "down --keep" not in result.stderr
     (cluster.directory / "own.yaml").unlink()
     cluster.do("down", "--file", "own.yaml")

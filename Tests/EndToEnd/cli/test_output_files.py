@@ -76,7 +76,8 @@ def test_a_link_is_written_through(project, tmp_path, writer, exists):
 @pytest.mark.parametrize("writer", WRITERS)
 def test_a_missing_folder_is_named_before_the_work(project, writer):
     result = run(project, WRITERS[writer]("results/out"))
-    assert (result.returncode, result.stdout) == (1, "") and "there is no folder" in result.stderr
+    # Exit code 1 of a hunt means a finding.
+    assert (result.returncode, result.stdout) == (2 if writer == "junit" else 1, "") and "there is no folder" in result.stderr
 
 
 def test_a_report_goes_into_a_pipe(project, tmp_path):

@@ -143,8 +143,10 @@ final class Node {
     }
 
     /// Returns the last lines that the latest process has logged. It does not wait for a rotation of the log.
-    func latestOutput(lines count: Int) -> [String] {
-        LogFile(of: name, at: logPath, timeout: .zero).tail(lines: count, from: logStart).map(\.text)
+    ///
+    /// - Parameter start: an earlier position in the log, to include a process that has been replaced.
+    func latestOutput(lines count: Int, from start: Int64? = nil) -> [String] {
+        LogFile(of: name, at: logPath, timeout: .zero).tail(lines: count, from: start ?? logStart).map(\.text)
     }
 
     func report(_ event: Event) { services.report(self, event) }

@@ -252,9 +252,10 @@ struct Reset: Operation {
     private func reason(of node: Node) -> Sentence {
         let said: Sentence? =
             node.history.explanation?.summary
-            ?? ErrorLine.telling(in: node.latestOutput(lines: ErrorLine.searchedLines)).map {
-                Sentence(String($0.prefix(Self.maxQuoteLength)))
-            }
+            ?? ErrorLine.telling(in: node.latestOutput(lines: ErrorLine.searchedLines, from: node.history.logStart)).map
+        {
+            Sentence(String($0.prefix(Self.maxQuoteLength)))
+        }
         let known: Sentence? = node.status().reason ?? node.lifecycle.lastExit.map { "\($0.status)" }
         let parts: [Sentence] = [known, said].compactMap(\.self).map {
             ": \($0.transformed { ReadableText.harmless($0) })"

@@ -67,7 +67,7 @@ package struct Invocation {
         // The cluster's own file may have been deleted, and `down` still has to work.
         if File.normalised(running.configFile) == File.normalised(layout.configFile) { return }
         throw Failure(
-            .configuration,
+            .usage,
             "\(file) does not exist; the running cluster was started with \(running.configName)",
             advice: "Correct the name, or leave out --file"
         )

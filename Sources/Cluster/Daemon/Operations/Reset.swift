@@ -250,11 +250,10 @@ struct Reset: Operation {
 
     /// Returns what the supervisor knows and what the program has said, each after a colon.
     private func reason(of node: Node) -> Sentence {
-        let said: Sentence? =
-            node.history.explanation?.summary
-            ?? ErrorLine.telling(in: node.latestOutput(lines: ErrorLine.searchedLines, from: node.history.logStart)).map
-        {
-            Sentence(String($0.prefix(Self.maxQuoteLength)))
+        var said: Sentence? = node.history.explanation?.summary
+        if said == nil {
+            let output = node.latestOutput(lines: ErrorLine.searchedLines, from: node.history.logStart)
+            said = ErrorLine.telling(in: output).map { Sentence(String($0.prefix(Self.maxQuoteLength))) }
         }
         let known: Sentence? = node.status().reason ?? node.lifecycle.lastExit.map { "\($0.status)" }
         let parts: [Sentence] = [known, said].compactMap(\.self).map {

@@ -12,6 +12,8 @@ package struct Profile: FaultProfile {
     /// A shorter wait for the first write may be no election, but just a slow start.
     private static let minElectionTime: Duration = .seconds(1)
     private static let slowStart: Duration = .seconds(3)
+    /// The default of `timeout` in hunt.yaml.
+    package static let defaultRequestTimeout: Duration = .seconds(2)
     /// Messages are read in the first so many lives, and then in one of so many.
     private static let censusInterval = 16
     private static let reasonAgainstWipe: Sentence =
@@ -87,7 +89,7 @@ package struct Profile: FaultProfile {
     package var writeTime = Duration.zero
     /// The time that each further write adds if several arrive together.
     package var writePace = Duration.zero
-    /// The parts of the promise that the program's answers do not allow to check, each with the reason.
+    /// The parts of the promise that the hunt cannot check in this program, each with the reason.
     package var uncheckedParts: [PassRule.Part: Sentence] = [:]
 
     // MARK: What later lives have shown
@@ -163,7 +165,7 @@ package struct Profile: FaultProfile {
 
     /// Returns how many requests the program can take in this time, and still answer each within the usual timeout.
     package func maxRequests(in time: Milliseconds) -> Int {
-        writePace == .zero ? .max : max(1, Int((.milliseconds(time) + .seconds(2)) / writePace))
+        writePace == .zero ? .max : max(1, Int((.milliseconds(time) + Self.defaultRequestTimeout) / writePace))
     }
 
     /// Estimates how long a life of this story takes. Assumes that the nodes restart in each round.

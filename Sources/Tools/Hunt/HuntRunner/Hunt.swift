@@ -162,7 +162,7 @@ final class Hunt {
         do {
             try run(invocation) { hasFinding = true }
         } catch {
-            throw hasFinding ? error : error.unlessFinding(.unknown)
+            throw hasFinding ? error : error.avoidingFindingCode(.unknown)
         }
     }
 
@@ -181,7 +181,7 @@ final class Hunt {
             do throws(Failure) {
                 return try JUnitFile(path, beside: try invocation.layout(), masking: invocation.console.secrets)
             } catch {
-                throw error.unlessFinding(.usage)
+                throw error.avoidingFindingCode(.usage)
             }
         }
         var cases: [JUnitFile.Case]?
@@ -191,7 +191,7 @@ final class Hunt {
             if operands.first == "judge" { return try HistoryFiles(invocation).judge { cases = $0 } }
             CurrentProcess.raiseDescriptorLimit()
             let setup = Result { () throws(Failure) in try HuntSetup(invocation) }
-            let hunt = Hunt(try setup.mapError { $0.unlessFinding(.configuration) }.get())
+            let hunt = Hunt(try setup.mapError { $0.avoidingFindingCode(.configuration) }.get())
             defer { if hunt.hasUnsavedFinding { found() } }
             try hunt.run { cases = $0 }
         }
@@ -384,7 +384,7 @@ final class Hunt {
 
 extension Failure {
     /// Returns the failure with another exit code if its own could be mistaken for a finding or for a partial success.
-    func unlessFinding(_ code: ExitCode) -> Failure {
+    func avoidingFindingCode(_ code: ExitCode) -> Failure {
         [.failed, .someOnly].contains(exitCode) ? exiting(with: code) : self
     }
 }

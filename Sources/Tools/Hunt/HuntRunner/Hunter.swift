@@ -36,7 +36,7 @@ final class Hunter {
         hunter.loop.everySecond(line.refresh)
         let result = Result { () throws(Failure) in
             // A cluster that does not start is not a finding.
-            try Result(catching: hunter.calibrate).mapError { $0.unlessFinding(.configuration) }.get()
+            try Result(catching: hunter.calibrate).mapError { $0.avoidingFindingCode(.configuration) }.get()
             try body(hunter)
         }
         hunter.suspect?.end()

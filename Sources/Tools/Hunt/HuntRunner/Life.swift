@@ -134,7 +134,7 @@ final class Life {
         } catch {
             let subject: Sentence = story.startsOld && start == nil ? "with the old version, " : ""
             let failure = Failure(error.exitCode, subject + error.message, advice: error.advice)
-            result = .failure(start == nil ? failure.unlessFinding(.configuration) : failure)
+            result = .failure(start == nil ? failure.avoidingFindingCode(.configuration) : failure)
         }
     }
 
@@ -274,7 +274,8 @@ final class Life {
         }
     }
 
-    /// How long to wait after a write has timed out. Another write would only keep the program's queue full.
+    /// The pause between a write that has timed out and the next write. An immediate retry would keep the program's
+    /// queue full.
     private var timeForBacklog: Duration {
         guard settling.next == .write, writes.last?.answer.isFromNode == false else { return .zero }
         return max(cluster.profile.writePace, settling.waits.backlog - timeSinceHealing)
@@ -291,7 +292,7 @@ final class Life {
             !faults.contains { $0.excusesExit(of: crash.node, at: crash.at) }
         }
         for (index, crash) in crashes.enumerated() where crash.blame == .error {
-            if faults.contains(where: { $0.excusesError(of: crash.node, at: crash.at) }) {
+            if faults.contains(where: { $0.excusesError(of: crash.node, at: crash.at, among: faults) }) {
                 crashes[index].blame = .nothing
             }
         }

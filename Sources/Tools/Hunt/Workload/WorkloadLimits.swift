@@ -8,8 +8,6 @@ enum WorkloadLimits {
     static let usualProcesses = 5
     /// How many redirections a request follows.
     static let redirections = 5
-    /// The default of `timeout`.
-    static let requestTime: Duration = .seconds(2)
     /// How long the command of `keep` may take.
     static let checkTime: Duration = .seconds(60)
 }

@@ -28,15 +28,22 @@ package struct PastFault: Sendable {
     /// Returns whether a node had the right to exit at this time.
     package func excusesExit(of node: String, at moment: Duration) -> Bool {
         // The times of exits are rounded down to milliseconds.
-        kind.nodeEffect?.endsInRestart == true && active.node == node
-            && (time.lowerBound - .milliseconds(1)...time.upperBound).contains(moment)
+        restarts(node) && (time.lowerBound - .milliseconds(1)...time.upperBound).contains(moment)
     }
 
-    /// Returns whether a node had a reason to give up with an error. Some programs do so when their clock is wrong, or when
-    /// they learn that they are no longer a member.
-    package func excusesError(of node: String, at moment: Duration) -> Bool {
-        [.clock, .leave].contains(kind) && active.node == node && time.lowerBound - .milliseconds(1) <= moment
+    /// Returns whether this fault explains a node's exit with an error code. Some programs exit on purpose when their
+    /// clock jumps, or when they are removed from their cluster.
+    ///
+    /// - Parameter faults: all faults of the run. A process that was started after a clock fault has not seen the jump.
+    package func excusesError(of node: String, at moment: Duration, among faults: [PastFault]) -> Bool {
+        guard active.node == node, time.lowerBound - .milliseconds(1) <= moment else { return false }
+        guard kind == .clock else { return kind == .leave }
+        return !faults.contains { other in
+            other.restarts(node) && other.time.upperBound > time.upperBound && other.time.upperBound < moment
+        }
     }
+
+    private func restarts(_ node: String) -> Bool { kind.nodeEffect?.endsInRestart == true && active.node == node }
 
     package var kind: Fault.Kind { active.fault.kind }
     package var length: Duration { time.upperBound - time.lowerBound }

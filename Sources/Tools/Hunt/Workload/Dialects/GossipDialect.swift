@@ -59,7 +59,7 @@ final class GossipDialect: Dialect {
         guard node.listeningPorts.contains(node.port) else {
             return exchange.fail("\(node: node.name) is private and takes no connections")
         }
-        exchange.limit(to: WorkloadLimits.requestTime + client.extraTime)
+        exchange.limit(to: Profile.defaultRequestTimeout + client.extraTime)
         var port = NodePort(node.port, of: node, client.loopback)
         do { port.token = try client.token(of: node) } catch { return exchange.fail(error.message) }
         let message = TransactionClient.message(data: transaction(value))

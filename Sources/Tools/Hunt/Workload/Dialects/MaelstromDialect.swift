@@ -13,7 +13,7 @@ struct MaelstromDialect: Dialect {
     init(_ workload: any MaelstromWorkload, latency: Duration) {
         self.workload = workload
         // A round trip between two nodes may take ten times the mean latency, as in Maelstrom.
-        timeout = max(WorkloadLimits.requestTime, latency * 10)
+        timeout = max(Profile.defaultRequestTimeout, latency * 10)
         let (needs, otherKey) = (workload.checker.needs, ClientRequest.key(2))
         let hasKeys = workload.request(for: .read, key: otherKey).key == otherKey
         traits.canRead = needs.finalReads

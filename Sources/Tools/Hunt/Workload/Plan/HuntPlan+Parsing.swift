@@ -47,7 +47,7 @@ extension HuntPlan {
             plan.read(root, variables: [:], problems)
         }
         let usual = HuntPlan()
-        let request: JSONValue = ["timeout": .string(DurationFormat.text(WorkloadLimits.requestTime)), "path": "/"]
+        let request: JSONValue = ["timeout": .string(DurationFormat.text(Profile.defaultRequestTimeout)), "path": "/"]
         let defaults: JSONValue = [
             "write": request, "read": request, "cas": request, "keep": .string(usual.keep.name),
             "settle": .string(DurationFormat.text(usual.settle)), "faults": ["usual"],

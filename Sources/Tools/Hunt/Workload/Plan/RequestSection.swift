@@ -135,7 +135,11 @@ struct RequestSection {
             "port",
             as: .string("a name from worker.ports in cluster.yaml, \(known)") { ports.contains($0) }
         )
-        let timeout = section.value("timeout", as: .duration(ConfigLimits.period), default: WorkloadLimits.requestTime)
+        let timeout = section.value(
+            "timeout",
+            as: .duration(ConfigLimits.period),
+            default: Profile.defaultRequestTimeout
+        )
         guard let form else { return nil }
         var request = RequestPlan(form: form, port: port, timeout: timeout, rules: rules, headers: headers)
         // A role that lacks a port of the request cannot be meant.

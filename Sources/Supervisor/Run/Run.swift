@@ -36,8 +36,8 @@ extension Verb {
             N`. The general option --timeout limits how long to wait for the cluster to be ready. It does not limit how
             long COMMAND runs.
 
-            If a node crashes, `run` fails even if COMMAND succeeds. In both cases the logs are kept, together with a page
-            that replays the run.
+            If a node crashes, `run` fails even if COMMAND succeeds. After a crash or a failed COMMAND, `run` keeps the
+            logs and a page that replays the run.
 
             COMMAND finds the nodes' addresses in the variable SUPERVISOR_NODES, as host:port,host:port. If cluster.yaml
             gives the nodes more ports, there is one variable for each. For example, a port named `admin` is in

@@ -21,7 +21,7 @@ final class RunReview {
 
     static let failOnCrash = CommandOption(
         "fail-on-crash",
-        "exit with code 1 if a node exits for any reason that the test has not asked for"
+        "exit with code 1 if a node exits unexpectedly, even without crashing"
     )
 
     private let mesh: TemporaryMesh

@@ -97,7 +97,10 @@ extension HealthPolicy {
     static let keys: ConfigKeys = [
         ("check", "With none, only an exit counts as a failure."),
         ("interval", "The time between two checks."),
-        ("timeout", "A node that fails the check this long is reported. With any value but the default, it is killed."),
+        (
+            "timeout",
+            "How long a node may fail the check. By default you then get a warning. Any other value kills the node."
+        ),
         ("startup", "How long a process may take to become ready."),
         ("ready", "A command that succeeds while the node is ready."),
     ]

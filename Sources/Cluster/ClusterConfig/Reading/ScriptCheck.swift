@@ -86,7 +86,8 @@ struct ScriptCheck {
         return references.filter { $0.isSupported && $0.operation.isEmpty }.map(\.name).distinct
     }
 
-    /// Returns the words that stand outside of variables, such as the keys of `env` and the `peer` of `for peer in`.
+    /// Returns all words in the YAML, except the names in references such as `${NAME}`. A script may define a variable
+    /// with any of these words, for example `peer` in `for peer in`.
     private static func words(in node: YAMLNode) -> Set<Substring> {
         switch node.content {
         case .sequence(let items): return Set(items.flatMap(words))

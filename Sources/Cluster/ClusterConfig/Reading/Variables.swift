@@ -22,7 +22,8 @@ struct Variables {
     /// The final consumer of a value, which decides how its variables are replaced.
     private enum Reader {
         case supervisor
-        /// A node's program. It gets its own `${PORT}`, and a `${…}` that is no variable of ours as it is written.
+        /// A node's program. `${PORT}` becomes that node's port, and other syntax, such as `${sys:user}`, is left
+        /// unchanged.
         case program
         /// A node's shell. It replaces variables itself, and knows more of them: the node's, and those of its script.
         case shell
@@ -184,7 +185,7 @@ struct Variables {
 
     struct Problem: Error {
         enum Kind: Equatable {
-            /// The text is no variable of ours. It may be in a program's own syntax, such as `${sys:user}`.
+            /// The text is not a valid variable reference. It may be a program's own syntax, such as `${sys:user}`.
             case malformed
             case unset(name: String)
             case overLimit

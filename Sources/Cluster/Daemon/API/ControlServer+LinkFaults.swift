@@ -40,7 +40,7 @@ extension ControlServer {
         }
     }
 
-    /// - Parameter applied: called with the answer to the request once the faults hold on all links.
+    /// - Parameter applied: receives the response body when the new faults are in effect on all links.
     private func replaceFaults(with faults: Faults, applied: @escaping (JSONValue) -> Void) throws(APIError) {
         try withAPIError(.internalError, "the faults were not set, because they cannot be saved") {
             try cluster.faults.set(faults)

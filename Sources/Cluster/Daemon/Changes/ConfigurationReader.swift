@@ -45,7 +45,7 @@ struct ConfigurationReader {
         guard let shell, !isCopy else { return applied.current.environment }
         switch mode {
         case .plain: return applied.current.completing(shell)
-        // An update takes the shell's PATH as it is, so that the user can switch back to an earlier program.
+        // The shell's PATH replaces the saved PATH, so the user can switch to another version of a program.
         case .update: return applied.current.environment.merging(shell) { _, new in new }
         }
     }

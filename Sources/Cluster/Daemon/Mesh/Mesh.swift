@@ -201,8 +201,8 @@ struct Mesh {
         case .crash: splits.linkLost(between: node, peer, to: .crash(of: node.name))
         case .kill: splits.linkLost(between: node, peer, to: .kill(of: node.name))
         case .other:
-            // An update restarts a database under a web server, which may reconnect only at its next request. So after
-            // a usual stop, only the links within a role are expected back, and only if the peer has kept running.
+            // After a graceful stop, expect only running peers of the same role to reconnect. A client in another role,
+            // such as a web server whose database was restarted, may not reconnect until its next request.
             guard idle != nil, node.role?.name == peer.role?.name, formation.isReady(peer.name) else { return }
             splits.linkLost(between: node, peer, to: .stop(of: node.name))
         }

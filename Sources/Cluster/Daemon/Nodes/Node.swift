@@ -259,7 +259,7 @@ final class Node {
     func beginDeparture() { isDeparting = true }
     /// Spares the folder when the node is removed. No later request can undo that.
     func keepFolder() { keepsFolder = true }
-    /// Keeps the lines that the log has so far out of every report on the next process.
+    /// Records the current end of the log, so that error reports quote only the output of the next process.
     func markLogStart() { logStart = LogFile(of: name, at: logPath, timeout: .zero).end }
     /// Records why the latest process has ended; nil if nobody knows, or if the cause has been removed.
     func explainExit(_ explanation: LastExit.Explanation?) { history.explanation = explanation }

@@ -95,7 +95,8 @@ final class OwnProgram {
             let reason = CrashReason(log: log)
             explanation = reason.map(LastExit.Explanation.init)
             if reason?.isPanic == true, ExitBlame(status) == .error { node.blameExit(on: .bug) }
-            // Many programs exit on purpose when their disk fails, or when they have been removed from their cluster.
+            // An exit after an injected disk error, or during the node's removal, is often deliberate and is not a
+            // crash.
             if node.isDeparting || network.disk(of: node.name)?.hasFailedCalls == true { node.blameExit(on: .nothing) }
         } else {
             explanation =

@@ -6,7 +6,7 @@ import WireCalls
 
 /// Builds the environment of a node's process.
 struct NodeEnvironment {
-    /// The variables that only the supervisor sets, so that no node inherits them from the user's shell.
+    /// The variables that the supervisor sets itself. Nodes never inherit them from the user's shell.
     static let reservedNames: Set<String> = [
         "PORT", "NODE_ID", "PUBLIC", "WEBSOCKET", "SUPERVISOR_SOCKET", "SUPERVISOR_FAULTS", ProcessMarker.variable,
         TemporaryRoot.clusterVariable, ClusterMark.variable,

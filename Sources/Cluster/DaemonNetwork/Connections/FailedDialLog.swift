@@ -15,7 +15,7 @@ struct FailedDialLog {
 
     /// Beyond this number of entries, the older half is dropped.
     static let maxEntries = 4_096
-    /// Equal attempts within this time share an entry, so that a loop without a pause adds only ten entries a second.
+    /// Identical attempts within this interval are merged, so a tight retry loop adds at most ten entries a second.
     private static let repeatMicroseconds: Int64 = 100_000
     /// How many of the latest entries are searched for an equal attempt.
     private static let searchedEntries = 32

@@ -1,9 +1,9 @@
 import ControlAPI
 import WireModel
 
-/// What the wire has seen of the traffic of two nodes. Decides whether a fault of their link can have its effect.
+/// The protocols that two nodes have used so far. `link` uses this to refuse a fault that cannot affect their traffic.
 ///
-/// A fault is ruled out only by traffic that was seen. Nodes that have said nothing yet may still use any protocol.
+/// Any fault is allowed for nodes that have sent nothing yet, because their protocol is still unknown.
 struct LinkTraffic {
     /// The protocols that each of the two nodes has spoken over TCP with any other node.
     var protocols: [Set<StreamProtocol>]
@@ -12,7 +12,8 @@ struct LinkTraffic {
     /// Whether any datagram between the two nodes has had a type; nil if they have exchanged none.
     var haveTypedDatagrams: Bool?
 
-    /// Returns why a fault cannot affect this traffic, and which fault can; nil if nothing rules it out.
+    /// Returns an error text if the fault cannot affect this traffic, and otherwise nil. The text suggests another
+    /// fault.
     func obstacle(to impairment: LinkImpairment) -> String? {
         if !impairment.drops.isEmpty, let speech = speechWithoutTypes {
             return "speak \(speech), but only WebSocket messages and JSON messages can be dropped by their type; "

@@ -1,18 +1,18 @@
 import Basics
 
-/// What an exit that nobody has asked for says about the program.
+/// Whether the program is at fault for an unexpected exit.
 package enum ExitBlame: String, CaseIterable, Sendable {
     /// The program has a bug: it has died of a signal such as SIGSEGV, or of a panic.
     case bug
-    /// The program has given up with an error, or has hung. That may be intended.
+    /// The program has exited with an error code, which may be intended, or has hung.
     case error
-    /// The program has ended without an error, another process has killed it, or an injected fault explains the exit.
+    /// The program is not at fault. It exited with code 0, was killed from outside, or reacted to an injected fault.
     case nothing = "none"
 
     private static let signalsFromOutside: Set<String> = ["HUP", "INT", "QUIT", "KILL", "TERM"]
     /// These signals also come from the program's own calls. SIGPIPE follows a write to a closed connection.
     private static let signalsOfCalls: Set<String> = ["PIPE", "SYS"]
-    /// A shell reports the signal that has killed its child as an exit code in this range.
+    /// If a signal kills a shell's child, the shell exits with 128 plus the signal's number.
     private static let codesOfSignals: ClosedRange<Int32> = 129...159
 
     /// Judges by the exit status alone, which does not show a panic.

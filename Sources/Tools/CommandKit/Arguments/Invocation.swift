@@ -58,7 +58,8 @@ package struct Invocation {
         return project.layout
     }
 
-    /// Throws if `--file` is misspelt. A running daemon has its own file, so nothing else would try to read this one.
+    /// Throws if the file that `--file` names does not exist. While a daemon runs, commands do not read that file, so a
+    /// typo would otherwise go unnoticed.
     private func refuseMissingFile(in layout: Layout) throws(Failure) {
         guard let file = layout.file, try reporting(FileInfo.ifExists(at: layout.configFile)) == nil,
             let pid = layout.runningDaemon, let daemon = try reporting(DaemonStart.Predecessor(pid))

@@ -37,7 +37,7 @@ package struct PassRule: Equatable, Sendable {
             switch self {
             case .followers: "In hunt.yaml, change `read` to a request that each node answers from its own data"
             case .duplicates:
-                "If each value is stored only once, add `each` to `read` in hunt.yaml, with a pattern that matches it once"
+                "If your program stores each value only once, set `read.each` in hunt.yaml to match only one copy"
             case .otherValues: "In hunt.yaml, make `each` match only stored values"
             }
         }

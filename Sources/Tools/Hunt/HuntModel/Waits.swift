@@ -40,7 +40,7 @@ package struct Waits: Equatable, Sendable {
     /// How long the bursts of a life have taken. A node that has missed them needs time to catch up, and may show no
     /// progress while it gets a snapshot.
     package var burstTime = Duration.zero
-    /// How long the program needs for the writes that it has not answered yet. It gets this time on top of each wait.
+    /// The estimated time until the program has processed its queued writes. Each wait is extended by this time.
     package var backlog = Duration.zero
 
     /// - Parameters:
@@ -105,8 +105,8 @@ package struct Waits: Equatable, Sendable {
     /// Both times count to when the reads were sent. With `settle: 2s`, a read sent at 1.9 s may return at 2.5 s, and says
     /// nothing about the state at 2 s.
     ///
-    /// - Parameter sinceProgress: since the nodes last showed more values than ever before. A program that is still
-    ///   working through the hunt's writes is not accused.
+    /// - Parameter sinceProgress: the time since the number of visible values last reached a new maximum. While that
+    ///   number grows, the program is still processing writes, and the hunt keeps waiting.
     func suffice(for property: Breach.Property, sinceChange: Duration, sinceProgress: Duration, sinceHealing: Duration)
         -> Bool
     {

@@ -35,8 +35,8 @@ struct Evidence {
 
     /// The ``sentences`` for files, in which each node is called `node-N`.
     var plainSentences: [String] { sentences.map(\.plain) }
-    /// The description of the finding with secrets masked, for the header of a story file. The story's steps are not
-    /// masked, because `hunt again` has to run them.
+    /// The comment lines at the top of a story file. They describe the finding, and secrets in them are masked. The
+    /// steps below them stay unmasked, because `hunt again` has to run them.
     var comments: [String] { plainSentences.map { secrets.masked($0) } }
 
     /// Call this before the life's cluster is reset.

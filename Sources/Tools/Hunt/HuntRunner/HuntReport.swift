@@ -75,7 +75,7 @@ struct HuntReport {
     }
 
     var rule = PassRule()
-    /// The parts of the promise that the program's answers do not allow to check, each with the reason.
+    /// The parts of the promise that the hunt cannot check in this program, each with the reason.
     var uncheckedParts: [PassRule.Part: Sentence] = [:]
     /// Nil unless a search has begun. It is set when the search ends.
     var profile: Profile?

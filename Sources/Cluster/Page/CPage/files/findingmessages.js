@@ -1,6 +1,6 @@
 'use strict';
 
-// What the faults did to the messages, and which messages and failed attempts to connect are worth an arrow.
+// Works out how the faults affected each message, and selects the messages and failed connections for the timeline.
 
 const ARROW_LIMITS = {
   /** If there are at most so many messages, all are drawn except surplus heartbeats and repeats after healing. */
@@ -235,7 +235,7 @@ function chooseArrows(finding, wantsAll) {
   if (wantsAll) return messages.filter((message, index) => index < ARROW_LIMITS.all || isEssential(message));
   const telling = tellingMessages(finding), heartbeats = heartbeatsAmong(messages);
   const beats = telling.filter((message) => heartbeats.has(message) && !isEssential(message));
-  // One arrow for each kind and fate comes first, so that a heartbeat which a fault has stopped is among those drawn.
+  // Prefer the first heartbeat of each type and outcome. Otherwise delivered heartbeats could crowd out a lost one.
   const isFirst = (/** @type {PastMessage} */ beat) => beats.find((one) => one.type === beat.type && one.fate === beat.fate) === beat;
   const surplus = new Set([...beats.filter(isFirst), ...beats.filter((beat) => !isFirst(beat))].slice(ARROW_LIMITS.heartbeats));
   return telling.filter((message) => !surplus.has(message));

@@ -66,7 +66,8 @@ package struct Shrinker: Sendable {
     /// - Parameters:
     ///   - took: the time of the life that has broken the promise.
     ///   - lull: the longest time in that life after which the nodes' answers still changed.
-    ///   - foundAfter: how long the hunt had run; nil if the user has asked for shrinking, which then gets all its time.
+    ///   - foundAfter: the time that the search took to find the violation. It limits the time for shrinking a story
+    ///     that fails in every run. Pass nil for `hunt again --shrink`, which has no such limit.
     package init(
         _ story: Story,
         _ breach: Breach,
@@ -307,8 +308,8 @@ package struct Shrinker: Sendable {
         if agenda.isEmpty { choose() }
     }
 
-    /// Returns a candidate's size. A story without faults is the smallest, and then one with a single fault, however many
-    /// requests they have. In a slow program, neither details nor the last few requests are worth further lives.
+    /// Returns the key by which candidates are sorted, smallest first. The number of faults matters most: none, one, or
+    /// several. For a slow program, the key ignores details and the last few requests, because each run is expensive.
     private func size(_ place: Int) -> (faults: Int, steps: Int, details: Int) {
         let candidate = candidates[place]
         let faults = min(candidate.story.faults.count, 2)

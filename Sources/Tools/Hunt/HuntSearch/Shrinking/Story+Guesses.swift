@@ -31,7 +31,8 @@ extension Story {
         return (bold + [Story(nodes: nodes, requests: witnesses, faults: suspects)] + afterOthers).map(\.hurried)
     }
 
-    /// Returns the story with each of the faults that most likely caused a breach, alone and with all requests.
+    /// Returns one story for each fault that is a likely cause of the breach. Each story has only that fault, and keeps
+    /// the requests up to the breach.
     func withSingleFaults(for breach: Breach) -> [Story] {
         guard faults.count > 1 else { return [] }
         let witnesses = witnesses(of: breach)

@@ -28,7 +28,8 @@ package struct PastFault: Sendable {
     /// Returns whether a node had the right to exit at this time.
     package func excusesExit(of node: String, at moment: Duration) -> Bool {
         // The times of exits are rounded down to milliseconds.
-        restarts(node) && (time.lowerBound - .milliseconds(1)...time.upperBound).contains(moment)
+        kind.nodeEffect?.endsInRestart == true && active.node == node
+            && (time.lowerBound - .milliseconds(1)...time.upperBound).contains(moment)
     }
 
     /// Returns whether this fault explains a node's exit with an error code. Some programs exit on purpose when their
@@ -39,11 +40,13 @@ package struct PastFault: Sendable {
         guard active.node == node, time.lowerBound - .milliseconds(1) <= moment else { return false }
         guard kind == .clock else { return kind == .leave }
         return !faults.contains { other in
-            other.restarts(node) && other.time.upperBound > time.upperBound && other.time.upperBound < moment
+            other.replacesProcess(of: node) && other.time.lowerBound < moment && other.time.upperBound > time.upperBound
         }
     }
 
-    private func restarts(_ node: String) -> Bool { kind.nodeEffect?.endsInRestart == true && active.node == node }
+    private func replacesProcess(of node: String) -> Bool {
+        (kind.kills || kind.nodeEffect?.endsInRestart == true) && active.nodes.map(nodeName).contains(node)
+    }
 
     package var kind: Fault.Kind { active.fault.kind }
     package var length: Duration { time.upperBound - time.lowerBound }

@@ -43,7 +43,7 @@ extension Network {
         status.notes += notesOnUnguarded + status.unreached + status.caveats
         // The nodes may have begun to talk only after the fault was set.
         let obstacle = firstObstacle(to: faults.impaired)
-        if let obstacle { status.notes.append("a fault does not work as it was set: \(obstacle)") }
+        if let obstacle { status.notes.append("one of your faults does not fit the traffic: \(obstacle)") }
         status.voidFault = voidFault ?? obstacle
         status.notes += lateness.notes(now: loop.now) + links.fullLines
         if hasWire { status.wirePID = wire.process.pid.map(Int.init) }

@@ -50,6 +50,8 @@ package final class Network {
     var syncs = (requested: 0, answered: 0)
     var hasReaders = false
     var hasWarnedOfOutsideServers = false
+    /// The reason why an earlier fault did not fit its link's protocol, such as --message-loss on HTTP; nil if none.
+    package var voidFault: Sentence?
     private var clientGate: ClientGate?
     /// Whether the wire process is still reporting what it has kept from an earlier daemon.
     var isInHandover = false
@@ -83,8 +85,6 @@ package final class Network {
 
     // MARK: The client
 
-    /// The reason why an earlier fault did not fit its link's protocol, such as --message-loss on HTTP; nil if none.
-    package var voidFault: Sentence?
     package var hasClient: Bool { clientGate != nil }
 
     /// Makes the command of `run` a member of the network.

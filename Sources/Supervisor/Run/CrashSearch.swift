@@ -73,12 +73,12 @@ final class CrashSearch {
         guard readsLogs else { return crashes }
         let excused = Set(crashes.filter { $0.blame == .nothing }.map(\.node))
         // ``FailedRun`` reports a folder that cannot be listed.
-        return crashes
-            + ((try? FailedRun.nodes(of: layout)) ?? []).flatMap { node in
-                reports(of: node).filter { !$0.isDeath || !excused.contains(node) }.map {
-                    Crash(node: node, reason: quote($0.summary), isReport: true)
-                }
+        for node in (try? FailedRun.nodes(of: layout)) ?? [] {
+            for report in reports(of: node) where !report.isDeath || !excused.contains(node) {
+                crashes.append(Crash(node: node, reason: quote(report.summary), isReport: true))
             }
+        }
+        return crashes
     }
 
     /// Returns why crashes may have been missed since the last call.

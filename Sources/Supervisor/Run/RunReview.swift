@@ -23,7 +23,7 @@ final class RunReview {
 
     static let failOnCrash = CommandOption(
         "fail-on-crash",
-        "exit with code 1 if a node exits unexpectedly, even without crashing"
+        "exit with code 1 if a node exits by itself, even with exit code 0"
     )
 
     private let mesh: TemporaryMesh
@@ -87,7 +87,7 @@ final class RunReview {
         facts.unsearched = crashes.takeDoubts()
         // Report an ineffective fault once. Otherwise all later tests that share this cluster would fail too.
         if let obstacle = status?.voidFault, exchange(&voidFault, with: obstacle) != obstacle {
-            facts.gaps = [Doubt("a fault of the test has had no effect: \(obstacle)")]
+            facts.gaps = [Doubt("your test set a fault that does not fit the traffic: \(obstacle)")]
         }
         findings.result = rule.result(of: facts)
         findings.doubts = findings.result.doubts.filter((facts.gaps + facts.unsearched).contains)

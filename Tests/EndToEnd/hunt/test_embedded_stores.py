@@ -6,7 +6,7 @@ import sys
 import pytest
 
 from cluster import SUPPORT
-from hunted import UNKNOWN
+from hunted import BROKEN, UNKNOWN
 
 pytestmark = pytest.mark.long
 
@@ -25,6 +25,8 @@ LMDB = {"lmdb": True, "lmdb-nosync": False}
 @pytest.mark.parametrize(("engine", "is_safe"), (SQLITE | LMDB).items())
 def test_only_the_safe_settings_pass(store, engine, is_safe):
     shutil.copytree(SUPPORT / "programs/embedded", store.folder, dirs_exist_ok=True)
+    # Without this key, the hunt would wait for a slow recovery before it confirms a finding.
+    store.write("hunt.yaml", (store.folder / "hunt.yaml").read_text() + "settle: 10s\n")
     store.environment |= {"ENGINE": engine, "PYTHON": sys.executable}
     with store.start("hunt", "--faults", "kill,power", "--seconds", 60, "--seed", 1) as hunt:
         said = ""
@@ -34,5 +36,5 @@ def test_only_the_safe_settings_pass(store, engine, is_safe):
                 # Shrinking would take another minute.
                 hunt.terminate()
         code = hunt.wait()
-    is_refused = code == UNKNOWN or "✗ run" in said
+    is_refused = code == UNKNOWN or code == BROKEN and "✗ run" in said
     assert code == 0 if is_safe else is_refused, said

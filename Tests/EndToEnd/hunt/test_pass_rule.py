@@ -6,7 +6,7 @@ from itertools import takewhile
 
 import pytest
 
-from hunted import ADD, AGAIN, BROKEN, LOG, UNKNOWN, WRONG_FILE, request
+from hunted import ADD, AGAIN, BROKEN, KEYS, LOG, UNKNOWN, WRONG_FILE, request
 
 KILL = "0ms kill node-1 for 1ms"
 WRITE = "0ms write v1 at node-1"
@@ -89,6 +89,16 @@ def test_followers_that_are_not_read_have_to_be_declared(store, mode):
     store.runs(mode)
     store.story(WRITE)
     assert "could read only node-1" in follow_advice(store)
+
+
+def test_followers_may_refuse_with_the_error_of_a_missing_key(store):
+    store.runs("only-leads", "fails-if-missing")
+    edit(store, '503, "not the leader"', '500, "no such key"')
+    store.promises("register", KEYS, settle="1s")
+    store.story("0ms write v1 at node-1 key k2", "5ms read at node-2 key k2")
+    advised = re.search("into hunt.yaml: (.*)", store.run(*AGAIN, code=WRONG_FILE).stderr)[1]
+    store.promises("register", KEYS, more=advised)
+    store.run(*AGAIN)
 
 
 def test_duplicates_that_cannot_be_seen_have_to_be_declared(store):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import json
 import socket
 from collections.abc import Callable
@@ -110,6 +111,19 @@ lists:
 """)
     said = cluster.run("up", 4)
     assert "connected 4 nodes by 4 of 6 possible links" in said.stderr, said.stderr
+
+
+def test_a_node_that_awaits_its_turn_refuses_connections(make: MakeCluster) -> None:
+    cluster = make("""
+  env: {DIAL: "{{list.others}}"}
+mesh: {start: in turn, links: none}
+lists:
+  others: {of: others, each: "{{port}}", join: " "}
+""")
+    dial = "import os, socket\nprint([socket.socket().connect_ex(('127.0.0.1', int(os.environ.pop('DIAL'))))], flush=True)\n"
+    (cluster.directory / "server.py").write_text(dial + SERVER)
+    cluster.do("up", 2)
+    assert f"[{errno.ECONNREFUSED}]" in cluster.do("logs", "node-1")
 
 
 def test_no_links_are_awaited_if_none_are_made(make: MakeCluster) -> None:

@@ -73,9 +73,9 @@ def test_a_fault_without_an_effect_is_no_pass(project, end):
         second=${{SUPERVISOR_NODES##*:}}
         first=${{SUPERVISOR_NODES%%,*}}
         echo "peer = socket.create_connection(('127.0.0.1', $second)); peer.sendall(b'# hello\\\\n')" > /dev/tcp/${{first/://}}
-        until supervisor status | grep -q 'does not work'; do :; done
+        until supervisor status | grep -q 'does not fit'; do :; done
         {end}"""
-    assert "a fault of the test has had no effect" in project.run(script, code=7)[1]
+    assert "your test set a fault that does not fit the traffic" in project.run(script, code=7)[1]
 
 
 def test_what_the_command_has_asked_for_is_no_crash(project):

@@ -53,7 +53,7 @@ def test_a_fault_that_cannot_affect_the_traffic_is_refused(peers: Cluster) -> No
 def test_a_fault_that_was_set_before_any_traffic_is_reported_and_hinders_no_other(peers: Cluster) -> None:
     peers.do("link", 1, 2, "--message-loss", "1%")
     let_talk(peers)
-    assert "a fault does not work as it was set" in peers.do("status")
+    assert "one of your faults does not fit the traffic" in peers.do("status")
     peers.do("partition", 3)
 
 

@@ -155,9 +155,9 @@ class Server:
                 if getattr(timeline, until) is not None and not is_interrupted:
                     is_interrupted = True
                     process.send_signal(signal.SIGINT)
-        # A hunt that is interrupted while its nodes may only be slow has no verdict.
-        codes_of_breach = (1, 130, -signal.SIGINT) if is_interrupted else (1,)
-        if process.returncode not in ((0, 7) if timeline.breach is None else codes_of_breach):
+        # A hunt that is interrupted while it waits for a slow recovery has not confirmed its finding.
+        is_unconfirmed = is_interrupted and "so they may only be slow" in timeline.output
+        if process.returncode not in ((0, 7) if timeline.breach is None else (130, -signal.SIGINT) if is_unconfirmed else (1,)):
             raise RuntimeError(f"{self.name}: the hunt exited with {process.returncode}\n{timeline.output}")
         if timeline.breach is not None and not is_interrupted:
             timeline.end = time.monotonic() - start - timeline.breach

@@ -98,7 +98,6 @@ final class OwnProgram {
         } else {
             // In `server | tee log`, the shell returns the exit code of `tee`, so 0 may hide a crash of the server.
             if isPipeline { node.blameExit(on: .error) }
-            if node.settings.lifecycle.restart != .always { node.blameExit(on: .nothing) }
             explanation =
                 state == .starting && hasOwnPort
                 ? .finished(beforeServing: node.settings.port) : .finished(under: node.settings.lifecycle.restart)

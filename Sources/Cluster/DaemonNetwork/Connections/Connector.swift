@@ -213,8 +213,10 @@ final class Connector {
 
     private func stepAfterRefusal(from: String, to: String, at address: SocketAddress) -> ConnectRules.StepAfterRefusal
     {
-        rules.targetRefused(
-            isStarting: isStarting(to),
+        // With `start: in turn`, the target may be waiting for the dialler to get ready. Holding would deadlock the two.
+        let awaitsTurn = rules.start == .inTurn && endpoints[to]?.pid == nil
+        return rules.targetRefused(
+            isStarting: isStarting(to) && !awaitsTurn,
             isKnownPeer: isKnownPeer(to, of: from),
             listensOnOtherLoopback: address.otherLoopbacks.contains { (try? AcceptQueue.count(at: $0)) != nil }
         )

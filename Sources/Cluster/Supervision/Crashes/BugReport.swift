@@ -29,9 +29,11 @@ package struct BugReport: Equatable, Sendable {
     /// Recognises dash's `Segmentation fault`, and Bash's `start.sh: line 3:  4711 Segmentation fault   ./server`.
     private static func deathOfChild(in line: Substring) -> String? {
         guard let job = line.cut(at: ": line ")?.after.cut(at: ": ")?.after.drop(while: \.isWhitespace) else {
-            // A database may print `Aborted` for a transaction.
-            guard let signal = fatalSignals.first(where: line.hasPrefix) else { return nil }
-            return line == "\(signal) (core dumped)" || line == signal && signal != "Aborted" ? signal : nil
+            // A database may print just this word for a transaction.
+            if line == "Aborted" { return nil }
+            return fatalSignals.first {
+                line.hasPrefix($0) && ["", " (core dumped)"].contains(line.dropFirst($0.count))
+            }
         }
         guard let (pid, rest) = job.cut(at: " "), Int(pid) != nil else { return nil }
         return fatalSignals.first(where: rest.hasPrefix)

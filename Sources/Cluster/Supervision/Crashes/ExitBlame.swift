@@ -8,7 +8,7 @@ package enum ExitBlame: String, CaseIterable, Sendable {
     case error
     /// The program has exited with code 0, or another process has killed it. A user's test may have caused that.
     case unclear
-    /// The program is not at fault: it has reacted to an injected fault, or was meant to finish.
+    /// The program is not at fault: it has reacted to an injected fault.
     case nothing = "none"
 
     private static let signalsFromOutside: Set<String> = ["HUP", "INT", "QUIT", "KILL", "TERM"]

@@ -11,9 +11,7 @@ extension Hunt {
     /// Prints and saves the original story, then shrinks it. Returns false if the finding is withdrawn.
     func follow(_ life: Life, number: Int, _ evidence: Evidence, _ hunter: Hunter) throws(Failure) -> Bool {
         let mayBeSlow = evidence.breach.property == .convergence && life.load.isHigh
-        if report.coverage.lives > 0, report.stories.isEmpty {
-            try print("the promise held for the first \(report.extent)")
-        }
+        if report.coverage.lives > 0, report.stories.isEmpty { try print("searched \(report.extent)") }
         try print(sentence: Sentence(style(.bad, "✗ run \(number): ")) + evidence.headline.onOneLine)
         let file = try save(life.story, evidence)
         report.stories.append(

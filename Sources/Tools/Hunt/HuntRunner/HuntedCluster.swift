@@ -294,6 +294,9 @@ final class HuntedCluster {
         let requests =
             !plan.traits.isAdjustable ? "`client`" : plan.traits.rolesOfWrites == nil ? "`write` and `read`" : "`read`"
         var hint = mayLackRole ? "If some roles take no such requests, set `role` under \(requests) in hunt.yaml\n" : ""
+        if call.isRead, profile.missingKeyAnswer?.resembles(call.answer) == true {
+            hint += "If followers refuse reads with this answer, put this line into hunt.yaml: unchecked: [followers]\n"
+        }
         if flaw.isOldData { hint = hintOnOldData ?? "" }
         return Failure(
             .configuration,

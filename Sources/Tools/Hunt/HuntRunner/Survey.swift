@@ -121,7 +121,7 @@ struct Survey {
         if plan.traits.readsKeys, let server = reads.firstIndex(where: \.isAcknowledged) {
             try surveyMissingKey(at: cluster.client.readers[server], besides: reads)
         }
-        findings.sawReads(reads)
+        findings.sawReads(reads, mayFollowersRefuse: plan.passRule.unchecked.contains(.followers))
     }
 
     /// Reads a key that nobody has written. An error says something about the key only while the node serves another.

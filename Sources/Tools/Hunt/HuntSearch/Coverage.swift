@@ -218,7 +218,8 @@ package struct Coverage: Sendable {
         guard let (lives, reason) = stalls else { return nil }
         return Doubt(
             "the cluster did not work at the start of \(ReadableText.lives(lives)): \(reason)",
-            advice: "If the machine was too busy, add --clusters 1. If the nodes need longer, set `settle` in hunt.yaml"
+            advice: "This may be a bug in your program. To rule out an overloaded machine, add --clusters 1. "
+                + "If the nodes need more time before their first write, raise `settle` in hunt.yaml"
         )
     }
 

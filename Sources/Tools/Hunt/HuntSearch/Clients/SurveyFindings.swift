@@ -67,10 +67,13 @@ package struct SurveyFindings: Sendable {
     }
 
     /// Learns which nodes serve reads. Call this after ``sawMissingKey(_:besides:)``.
-    package mutating func sawReads(_ reads: [Call]) {
+    ///
+    /// Some programs give the same error for a missing key and at a follower. Unless the user has said that followers
+    /// refuse reads, a node with that error counts as one that lacks the data.
+    package mutating func sawReads(_ reads: [Call], mayFollowersRefuse: Bool = false) {
         let failed = reads.filter { !$0.isAcknowledged }
         let isHabit = failed.allSatisfy {
-            $0.answer.isFromNode && profile.missingKeyAnswer?.resembles($0.answer) != true
+            $0.answer.isFromNode && (mayFollowersRefuse || profile.missingKeyAnswer?.resembles($0.answer) != true)
         }
         guard let refusal = failed.first, isHabit else { return }
         profile.habits.insert(.readsAtLeaderOnly)

@@ -139,7 +139,9 @@ extension Hunt {
                     )
                 }
                 let hasWaited = hunter.hasSuspect
-                if try isConfirmed(hunter) { return try remember(entry, hasWaited: hasWaited, hunter) }
+                if try isConfirmed(hunter) {
+                    return try remember(entry.newRate, in: entry, hasWaited: hasWaited, hunter)
+                }
                 report.stories = earlier
             }
         }
@@ -153,7 +155,8 @@ extension Hunt {
             let isClear = trial.lives == lives && (report.commonDoubts + report.doubts(of: entry)).isEmpty
             let mark = isClear ? style(.good, "✓ ") : style(.caution, "? ")
             let doubt = isClear ? "" : ", but the result is uncertain"
-            let before = entry.memory.rate.map { " (before: broken \($0.breaches) of \($0.lives) times)" } ?? ""
+            let rate = entry.memory.rate.flatMap { $0.breaches > 0 ? $0 : nil }
+            let before = rate.map { " (before: broken \($0.breaches) of \($0.lives) times)" } ?? ""
             return try print("\(mark)\(path): no promise broken in \(ReadableText.lives(trial.lives))\(doubt)\(before)")
         }
         try print(style(.bad, "✗ ") + "\(path) breaks the promise \(trial.breaches) of \(trial.lives) times")

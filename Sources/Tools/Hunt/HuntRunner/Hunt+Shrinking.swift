@@ -30,7 +30,10 @@ extension Hunt {
             return false
         }
         let story = report.stories[report.stories.count - 1].story
-        try remember(report.stories[report.stories.count - 1], hasWaited: hasWaited, hunter)
+        let rate = shrinker.candidates[shrinker.result].rate
+        // A few lives that have all failed need no record, because `hunt again` runs every story ten times anyway.
+        let isTelling = max(rate.lives + 1, rate.livesNeeded) > Shrinker.repetitions
+        try remember(isTelling ? rate : nil, in: report.stories[report.stories.count - 1], hasWaited: hasWaited, hunter)
         let subject = invocation.arguments.has(Self.keepGoing) ? "\(file.path): " : ""
         if mayBeSlow, !hasRecurred {
             report.notes.append(

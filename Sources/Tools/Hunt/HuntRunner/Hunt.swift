@@ -321,14 +321,14 @@ final class Hunt {
     /// Stores in a story's file how often it has repeated, and what the hunt has learnt about the program's recovery. If
     /// that fails, the report says so.
     ///
-    /// - Parameter hasWaited: whether a cluster has had its second chance after this story.
-    func remember(_ entry: HuntReport.Entry, hasWaited: Bool, _ hunter: Hunter) throws(Failure) {
+    /// - Parameters:
+    ///   - rate: the counts of this hunt; nil if they say nothing new.
+    ///   - hasWaited: whether a cluster has had its second chance after this story.
+    func remember(_ rate: StoryMemory.Rate?, in entry: HuntReport.Entry, hasWaited: Bool, _ hunter: Hunter)
+        throws(Failure)
+    {
         var memory = entry.memory
-        if let rate = entry.trial.rate {
-            // A few lives are worth storing only if they show that the bug is rare, and nothing better is known.
-            let isTelling = rate.lives >= Shrinker.repetitions || memory.rate == nil && rate.breaches < rate.lives
-            if isTelling { memory.note(rate) }
-        }
+        if let rate { memory.note(rate) }
         if hasLearntSettle { memory.settle = hunter.profile.settle }
         if hasWaited { memory.unrecoveredBuild = try hunter.digest().word }
         do {

@@ -42,6 +42,13 @@ struct HuntReport {
         /// What earlier hunts have learnt about the story.
         var memory = StoryMemory()
 
+        /// The counts of `hunt again`, if they are worth storing. A few lives are only if they show that the bug is rare,
+        /// and nothing better is known.
+        var newRate: StoryMemory.Rate? {
+            let isTelling = trial.lives >= Shrinker.repetitions || memory.rate == nil && trial.breaches < trial.lives
+            return isTelling ? trial.rate : nil
+        }
+
         /// What the lives of this story in `hunt again` have left untested.
         var facts: PassRule.Facts {
             var facts = checks.facts(nil)
@@ -51,7 +58,7 @@ struct HuntReport {
             if let gap = trial.gap { facts.gaps.append(Doubt(Sentence(gap), advice: advice)) }
             if let rate = memory.rate, trial.lives < rate.livesNeeded {
                 let reason: Sentence =
-                    "the story broke the promise \(rate.breaches) of \(rate.lives) times when it was last seen to fail, "
+                    "the story has repeated its violation \(rate.breaches) of \(rate.lives) times, "
                     + "so \(ReadableText.lives(trial.lives)) cannot tell whether the bug is fixed"
                 let command =
                     "supervisor hunt again \(ReadableText.forShell(file.argument)) --times \(rate.livesNeeded)"

@@ -47,6 +47,12 @@ package struct Candidate: Sendable {
     /// The count that the user sees: the repetitions, and the probes too while no repetition has broken the promise.
     package var trial: Trial { repetitions.breaches > 0 ? repetitions : allLives }
 
+    /// How often the story has repeated its breach. The life that got the story chosen is left out, because it had to
+    /// fail, however rare the bug is.
+    package var rate: StoryMemory.Rate {
+        repetitions.rate ?? StoryMemory.Rate(breaches: allLives.breaches - 1, of: allLives.lives - 1)
+    }
+
     /// Weighs how often the story breaks the promise against its length. A miss counts twice, because users
     /// rely on the story as a test. One imagined miss discounts a lucky first life.
     var merit: Double {

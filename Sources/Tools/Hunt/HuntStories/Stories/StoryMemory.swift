@@ -10,7 +10,7 @@ package struct StoryMemory: Equatable, Sendable {
     package struct Rate: Equatable, Sendable {
         /// The chance that `hunt again` may take of missing a bug that has not been fixed.
         private static let risk = 0.01
-        fileprivate static let counts = 1...100_000
+        fileprivate static let counts = 0...100_000
 
         package let breaches: Int
         package let lives: Int
@@ -35,7 +35,7 @@ package struct StoryMemory: Equatable, Sendable {
         }
     }
 
-    /// How often the story has broken the promise.
+    /// How often the story has broken the promise again since it was found.
     package var rate: Rate?
     /// The time that the program has turned out to need for agreeing, if that is more than the default.
     package var settle: Duration?

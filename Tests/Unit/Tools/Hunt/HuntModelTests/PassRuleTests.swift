@@ -52,7 +52,7 @@ import Testing
         #expect(rule.result(of: facts) == .unknown(facts.gaps))
     }
 
-    @Test(arguments: [(10, 10, 3), (1, 1, 13), (2, 10, 37), (1, 10, 95)])
+    @Test(arguments: [(10, 10, 3), (1, 1, 13), (2, 10, 37), (1, 10, 95), (0, 0, 100), (0, 1, 199)])
     func aRareStoryNeedsMoreLives(breaches: Int, lives: Int, needed: Int) {
         #expect(StoryMemory.Rate(breaches: breaches, of: lives).livesNeeded == needed)
     }
@@ -79,7 +79,7 @@ import Testing
         #expect(try Story(parsing: text).text(comments: []) == "nodes 3\n0ms read at node-2 key k2 for 500ms\n")
     }
 
-    @Test(arguments: ["seen 3 of 2 times", "seen 0 of 5 times", "seen 1 of 2", "settle soon", "no way"])
+    @Test(arguments: ["seen 3 of 2 times", "seen -1 of 5 times", "seen 1 of 2", "settle soon", "no way"])
     func aDamagedMemoryIsRefused(line: String) {
         #expect(throws: StoryError.self) { try StoryMemory(parsing: "nodes 1\n\(line)") }
     }

@@ -101,6 +101,12 @@ import Testing
         #expect(shrink(story) { $0.story.requests.count }.result.story.requests.count == 4)
     }
 
+    @Test func theLifeThatFoundAStoryDoesNotCountAsARepeat() {
+        let result = shrink(story) { _ in 0 }.result
+        #expect(result.trial.breaches == 1)
+        #expect(result.rate == .init(breaches: 0, of: result.trial.lives - 1))
+    }
+
     @Test func aStoryThatNeverRepeatsWellStillGetsShorter() {
         let result = shrink(story, life: .seconds(1)) { $0.story.requests.contains { $0.value == "v33" } ? 2 : 0 }
             .result

@@ -20,8 +20,11 @@ package struct BugReport: Equatable, Sendable {
         isDeath = death != nil
     }
 
-    /// Recognises the panic of a thread in Rust.
+    /// Recognises the panics that a process survives: of a handler in Go's HTTP server, and of a thread in Rust.
     private static func panic(in line: String) -> String? {
+        if let cause = line[...].cut(at: "http: panic serving ")?.after.cut(at: ": ")?.after {
+            return "panic: \(cause)"
+        }
         guard line.hasPrefix("thread '"), let place = line[...].cut(at: " panicked at ")?.after else { return nil }
         return "panic at \(place.hasSuffix(":") ? place.dropLast() : place)"
     }

@@ -11,6 +11,10 @@ struct BugReportTests {
         ("node.c:3:7: runtime error: division by zero", "node.c:3:7: runtime error: division by zero"),
         ("WARNING: DATA RACE", "data race"),
         ("==17== ERROR SUMMARY: 2 errors from 1 contexts", "2 errors from 1 contexts"),
+        (
+            "2026/01/01 10:00:00 http: panic serving [::1]:4001: runtime error: index out of range",
+            "panic: runtime error: index out of range"
+        ),
         ("Segmentation fault", "Segmentation fault"),
         ("Aborted (core dumped)", "Aborted"),
         ("./start.sh: line 3:  4711 Aborted                 (core dumped) ./server", "Aborted"),
@@ -29,7 +33,6 @@ struct BugReportTests {
         "./start.sh: line 3:  4711 Killed                  ./server",
         "SUMMARY: UndefinedBehaviorSanitizer: undefined-behavior node.c:3:7 in",
         "panic: runtime error: index out of range",
-        "2026/01/01 10:00:00 http: panic serving 127.0.0.1:4001: runtime error: index out of range",
     ])
     func otherLineIsNoReport(line: String) {
         #expect(BugReport(line: line) == nil)

@@ -156,7 +156,7 @@ extension Hunt {
             let mark = isClear ? style(.good, "✓ ") : style(.caution, "? ")
             let doubt = isClear ? "" : ", but the result is uncertain"
             let rate = entry.memory.rate.flatMap { $0.breaches > 0 ? $0 : nil }
-            let before = rate.map { " (before: broken \($0.breaches) of \($0.lives) times)" } ?? ""
+            let before = rate.map { " (earlier, it failed \($0.breaches) of \($0.lives) times)" } ?? ""
             return try print("\(mark)\(path): no promise broken in \(ReadableText.lives(trial.lives))\(doubt)\(before)")
         }
         try print(style(.bad, "✗ ") + "\(path) breaks the promise \(trial.breaches) of \(trial.lives) times")

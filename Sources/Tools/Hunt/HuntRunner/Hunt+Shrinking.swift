@@ -31,7 +31,7 @@ extension Hunt {
         }
         let story = report.stories[report.stories.count - 1].story
         let rate = shrinker.candidates[shrinker.result].rate
-        // A few lives that have all failed need no record, because `hunt again` runs every story ten times anyway.
+        // Skip a small sample if the ten runs that `hunt again` makes by default are enough for this failure rate.
         let isTelling = max(rate.lives + 1, rate.livesNeeded) > Shrinker.repetitions
         try remember(isTelling ? rate : nil, in: report.stories[report.stories.count - 1], hasWaited: hasWaited, hunter)
         let subject = invocation.arguments.has(Self.keepGoing) ? "\(file.path): " : ""

@@ -322,7 +322,7 @@ final class Hunt {
     /// that fails, the report says so.
     ///
     /// - Parameters:
-    ///   - rate: the counts of this hunt; nil if they say nothing new.
+    ///   - rate: the failure rate that this hunt has measured; nil keeps the stored one.
     ///   - hasWaited: whether a cluster has had its second chance after this story.
     func remember(_ rate: StoryMemory.Rate?, in entry: HuntReport.Entry, hasWaited: Bool, _ hunter: Hunter)
         throws(Failure)

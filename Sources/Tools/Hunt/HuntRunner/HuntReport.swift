@@ -42,8 +42,8 @@ struct HuntReport {
         /// What earlier hunts have learnt about the story.
         var memory = StoryMemory()
 
-        /// The counts of `hunt again`, if they are worth storing. A few lives are only if they show that the bug is rare,
-        /// and nothing better is known.
+        /// The failure rate that `hunt again` has measured; nil if the sample is too small to store. A small sample is
+        /// stored only if the story has no rate yet and one of its runs has passed.
         var newRate: StoryMemory.Rate? {
             let isTelling = trial.lives >= Shrinker.repetitions || memory.rate == nil && trial.breaches < trial.lives
             return isTelling ? trial.rate : nil
@@ -58,7 +58,7 @@ struct HuntReport {
             if let gap = trial.gap { facts.gaps.append(Doubt(Sentence(gap), advice: advice)) }
             if let rate = memory.rate, trial.lives < rate.livesNeeded {
                 let reason: Sentence =
-                    "the story has repeated its violation \(rate.breaches) of \(rate.lives) times, "
+                    "the story has reproduced its bug \(rate.breaches) of \(rate.lives) times, "
                     + "so \(ReadableText.lives(trial.lives)) cannot tell whether the bug is fixed"
                 let command =
                     "supervisor hunt again \(ReadableText.forShell(file.argument)) --times \(rate.livesNeeded)"

@@ -47,8 +47,8 @@ package struct Candidate: Sendable {
     /// The count that the user sees: the repetitions, and the probes too while no repetition has broken the promise.
     package var trial: Trial { repetitions.breaches > 0 ? repetitions : allLives }
 
-    /// How often the story has repeated its breach. The life that got the story chosen is left out, because it had to
-    /// fail, however rare the bug is.
+    /// How often reruns of the story have reproduced the bug. The first failure does not count: we selected the story
+    /// because of it, so it would make a rare bug look common.
     package var rate: StoryMemory.Rate {
         repetitions.rate ?? StoryMemory.Rate(breaches: allLives.breaches - 1, of: allLives.lives - 1)
     }

@@ -35,7 +35,7 @@ package struct StoryMemory: Equatable, Sendable {
         }
     }
 
-    /// How often the story has broken the promise again since it was found.
+    /// How often reruns of the story have reproduced the bug.
     package var rate: Rate?
     /// The time that the program has turned out to need for agreeing, if that is more than the default.
     package var settle: Duration?

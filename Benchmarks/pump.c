@@ -10,26 +10,13 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <time.h>
+
+#include "measuring.h"
 
 enum { BYTES_AT_ONCE = 1 << 20, FILE_POLL_MS = 1 };
-
-static void check(int succeeded, const char *what) {
-    if (succeeded) return;
-    perror(what);
-    exit(1);
-}
-
-static double seconds(clockid_t clock) {
-    struct timespec time;
-    clock_gettime(clock, &time);
-    return time.tv_sec + time.tv_nsec * 1e-9;
-}
 
 static struct stat status_of(int descriptor) {
     struct stat status;

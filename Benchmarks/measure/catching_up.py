@@ -24,8 +24,8 @@ REDIS_SETTINGS = ["--bind", "127.0.0.1", "--save", "", "--repl-diskless-sync-del
 TIMEOUT_SECONDS = 120
 
 
-def texts(count: int) -> list[str]:
-    return [json.dumps(transaction, separators=(",", ":")) for transaction in data(count)]
+def texts(count: int, digit: str = "0") -> list[str]:
+    return [json.dumps(transaction, separators=(",", ":")) for transaction in data(count, digit)]
 
 
 def write_pool(path: Path, lines: list[str]) -> None:

@@ -30,7 +30,8 @@ def _bytes_per_transaction(mesh: Mesh, client: Client, growth: Growth, frames: l
     return sizes[1].pop() - sizes[0].pop()
 
 
-def _verify(mesh: Mesh, count: int) -> None:
+def verify(mesh: Mesh, count: int) -> None:
+    """Raises RuntimeError unless each node's file has so many transactions."""
     for pool in mesh.pools():
         stored = pool.read_bytes().count(b'"hash"')
         if stored != count:
@@ -45,7 +46,7 @@ def _store(mesh: Mesh, count: int) -> Run:
     with open_socket(mesh.port(1), timeout=60)[0] as socket, ExitStack() as stack:
         pools = [stack.enter_context(pool.open()).fileno() for pool in mesh.pools()]
         run = pump(_FRAMES[2 : count + 2], socket.fileno(), pools, mesh.pools()[0].stat().st_size + count * step)
-    _verify(mesh, count + 2)
+    verify(mesh, count + 2)
     return run
 
 
@@ -87,5 +88,5 @@ def latency(kind: type[Mesh], nodes: int, count: int) -> Figure:
             client.send(frame)
             growth.wait(size)
             samples.append((time.perf_counter() - start) * 1000)
-        _verify(mesh, count + 2)
+        verify(mesh, count + 2)
     return Figure(f"one transaction to all {nodes} nodes", kind.program, "ms", tuple(samples))

@@ -1,20 +1,23 @@
-"""How fast programs read from one node, beside NATS and Redis: replaying, following, and looking up.
+"""How fast programs read from one node, beside NATS and Redis: replaying, following, looking up, and selecting.
 
 All of them get the same client, Benchmarks/pump.c, which only counts bytes. The size of each answer is therefore computed
-in advance.
+in advance. Only the selections, whose answers are small, are read and checked in Python.
 """
 
 from __future__ import annotations
 
 import hashlib
+import http.client
 import json
 import random
 import socket
 import subprocess
 import tempfile
+import time
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass
+from urllib.parse import quote
 
 from hostile import frame
 from processes import free_base_port
@@ -34,6 +37,10 @@ BURST_COUNT = 50_000
 SINGLE_COUNT = 1_000
 LOOK_UP_COUNT = 20_000
 SMALL_POOL_COUNT = 1_000
+#: One of so many transactions matches the filter.
+MATCH_INTERVAL = 1_000
+#: How often `transactions -n 1` runs for one sample, which is the median.
+NEWEST_COUNT = 11
 #: Redis was fastest with pages of about this size. The client asks for all pages at once.
 REDIS_PAGE_COUNT = 1_000
 
@@ -49,15 +56,15 @@ def _is_installed(command: str) -> bool:
 
 
 @contextmanager
-def _node(lines: list[str]) -> Iterator[int]:
-    """Runs one built-in node with these transactions, and yields its port."""
+def _node(lines: list[str]) -> Iterator[SupervisorMesh]:
+    """Runs one built-in node with these transactions."""
     mesh = SupervisorMesh(1)
     with mesh:
         mesh.run("stop", 1)
         write_pool(mesh.pools()[0], lines)
         mesh.run("start", 1)
         subprocess.run(["sync", mesh.pools()[0]], check=True)
-        yield mesh.port(1)
+        yield mesh
 
 
 @contextmanager
@@ -94,8 +101,8 @@ def _figures(what: str, program: str, count: int, runs: tuple[Run, ...]) -> Iter
 
 @contextmanager
 def _feed(lines: list[str]) -> Iterator[Callable[[], Run]]:
-    with _node(lines) as port:
-        yield lambda: _time_answer(port, [_request("/feed")], len(lines) * LINE_BYTES)
+    with _node(lines) as node:
+        yield lambda: _time_answer(node.port(1), [_request("/feed")], len(lines) * LINE_BYTES)
 
 
 @contextmanager
@@ -181,12 +188,25 @@ class _Audience:
         return burst, 1000 * sorted(run.seconds for run in singles)[SINGLE_COUNT // 2]
 
 
+def _skip_until(follower: socket.socket, text: bytes) -> None:
+    received = b""
+    while text not in received:
+        if not (chunk := follower.recv(1 << 16)):
+            raise ConnectionError("the node has closed a follower's connection")
+        received += chunk
+
+
 @contextmanager
 def _subscribers_of_node() -> Iterator[_Audience]:
-    with _node([]) as port, ExitStack() as stack:
-        writer, *followers = (stack.enter_context(open_socket(port, timeout=60)[0]) for _ in range(1 + FOLLOWERS))
+    with _node([]) as node, ExitStack() as stack:
+        writer, *followers = (stack.enter_context(open_socket(node.port(1), timeout=60)[0]) for _ in range(1 + FOLLOWERS))
         for follower in followers:
             follower.sendall(frame(1, b'{"type":"SUBSCRIBE"}'))
+        # The bytes of CAUGHT_UP must not be counted. It comes before or after the first transaction, but before the second.
+        for number in (1, 2):
+            writer.sendall(frame(1, b'{"type":"TRANSACTION","data":{"before":%d}}' % number))
+            for follower in followers:
+                _skip_until(follower, b'{"before":%d}}' % number)
         yield _Audience(writer, followers, transactions(SINGLE_COUNT + BURST_COUNT), FRAME_BYTES)
 
 
@@ -239,8 +259,64 @@ def _microseconds_per_look_up(port: int, lines: list[str]) -> float:
 def looking_up(count: int, runs: int) -> Iterator[Figure]:
     large = texts(count)
     small = large[:SMALL_POOL_COUNT]
-    with _node(small) as small_port, _node(large) as large_port:
-        pools = [(small_port, small), (large_port, large)]
+    with _node(small) as small_node, _node(large) as large_node:
+        pools = [(small_node.port(1), small), (large_node.port(1), large)]
         rounds = [[_microseconds_per_look_up(port, lines) for port, lines in pools] for _ in range(runs)]
     for (_, lines), samples in zip(pools, zip(*rounds)):
         yield Figure(f"a look-up among {len(lines):,} transactions", "supervisor", "µs", samples)
+
+
+# Selecting
+
+
+def _milliseconds_for_newest(node: SupervisorMesh, newest: str) -> float:
+    """Returns the median time of `transactions -n 1`, from the start of the command to its end."""
+    samples = []
+    for _ in range(NEWEST_COUNT):
+        start = time.perf_counter()
+        output = node.run("transactions", "-n", 1)
+        samples.append(1000 * (time.perf_counter() - start))
+        if output.splitlines() != [newest]:
+            raise RuntimeError(f"`transactions -n 1` has not printed the newest transaction: {output[:300]}")
+    return sorted(samples)[NEWEST_COUNT // 2]
+
+
+def _has_filters(node: SupervisorMesh) -> bool:
+    with closing(http.client.HTTPConnection("127.0.0.1", node.port(1), timeout=60)) as connection:
+        connection.request("GET", "/feed?since=now&match=" + quote('{"amount":0}'))
+        return connection.getresponse().getheader("Ignored-Fields") is None
+
+
+def _milliseconds_for_matches(node: SupervisorMesh, matches: list[str]) -> float:
+    """Reads the whole feed with a filter for the recipient of `matches`."""
+    wanted = [json.loads(line) for line in matches]
+    target = "/feed?match=" + quote(json.dumps({"toAddress": wanted[0]["toAddress"]}), safe="")
+    with closing(http.client.HTTPConnection("127.0.0.1", node.port(1), timeout=60)) as connection:
+        connection.connect()
+        start = time.perf_counter()
+        connection.request("GET", target)
+        body = connection.getresponse().read()
+        seconds = time.perf_counter() - start
+    # A line without `data` only carries a cursor.
+    found = [line["data"] for line in map(json.loads, body.splitlines()) if "data" in line]
+    if found != wanted:
+        raise RuntimeError(f"the filter has given {len(found):,} transactions, not the {len(wanted):,} that match")
+    return 1000 * seconds
+
+
+def selecting(count: int, runs: int) -> Iterator[Figure]:
+    """Times reading only the newest transaction, from a small and a large pool in turns, and reading with a filter."""
+    large = texts(count)
+    matches = texts(len(large[::MATCH_INTERVAL]), digit="1")
+    large[::MATCH_INTERVAL] = matches
+    small = large[:SMALL_POOL_COUNT]
+    with _node(small) as small_node, _node(large) as large_node:
+        pools = [(small_node, small), (large_node, large)]
+        rounds = [[_milliseconds_for_newest(node, lines[-1]) for node, lines in pools] for _ in range(runs)]
+        for (_, lines), samples in zip(pools, zip(*rounds)):
+            yield Figure(f"`transactions -n 1` with {len(lines):,} transactions", "supervisor", "ms", samples)
+        if not _has_filters(large_node):
+            note("no figure for reading with a filter, which earlier releases lack")
+            return
+        samples = tuple(_milliseconds_for_matches(large_node, matches) for _ in range(runs))
+    yield Figure(f"reading the {len(matches):,} of {count:,} transactions that match a filter", "supervisor", "ms", samples)

@@ -41,10 +41,13 @@ class Client:
         self._socket.close()
 
 
-def data(count: int) -> Iterator[dict]:
-    """`count` different valid transactions, each TRANSACTION_BYTES long as compact JSON up to the 9,000,000th."""
+def data(count: int, digit: str = "0") -> Iterator[dict]:
+    """`count` different valid transactions, each TRANSACTION_BYTES long as compact JSON up to the 9,000,000th.
+
+    The address of their recipient repeats `digit`.
+    """
     shortest = len(json.dumps(transaction(1_000_000, ""), separators=(",", ":")))
-    recipient = "0" * (TRANSACTION_BYTES - shortest)
+    recipient = digit * (TRANSACTION_BYTES - shortest)
     return (transaction(1_000_000 + index, recipient) for index in range(count))
 
 

@@ -30,6 +30,7 @@ EXAMPLES = {
     "etcd": "etcd", "nats": "nats-server", "redis-cluster": "redis-server", "serf": "serf", "postgres": "psql",
     "node-js": "node", "python": "python3", "go": "go", "backup": "python3", "swim": "python3", "glomers": "python3",
     "ipfs": "ipfs", "bittorrent": "/usr/bin/python3", "dht": "dhtnode", "punch": "python3", "tracker": "python3",
+    "ledger": "python3",
 }  # fmt: skip
 #: Datagrams with the old tags of each member of `swim` arrive after those with the new ones.
 LATE_DATAGRAMS = """nodes 3

@@ -59,7 +59,7 @@ TOPICS = {
     "[From a compose file or a Procfile](../guide/from-compose.md)": "init",
     "[See it](../guide/3-see-it.md)": "ui top messages record",
     "[Teaching](../guide/teach.md)": "lesson",
-    "[Reading from the mesh](../guide/reading.md)": "send transactions",
+    "[An application on the mesh](../guide/application.md)": "send transactions",
     "[Programs of your own](programs.md)": "attach",
     "[Endless loops](programs.md#endless-loops)": "restore",
     "[Faults](faults.md)": "kill pause resume partition link heal",

@@ -1,2 +1,0 @@
-mesh:
-  allowed_origins: ["http://localhost:8000"]

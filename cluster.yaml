@@ -43,7 +43,8 @@ mesh:                       # how the nodes connect to each other
   known_peers: [1, 3]       # the nodes that a new node contacts first; if they do not exist, the lowest running ones
   topology: full            # full connects every pair of nodes; partial connects each node to `degree` others
   degree: 8                 # only for a partial mesh; from 3 to 64
-  durability: normal        # strict syncs each transaction to disk before it is acknowledged
+  durability: normal        # strict makes every node sync a transaction to disk before anybody can read it
+  # validate: [python3, validate.py]    # a program in the template that accepts or rejects each transaction
   allowed_origins: []       # web pages that may talk to the nodes, such as https://example.org
   links: auto               # the connections that `up` waits for: auto, full, connected (such as a star) or none
   start: together           # or "in turn", which starts each node when the previous one is ready

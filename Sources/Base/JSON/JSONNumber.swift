@@ -41,15 +41,9 @@ package struct JSONNumber: Sendable, Hashable {
     /// Returns whether both numbers have exactly the same value, in any notation and with any number of digits.
     package func hasValue(of other: JSONNumber) -> Bool {
         let scale = { (decimal: DecimalNumber, _: UnsafeRawBufferPointer) in (decimal.isNegative, decimal.exponent) }
-        let digits = significantDigits
-        return digits == other.significantDigits && (digits.isEmpty || withDecimal(scale) == other.withDecimal(scale))
-    }
-
-    /// The digits before the exponent, without leading and trailing zeros.
-    private var significantDigits: Substring {
-        var digits = text.prefix { $0 != "e" && $0 != "E" }.filter(\.isNumber).drop { $0 == "0" }
-        while digits.last == "0" { digits.removeLast() }
-        return digits
+        let digits = DecimalNumber.significantDigits(of: text.utf8)
+        guard digits == DecimalNumber.significantDigits(of: other.text.utf8) else { return false }
+        return digits.isEmpty || withDecimal(scale) == other.withDecimal(scale)
     }
 
     private func withDecimal<Result>(_ body: (DecimalNumber, UnsafeRawBufferPointer) -> Result) -> Result {
@@ -87,6 +81,18 @@ struct DecimalNumber {
             }
         }
         exponent += pendingZeros + Self.exponent(text[mantissa.endIndex...].dropFirst())
+    }
+
+    /// Returns the digits before a number's exponent, without leading and trailing zeros.
+    static func significantDigits(of text: some Sequence<UInt8>) -> [UInt8] {
+        let zero = UInt8(ascii: "0")
+        var digits: [UInt8] = []
+        for byte in text {
+            if byte | 0x20 == UInt8(ascii: "e") { break }
+            if byte > zero || byte == zero && !digits.isEmpty { digits.append(byte) }
+        }
+        while digits.last == zero { digits.removeLast() }
+        return digits
     }
 
     /// The value if it is an integer that fits 64 bits.

@@ -1,11 +1,26 @@
 extension JSONTape {
     /// Appends the canonical form of an entry (RFC 8785). Equal values have the same canonical form.
     ///
+    /// The RFC rounds every number to a double, so 1234567890123456789 and 1234567890123456790 would get the same form.
+    /// This method departs from it: a whole number keeps all its digits if the RFC's form would have another value.
+    ///
     /// Throws `JSONError.numberOutOfRange` for a number beyond the range of doubles; the output is then incomplete.
-    package func appendCanonicalText(of entry: JSONEntry, to output: inout [UInt8]) throws(JSONError) {
+    ///
+    /// - Parameter roundsWholeNumbers: true to follow the RFC for those numbers too.
+    /// - Returns: whether the entry has such a number.
+    @discardableResult
+    package func appendCanonicalText(of entry: JSONEntry, to output: inout [UInt8], roundsWholeNumbers: Bool = false)
+        throws(JSONError) -> Bool
+    {
         let memory = memory(holding: entry)
         defer { extendLifetime(memory) }
-        try CanonicalWriter(entries: memory.entries, text: UnsafeBufferPointer(memory.text)).append(entry, to: &output)
+        var writer = CanonicalWriter(
+            entries: memory.entries,
+            text: UnsafeBufferPointer(memory.text),
+            roundsWholeNumbers: roundsWholeNumbers
+        )
+        try writer.append(entry, to: &output)
+        return writer.hasLongWholeNumber
     }
 }
 
@@ -13,8 +28,10 @@ extension JSONTape {
 private struct CanonicalWriter {
     let entries: JSONEntries
     let text: UnsafeBufferPointer<UInt8>
+    let roundsWholeNumbers: Bool
+    var hasLongWholeNumber = false
 
-    func append(_ entry: JSONEntry, to output: inout [UInt8]) throws(JSONError) {
+    mutating func append(_ entry: JSONEntry, to output: inout [UInt8]) throws(JSONError) {
         switch entry.kind {
         case .null, .bool: output.append(contentsOf: verbatim(entry))
         case .number: try appendNumber(entry, to: &output)
@@ -28,7 +45,7 @@ private struct CanonicalWriter {
         UnsafeBufferPointer(rebasing: text[entry.range])
     }
 
-    private func appendArray(_ array: JSONEntry, to output: inout [UInt8]) throws(JSONError) {
+    private mutating func appendArray(_ array: JSONEntry, to output: inout [UInt8]) throws(JSONError) {
         var separator = UInt8(ascii: "[")
         var index = Int(array.index) + 1
         while index < Int(array.next) {
@@ -41,7 +58,7 @@ private struct CanonicalWriter {
         output.append(UInt8(ascii: "]"))
     }
 
-    private func appendObject(_ object: JSONEntry, to output: inout [UInt8]) throws(JSONError) {
+    private mutating func appendObject(_ object: JSONEntry, to output: inout [UInt8]) throws(JSONError) {
         if appendCanonicalMembers(of: object, to: &output) { return }
         var separator = UInt8(ascii: "{")
         var index = Int(object.nextKey)
@@ -100,13 +117,26 @@ private struct CanonicalWriter {
         output.append(UInt8(ascii: "\""))
     }
 
-    private func appendNumber(_ number: JSONEntry, to output: inout [UInt8]) throws(JSONError) {
+    private mutating func appendNumber(_ number: JSONEntry, to output: inout [UInt8]) throws(JSONError) {
         let verbatim = verbatim(number)
         let text = UnsafeRawBufferPointer(verbatim)
         if number.isCanonical { return output.append(contentsOf: verbatim) }
-        guard let value = DecimalNumber(text).double(text: text) else {
-            throw .numberOutOfRange(offset: number.range.lowerBound)
-        }
+        let decimal = DecimalNumber(text)
+        guard let value = decimal.double(text: text) else { throw .numberOutOfRange(offset: number.range.lowerBound) }
+        let start = output.count
         ECMAScriptNumber.append(value, to: &output)
+        // A double holds every whole number below 2^53.
+        guard abs(value) >= 0x1p53, decimal.exponent >= 0 else { return }
+        let digits = DecimalNumber.significantDigits(of: verbatim)
+        let rounded = output.withUnsafeBytes { DecimalNumber(UnsafeRawBufferPointer(rebasing: $0[start...])) }
+        if rounded.exponent == decimal.exponent, digits == DecimalNumber.significantDigits(of: output[start...]) {
+            return
+        }
+        hasLongWholeNumber = true
+        if roundsWholeNumbers { return }
+        output.removeSubrange(start...)
+        if decimal.isNegative { output.append(UInt8(ascii: "-")) }
+        output += digits
+        output += repeatElement(UInt8(ascii: "0"), count: decimal.exponent)
     }
 }

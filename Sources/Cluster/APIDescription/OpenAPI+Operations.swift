@@ -157,7 +157,15 @@ extension Route.Operation {
                 node,
                 OpenAPI.parameter("since", in: "query", "The cursor after which to start, or `now`.", cursor),
                 OpenAPI.parameter("Last-Event-ID", in: "header", "A cursor that overrides `since`.", cursor),
+                OpenAPI.parameter(
+                    "last",
+                    in: "query",
+                    "Without a cursor, how many of the newest to start with.",
+                    limit
+                ),
+                OpenAPI.parameter("match", in: "query", "A JSON object whose fields a transaction must have.", cursor),
                 OpenAPI.parameter("limit", in: "query", "The most transactions to send.", limit),
+                OpenAPI.parameter("caught_up", in: "query", "Whether to say when the reader has caught up.", flag),
                 OpenAPI.parameter("follow", in: "query", follow, ["type": "boolean"]),
             ]
         case .setTrap:
@@ -271,7 +279,8 @@ extension Route.Operation {
         case .feed:
             OpenAPIAnswer(
                 description:
-                    "A FeedEntry on each line, or as the data of each server-sent event if the request accepts those.",
+                    "A FeedEntry on each line, or as the data of each server-sent event if the request accepts those. "
+                    + "With `match` or `caught_up`, some lines have only a cursor.",
                 content: ["application/x-ndjson": OpenAPI.plainText, "text/event-stream": OpenAPI.plainText]
             )
         case .submit: .json("Submitted", "The transaction is stored.")

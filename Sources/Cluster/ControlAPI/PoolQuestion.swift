@@ -6,7 +6,7 @@ import JSON
 package enum PoolQuestion: Equatable, Sendable {
     case lookUp(id: String)
     /// Asks for one piece of the feed. The node keeps no state, so the daemon asks again for each further piece.
-    case readFeed(since: String, limit: Int, asEvents: Bool)
+    case readFeed(FeedQuestion)
 
     /// Returns nil for any other type of message.
     init?(_ fields: FieldReader) throws(DocumentError) {
@@ -14,11 +14,7 @@ package enum PoolQuestion: Equatable, Sendable {
         case "look_up":
             self = .lookUp(id: try fields.string("id"))
         case "read_feed":
-            self = .readFeed(
-                since: try fields.string("since"),
-                limit: try fields.integer("limit", in: 0...Int.max),
-                asEvents: try fields.bool("events")
-            )
+            self = .readFeed(try FeedQuestion(fields))
         default:
             return nil
         }
@@ -28,9 +24,47 @@ package enum PoolQuestion: Equatable, Sendable {
         switch self {
         case .lookUp(let id):
             ["type": "look_up", "id": .string(id)]
-        case .readFeed(let since, let limit, let asEvents):
-            ["type": "read_feed", "since": .string(since), "limit": .integer(limit), "events": .bool(asEvents)]
+        case .readFeed(let question):
+            question.json.adding("type", "read_feed")
         }
+    }
+}
+
+/// Says which piece of its feed a node should send.
+package struct FeedQuestion: Equatable, Sendable {
+    /// The parameters of `/feed` with these names.
+    package var since: String?
+    package var last: Int?
+    package var match: String?
+    package var limit: Int
+    /// The position at which the feed ends; `Int.max` if that is not known.
+    package var end: Int
+    package var asEvents: Bool
+
+    package init(since: String?, last: Int?, match: String?, limit: Int, end: Int, asEvents: Bool) {
+        self.since = since
+        self.last = last
+        self.match = match
+        self.limit = limit
+        self.end = end
+        self.asEvents = asEvents
+    }
+
+    fileprivate init(_ fields: FieldReader) throws(DocumentError) {
+        since = try fields.optional("since", fields.string)
+        last = try fields.optionalInteger("last")
+        match = try fields.optional("match", fields.string)
+        limit = try fields.integer("limit", in: 0...Int.max)
+        end = try fields.integer("end", in: 0...Int.max)
+        asEvents = try fields.bool("events")
+    }
+
+    fileprivate var json: JSONValue {
+        var members: JSONObject = ["limit": .integer(limit), "end": .integer(end), "events": .bool(asEvents)]
+        members["since"] = since.map(JSONValue.string)
+        members["last"] = last.map(JSONValue.integer)
+        members["match"] = match.map(JSONValue.string)
+        return .object(members)
     }
 }
 

@@ -11,7 +11,7 @@ package enum WorkerMessage: Equatable, Sendable {
     /// The problems are what the worker knows to be wrong with it, in sentences for people.
     ///
     /// A worker that is catching up also says how many transactions it will have afterwards.
-    case pool(PoolReport, problems: [String] = [], catchingUpTo: Int? = nil)
+    case pool(PoolReport, problems: [String] = [], catchingUpTo: Int? = nil, rejected: Int = 0)
     /// A message to a peer. The built-in node reports its messages in a ``MessageBatch``, which costs less.
     case sent(to: String, kind: String?, text: String)
     /// The worker is alive.
@@ -37,7 +37,8 @@ package enum WorkerMessage: Equatable, Sendable {
             self = .pool(
                 try PoolReport(fields),
                 problems: problems.map(ReadableText.harmless),
-                catchingUpTo: try fields.optionalInteger("catching_up_to")
+                catchingUpTo: try fields.optionalInteger("catching_up_to"),
+                rejected: try fields.optionalInteger("rejected") ?? 0
             )
         case "sent":
             let kind = try fields.optional("kind", fields.string)
@@ -63,8 +64,8 @@ package enum WorkerMessage: Equatable, Sendable {
                 "type": "peers", "joined": .array(joined.map(JSONValue.string)),
                 "left": .array(left.map(JSONValue.string)),
             ]
-        case .pool(let pool, let problems, let goal):
-            pool.message(with: problems, catchingUpTo: goal)
+        case .pool(let pool, let problems, let goal, let rejected):
+            pool.message(with: problems, catchingUpTo: goal, rejected: rejected)
         case .answered(let request, let answer):
             answer.json.adding("type", "answered").adding("request", .integer(request))
         case .tookOver(let path, let failure):
@@ -92,12 +93,13 @@ extension PoolReport {
         self.init(transactions: try fields.integer("transactions"), fingerprint: try fields.string("fingerprint"))
     }
 
-    fileprivate func message(with problems: [String], catchingUpTo goal: Int?) -> JSONValue {
+    fileprivate func message(with problems: [String], catchingUpTo goal: Int?, rejected: Int) -> JSONValue {
         var members: JSONObject = [
             "type": "pool", "transactions": .integer(transactions), "fingerprint": .string(fingerprint),
         ]
         if !problems.isEmpty { members["problems"] = .strings(problems) }
         members["catching_up_to"] = goal.map(JSONValue.integer)
+        if rejected > 0 { members["rejected"] = .integer(rejected) }
         return .object(members)
     }
 }

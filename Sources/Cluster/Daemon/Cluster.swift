@@ -245,6 +245,8 @@ final class Cluster {
             faults.admit(node)
         case .removed:
             parts.mesh.change { $0.remove(node.name) }
+            // At `down`, the last pools decide whether the followers of a feed have got everything.
+            if parts.activity.current != .goingDown { parts.mesh.change { $0.forgetPool(of: node.name) } }
             parts.network.remove(node.settings)
             platform.forget(node)
             faults.forget(node.name)

@@ -2,7 +2,7 @@ import Basics
 import Gossip
 import Transport
 
-/// Makes clients wait for peers that are behind.
+/// Makes clients wait for peers that are behind, and for the validator.
 ///
 /// A client can send transactions faster than a peer reads them. If the worker skipped the ones that do not fit the
 /// peer's backlog, the peer would have to fetch them later by comparing pools, which costs both nodes far more work. So
@@ -14,6 +14,9 @@ struct FlowControl {
     private var leftBehind: Set<LinkID> = []
     /// The connections of the clients that wait.
     private var waiting: [UInt64] = []
+
+    /// Whether too many transactions wait for the validator. Clients wait for it as long as it gives verdicts.
+    var isValidatorBehind = false
 
     /// The longest time that clients wait for a peer.
     static let timeout: Duration = .milliseconds(500)
@@ -50,7 +53,7 @@ struct FlowControl {
 
     /// Returns the clients that need not wait any longer.
     mutating func takeReleased() -> [UInt64] {
-        guard awaited.isEmpty else { return [] }
+        guard awaited.isEmpty, !isValidatorBehind else { return [] }
         defer { waiting = [] }
         return waiting
     }
@@ -65,11 +68,23 @@ extension Worker {
 
     /// Stops reading from a client that has sent transactions, if peers are behind.
     func holdIfAhead(_ client: LinkID) {
-        guard flow.isAwaiting, let connection = transport.connection(client.number), !connection.isPaused else {
-            return
-        }
+        if flow.isAwaiting { hold(client) }
+    }
+
+    /// Stops reading from a client or a peer whose transactions need a verdict, if the validator is behind.
+    func holdForValidator(_ link: LinkID) {
+        if flow.isValidatorBehind, node.needsValidation(on: link) { hold(link) }
+    }
+
+    private func hold(_ link: LinkID) {
+        guard let connection = transport.connection(link.number), !connection.isPaused else { return }
         connection.isPaused = true
-        flow.wait(client.number)
+        flow.wait(link.number)
+    }
+
+    func validatorCaughtUp() {
+        flow.isValidatorBehind = false
+        resumeClients()
     }
 
     func peerCaughtUp(_ peer: LinkID) {

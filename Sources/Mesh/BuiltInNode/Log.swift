@@ -87,6 +87,8 @@ extension Log {
             append(.warn, "too many addresses in a HANDSHAKE", ["ignored": "\(count)", "kept": "\(limit)"])
         case .unusableAddress(let text): append(.warn, "unusable address in a HANDSHAKE", ["address": text])
         case .ignoredMessage(let problem): append(.warn, "message ignored", ["problem": problem])
+        case .rejectedFromPeer(let id, let reason):
+            append(.info, "the validator has rejected a peer's transaction", ["id": id.description, "reason": reason])
         }
     }
 }

@@ -70,5 +70,7 @@ struct NodeProblems {
 }
 
 extension Worker {
-    var problemSentences: [String] { problems.sentences(about: poolFile, now: loop.now) + knownPeerProblems }
+    var problemSentences: [String] {
+        problems.sentences(about: poolFile, now: loop.now) + [validator?.problem].compactMap(\.self) + knownPeerProblems
+    }
 }

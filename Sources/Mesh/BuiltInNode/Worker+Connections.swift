@@ -66,6 +66,7 @@ extension Worker: ConnectionDelegate {
         let link = LinkID(number: connection.id)
         if faults != nil, endIfCut(link, saying: payload) { return }
         execute(node.received(payload, on: link, now: loop.now))
+        holdForValidator(link)
         // Always read from peers: two congested nodes that both stopped reading would block each other forever.
         if connection.pausesWhenCongested, node.isPeer(link) { connection.pausesWhenCongested = false }
     }

@@ -15,7 +15,7 @@ extension Worker {
         case .cancelDial(let dial): cancel(dial)
         case .send(let link, let message): send(message, on: link)
         case .sendTransactions(let link, let positions): sendTransactions(at: positions, on: link)
-        case .subscribe(let link, let start): subscribe(link, from: start)
+        case .subscribe(let link, let subscription): subscribe(link, subscription)
         case .openTunnel(let link): openTunnel(link)
         case .close(let link, let closure): close(link, closure)
         case .peersChanged: hasPeersChanged = true

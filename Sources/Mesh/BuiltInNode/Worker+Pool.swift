@@ -4,26 +4,37 @@ import Posix
 
 /// Synchronises the pool file, and recovers from failed writes.
 extension Worker {
-    /// Time between a write and the synchronisation that follows.
+    /// Time between a write and the synchronisation that follows, if no submitter waits for it.
     private static let synchroniseAfter: Duration = .milliseconds(50)
     /// Pause between two attempts to recover.
     private static let recoveryPause: Duration = .seconds(1)
 
     /// Schedules a synchronisation of the pool file, unless an early enough one is scheduled already.
     func armSynchronisation() {
-        guard settings.durability == .normal else { return }
-        let isDue = poolFile.isSynchronisationDue
-        if let synchroniseTimer {
-            guard isDue else { return }
-            loop.cancel(synchroniseTimer)
-        }
-        synchroniseTimer = loop.schedule(after: isDue ? .zero : Self.synchroniseAfter) { [unowned self] in
-            synchroniseTimer = nil
-            do throws(SystemCallError) {
-                if try poolFile.synchroniseInBackground() { armSynchronisation() }
-            } catch {
-                poolFailed(error)
+        guard poolFile.hasUnsynchronisedBytes, poolFile.failure == nil else { return }
+        let due = poolFile.isSynchronisationDue ? loop.now : loop.now + Self.synchroniseAfter
+        if due < synchroniseTimer.deadline { synchroniseTimer.set(to: due) }
+    }
+
+    /// Starts a synchronisation on the other thread, unless one is running. The loop wakes when it has ended.
+    func beginSynchronisation() {
+        do throws(SystemCallError) {
+            try poolFile.beginSynchronisation(with: pendingAnswers.isEmpty ? nil : folder.descriptor)
+            if !synchronisationResults.isRegistered, let descriptor = poolFile.synchroniser?.resultDescriptor {
+                try loop.register(descriptor, source: synchronisationResults, interest: .readable)
             }
+        } catch {
+            poolFile.refuse(because: error)
+            poolFailed(error)
+        }
+    }
+
+    func synchronisationEnded() {
+        do throws(SystemCallError) {
+            try poolFile.collectSynchronisation()
+            armSynchronisation()
+        } catch {
+            poolFailed(error)
         }
     }
 

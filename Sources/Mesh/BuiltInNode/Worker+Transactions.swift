@@ -1,7 +1,5 @@
 import Basics
-import ControlAPI
 import Gossip
-import HTTP1
 import Posix
 import Transport
 import WebSocket
@@ -12,8 +10,9 @@ extension Worker: BatchShell {
     func commitTransactions() {
         // The protocol's method is mutating, and `self` is a constant in a class.
         var shell = self
+        let rejectedBefore = metrics.transactionsRejected
         switch shell.finishBatch(now: loop.now) {
-        case .stored([]), .interrupted: return
+        case .stored([]), .interrupted: if metrics.transactionsRejected == rejectedBefore { return }
         case .stored: armSynchronisation()
         case .refused: break
         }
@@ -55,9 +54,9 @@ extension Worker: BatchShell {
         }
     }
 
+    /// Queues the answers. ``sendAnswers()`` sends them when the batch is on the disk.
     func answerSubmitters(failure: String?) {
-        var client: Connection?
-        var message: [UInt8] = []
+        var answers: [PendingAnswers.Answer] = []
         for item in node.batch.items {
             guard case .submitter(let submitter) = item.source else { continue }
             let answer: SubmissionAnswer
@@ -67,18 +66,17 @@ extension Worker: BatchShell {
             case .rejected(let rejection): answer = .rejected(rejection)
             }
             switch submitter {
-            case .link(let link):
-                if client?.id != link.number { client = transport.connection(link.number) }
-                message.removeAll(keepingCapacity: true)
-                answer.appendMessage(to: &message)
-                client?.send(text: message)
-                holdIfAhead(link)
-            case .request(let number):
-                waiting.removeValue(forKey: number)?.answer(answer, worker: self)
+            case .link(let link): holdIfAhead(link)
+            case .request: break
+            // A handover synchronises the file once, at its end.
             case .handover:
                 handovers.first?.count(answer)
+                continue
             }
+            if answers.isEmpty { answers.reserveCapacity(node.batch.items.count) }
+            answers.append((submitter, answer))
         }
+        if !answers.isEmpty { pendingAnswers.append(answers, poolEnd: poolFile.end) }
         if failure == nil { metrics.count(node.batch) }
     }
 
@@ -94,62 +92,6 @@ extension Worker: BatchShell {
         } catch {
             poolCannotBeRead(error)
             return .rejected(.notStored("transactions.json: \(error)"))
-        }
-    }
-}
-
-/// The answer to a submitted transaction.
-enum SubmissionAnswer {
-    case stored(TransactionID)
-    case duplicate(TransactionID)
-    case rejected(Rejection)
-
-    /// Appends the answer as a SUCCESS or ERROR message.
-    func appendMessage(to output: inout [UInt8]) {
-        switch self {
-        case .stored(let id): MessageEncoder.appendSuccess(id: id, isDuplicate: false, to: &output)
-        case .duplicate(let id): MessageEncoder.appendSuccess(id: id, isDuplicate: true, to: &output)
-        case .rejected(let rejection): MessageEncoder.appendError(rejection, to: &output)
-        }
-    }
-
-    /// The answer as an HTTP status.
-    var status: Int {
-        switch self {
-        case .stored, .duplicate: 200
-        case .rejected(.notStored): 503
-        case .rejected(.tooLarge): 413
-        case .rejected(.numberConflict): 409
-        case .rejected: 400
-        }
-    }
-
-    /// The answer for the supervisor.
-    var result: SubmissionResult {
-        switch self {
-        case .stored(let id): .stored(id: id.description)
-        case .duplicate(let id): .stored(id: id.description, isDuplicate: true)
-        case .rejected(let rejection): .failed(code: rejection.code, message: rejection.description)
-        }
-    }
-}
-
-/// Who has submitted a transaction, other than a WebSocket client.
-enum RequestOrigin {
-    /// The HTTP request on this connection.
-    case http(UInt64)
-    /// The supervisor's request of this number.
-    case supervisor(Int)
-
-    func answer(_ answer: SubmissionAnswer, worker: Worker) {
-        switch self {
-        case .http(let id):
-            var body: [UInt8] = []
-            answer.appendMessage(to: &body)
-            body.append(0x0A)
-            worker.transport.connection(id)?.respond(.json, body, status: answer.status)
-        case .supervisor(let request):
-            worker.supervisor?.answer(request, answer.result)
         }
     }
 }

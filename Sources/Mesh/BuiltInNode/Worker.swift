@@ -12,6 +12,8 @@ import WebSocket
 //
 //     Start/            reads the command line and the settings, and runs the worker
 //     Pool/             keeps the transactions in transactions.json; Worker+Pool schedules its work
+//     Validator/        runs the user's program that decides which transactions get in
+//     Answers/          answers the submitters when their transactions are on the disk
 //     Feed/             sends stored and new transactions to the programs that read them
 //     HTTPServer/       answers HTTP requests, among them those for health and metrics
 //     HTTPLinks/        carries links over HTTP instead of WebSocket
@@ -23,8 +25,8 @@ import WebSocket
 /// Runs a node as a process: connects the gossip state machine to the event loop, the pool file and the network.
 ///
 /// The state machine collects the transactions of each turn of the loop in a batch. At the end of the turn the worker
-/// appends the batch to the pool file in one write, pushes it to peers and answers the submitters. Every connection
-/// then sends its output in one write.
+/// appends the batch to the pool file in one write, and pushes it to peers. Every connection then sends its output in
+/// one write. The submitters are answered in a later turn, when the disk has the batch.
 final class Worker {
     let settings: WorkerSettings
     let loop: EventLoop
@@ -42,14 +44,15 @@ final class Worker {
     /// Nil unless a supervisor has started the node.
     var cluster: ClusterMark?
     var supervisor: SupervisorLink?
+    var validator: Validator?
     /// The pending dials by connection, and the connection of each pending dial.
     var dials: [UInt64: PendingDial] = [:]
     var dialConnections: [DialID: Connection] = [:]
     var httpLinks = HTTPLinkTable()
-    /// The submitters that wait for an answer, by the request number given to the state machine. Each is answered and
-    /// removed at the end of the turn.
+    /// The submitters that wait for an answer, by the request number given to the state machine.
     var waiting: [UInt64: RequestOrigin] = [:]
     var nextRequest: UInt64 = 1
+    var pendingAnswers = PendingAnswers()
     /// The pool downloads in progress, by connection.
     var downloads: [UInt64: PoolDownload] = [:]
     var readers = FeedReaders()
@@ -78,7 +81,8 @@ final class Worker {
     /// Makes clients wait for slow peers.
     var flow = FlowControl()
     lazy var flowTimer = DeadlineTimer(loop) { [unowned self] in flowTimedOut() }
-    var synchroniseTimer: TimerID?
+    lazy var synchroniseTimer = DeadlineTimer(loop) { [unowned self] in beginSynchronisation() }
+    lazy var synchronisationResults = CallbackSource { [unowned self] in synchronisationEnded() }
     /// How often and why known peers could not be reached since the last time.
     var failedDials: [NodeAddress.Key: DialFailures] = [:]
     var recoveryTimer: TimerID?
@@ -132,7 +136,8 @@ final class Worker {
                 identity: NodeIdentity(id: settings.name, incarnation: random.next()),
                 address: settings.address,
                 knownPeers: settings.knownPeers,
-                topology: settings.topology
+                topology: settings.topology,
+                validatedMesh: settings.validator == nil ? nil : settings.cluster?.id ?? ""
             ),
             seed: random.next()
         )
@@ -181,6 +186,8 @@ final class Worker {
             ["node": settings.name, "address": settings.address?.text ?? "none", "transactions": "\(node.pool.count)"]
         )
         if let failure = poolFile.failure { poolFailed(failure) }
+        validator = settings.validator.map { Validator($0, of: self) }
+        validator?.start()
         checkPoolRegularly()
         if !awaitsFaults { joinMesh() }
     }
@@ -207,6 +214,9 @@ final class Worker {
         isStopping = true
         log.write(.info, "stopping", ["reason": reason])
         checkPool()
+        validator?.stop()
+        if !node.batch.isEmpty { commitTransactions() }
+        sendAllAnswers()
         supervisor?.reportPool()
         transport.stopListening()
         sendReportsNow()
@@ -234,15 +244,18 @@ final class Worker {
     // MARK: Turns
 
     private func endTurn() {
+        validator?.turnEnded()
         if !node.batch.isEmpty { commitTransactions() }
         continueHandover()
         if hasPeersChanged {
             hasPeersChanged = false
             supervisor?.peersChanged()
         }
-        let hasMoreForReaders = !readers.all.isEmpty && continueFeeds()
+        let hasMoreForReaders = readers.count > 0 && continueFeeds()
         let needsAnotherTurn = hasMoreForReaders || !handovers.isEmpty
         let nextPiece = min(continueTransfers(), needsAnotherTurn ? loop.now : .distantFuture)
+        // A stopping node has no later turn for its answers.
+        if isStopping { sendAllAnswers() } else if !pendingAnswers.isEmpty { sendAnswers() }
         log.flush()
         gossipTimer.set(to: isStopping ? .distantFuture : min(node.nextDeadline, nextPiece))
     }

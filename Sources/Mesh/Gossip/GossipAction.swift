@@ -10,8 +10,8 @@ package enum GossipAction: Equatable, Sendable {
     case send(LinkID, [UInt8])
     /// Send the stored transactions at these ascending positions of the ``PoolIndex``.
     case sendTransactions(LinkID, positions: [Int])
-    /// Send a client the stored transactions from this start on, and new ones as they come.
-    case subscribe(LinkID, FeedStart)
+    /// Send a client the stored transactions that it has asked for, and new ones as they come.
+    indirect case subscribe(LinkID, Subscription)
     /// Send new transactions to a naive peer without an address, over the link that it has opened.
     case openTunnel(LinkID)
     /// Close a link after all queued messages have been sent.
@@ -45,4 +45,6 @@ package enum GossipNotice: Equatable, Sendable {
     case unusableAddress(String)
     /// A message was ignored for this reason.
     case ignoredMessage(String)
+    /// The validator has rejected the transaction of a peer. Peers get no answers.
+    case rejectedFromPeer(TransactionID, reason: String)
 }

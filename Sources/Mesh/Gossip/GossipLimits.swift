@@ -27,6 +27,12 @@ package struct GossipLimits: Sendable {
     /// Ranges and transactions that one transfer may visit beyond twice the pool's size.
     package var spareVisits = 1024
 
+    /// Transactions that wait for the validator, from which on their senders have to wait too.
+    package var awaitedVerdicts = 1024
+    /// The number and the bytes of such transactions from which on further ones are refused.
+    package var maxUnchecked = 128 * 1024
+    package var maxUncheckedBytes = 32 << 20
+
     /// Pause before the first redial, which doubles up to ``maxRedialPause``. The pause is short, since nodes that
     /// start together dial each other before they listen, and a refused connection costs next to nothing.
     package var firstRedialPause: Duration = .milliseconds(10)

@@ -8,6 +8,7 @@ import WebSocket
 //     Links/                    HANDSHAKE identifies the peer of each link; LinkTable keeps one link to each
 //     Messages/                 reads and writes the messages
 //     Transactions/             checks the transactions of a turn, and adds them to the PoolIndex
+//     Validation/               holds transactions back until the user's validator has accepted them
 //     AntiEntropy/              compares pools, and streams to each peer what it lacks
 //     Feed/                     the cursors, requests and formats with which programs read a node's transactions
 //     FullMesh/, PartialMesh/   choose peers, and whom to push to; GossipNode+Topology calls one or the other
@@ -38,6 +39,8 @@ package struct GossipNode: Sendable {
         /// The addresses that the node dials from the start and never gives up.
         package var knownPeers: [NodeAddress]
         package var topology: Topology
+        /// The name of the mesh for which the node has a validator, which may be empty; nil if it has no validator.
+        package var validatedMesh: String?
         package var limits: GossipLimits
 
         package init(
@@ -45,12 +48,14 @@ package struct GossipNode: Sendable {
             address: NodeAddress?,
             knownPeers: [NodeAddress],
             topology: Topology = .full,
+            validatedMesh: String? = nil,
             limits: GossipLimits = GossipLimits()
         ) {
             self.identity = identity
             self.address = address
             self.knownPeers = knownPeers
             self.topology = topology
+            self.validatedMesh = validatedMesh
             self.limits = limits
         }
     }
@@ -62,10 +67,13 @@ package struct GossipNode: Sendable {
     package internal(set) var links: LinkTable
     /// The identities of the stored transactions.
     package internal(set) var pool: PoolIndex
+    package private(set) var formerIDs = FormerIDs()
     /// The transactions that arrived in the current turn of the loop.
     package internal(set) var batch = TransactionBatch()
     var reader: MessageReader
-    var validator: TransactionValidator
+    var checker: TransactionChecker
+    /// Nil if the node has no validator.
+    package internal(set) var validation: ValidationQueue?
     var antiEntropy: AntiEntropy
     var catchUp = CatchUp()
     /// What the node still has to send to peers that lack transactions.
@@ -90,7 +98,8 @@ package struct GossipNode: Sendable {
         links = LinkTable(own: settings.identity)
         pool = PoolIndex(seed: seed)
         reader = MessageReader(limits: settings.limits)
-        validator = TransactionValidator(limits: settings.limits)
+        checker = TransactionChecker(limits: settings.limits)
+        if settings.validatedMesh != nil { validation = ValidationQueue(limits: settings.limits) }
         antiEntropy = AntiEntropy(limits: settings.limits)
         relays = Relays(own: settings.identity, limits: settings.limits)
         neighbourhood = Neighbourhood(settings)
@@ -113,14 +122,15 @@ package struct GossipNode: Sendable {
 
     /// Checks a transaction from the pool file, except for its hash.
     package mutating func beginRestoring(_ text: UnsafeRawBufferPointer) throws(Rejection) {
-        if let plain = PlainTransaction(text), validator.admit(plain) { return }
+        if let plain = PlainTransaction(text), checker.admit(plain) { return }
         let data: JSONEntry
         do {
             data = try reader.readValue(text)
         } catch {
             throw .malformedMessage("\(error)")
         }
-        try validator.admit(data, on: reader.tape)
+        let hasLongWholeNumber = try checker.admit(data, on: reader.tape)
+        if hasLongWholeNumber { formerIDs.add(data, on: reader.tape) }
     }
 
     /// Adds the transactions that were checked since the last call. To hash many at a time is faster.
@@ -197,6 +207,7 @@ package struct GossipNode: Sendable {
         addresses.sourceClosed(link, now: now)
         guard let (closed, lost) = links.remove(link) else { return actions }
         antiEntropy.linkClosed(link)
+        validation?.trustedLinks.remove(link)
         if let lost { catchUp.lost(lost) }
         transfers[link] = nil
         return actions + linkClosed(closed, lost: lost, now: now)

@@ -263,6 +263,11 @@ package final class Transport {
 
     private func endTurn() {
         turnEnds?()
+        flush()
+    }
+
+    /// Writes the output that the connections have queued. Call this only from ``turnEnds``.
+    package func flush() {
         // Writing may end a connection, whose user may then queue more output: write that in the same turn.
         while !dirty.isEmpty {
             let writing = dirty

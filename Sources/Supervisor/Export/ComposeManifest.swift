@@ -65,7 +65,7 @@ struct ComposeManifest {
             #   docker compose up --detach
             # That command would restart all changed nodes at once. After a change, start the new nodes, then renew the others in turn:
             \(renewalCommands.map { "#   " + $0 }.indented(0))
-            \(hasBuiltIn ? Self.hardening : "")
+            \(deployment.nodes.allSatisfy(\.runsUsersCode) ? "" : Self.hardening)
             services:
               \(deployment.nodes.flatMap(service).indented(2))
             volumes:
@@ -124,7 +124,7 @@ struct ComposeManifest {
         let (worker, stop) = (node.settings.worker, node.lifecycle.stop)
         var variables = node.sortedVariables
         var lines = ["image: \(text(images.image(of: node)))"]
-        if node.isBuiltIn {
+        if !node.runsUsersCode {
             lines.append("<<: *built-in")
         } else {
             lines.append("entrypoint: \(texts(entrypoint(of: node), of: node))")
@@ -132,7 +132,7 @@ struct ComposeManifest {
                 lines.append("working_dir: \(path == "/data" ? path : text(path))")
             }
         }
-        if !node.isBuiltIn, !node.hasShell {
+        if node.runsUsersCode, !node.hasShell {
             // These two settings make Docker send the stop signal to the program and its children, as `up` does.
             lines.append("init: true")
             variables.append(("TINI_KILL_PROCESS_GROUP", "1"))
@@ -175,7 +175,7 @@ struct ComposeManifest {
         // cluster.yaml does not say which protocol the other ports are for.
         ports += node.ports.flatMap { [$0.published] + (node.isBuiltIn ? [] : [$0.published + "/udp"]) }
         if !ports.isEmpty { lines.append("ports: \(texts(ports))  # for clients on this machine only") }
-        if node.isBuiltIn { lines.append("secrets: [mesh-secret\(node.isPublic ? ", client-token" : "")]") }
+        if !node.secrets.isEmpty { lines.append("secrets: [\(node.secrets.joined(separator: ", "))]") }
         return lines
     }
 

@@ -53,7 +53,7 @@ struct Deployment {
         return result
     }
 
-    var runsOwnPrograms: Bool { nodes.contains { !$0.isBuiltIn } }
+    var runsOwnPrograms: Bool { nodes.contains(where: \.runsUsersCode) }
 
     /// The files of `env_file`, each once.
     var variableFiles: [VariableFile] { nodes.flatMap(\.variableFiles).distinct }
@@ -99,14 +99,18 @@ struct ExportedNode: Equatable, Sendable {
     /// The absolute working directory; nil for the node's own folder.
     let directory: String?
     let variableFiles: [VariableFile]
-    /// Nil unless the node's template is a list.
+    /// Nil unless the node's folder has to be filled at each start.
     var folderScript: FolderScript?
     /// The names in the texts of any node that resolve to this one under `up`.
     var dialledNames: [String] = []
+    /// The names of the files in ``Place/secrets`` that the node reads.
+    var secrets: [String] = []
 
     var number: Int { settings.number }
     var role: NodeRole? { settings.role }
     var isBuiltIn: Bool { settings.isBuiltIn }
+    /// Whether the node needs the user's image: for its program, or for its validator.
+    var runsUsersCode: Bool { settings.runsUsersCode }
     var isPublic: Bool { settings.isPublic }
     var isJob: Bool { settings.isJob }
     var lifecycle: LifecyclePolicy { settings.lifecycle }
@@ -154,6 +158,9 @@ struct ExportedNode: Equatable, Sendable {
     /// The file in its own folder by which a job with `job: once` knows that it has succeeded.
     static let doneFile = ".supervisor-done"
 
+    /// Where an image has the built-in node.
+    static let builtInPath = "/node-worker"
+
     /// The working directory of the node's container; nil for that of the image, from which a script copies files.
     var containerDirectory: String? {
         guard let folderScript else { return directory ?? "/data" }
@@ -161,7 +168,7 @@ struct ExportedNode: Equatable, Sendable {
     }
 
     /// The command of the node's container.
-    var containerCommand: [String] { containerCommand(running: command) }
+    var containerCommand: [String] { containerCommand(running: isBuiltIn ? [Self.builtInPath, "/data"] : command) }
 
     /// Returns the command of a container that runs the node's program through another command.
     func containerCommand(running command: [String]) -> [String] {
@@ -172,7 +179,7 @@ struct ExportedNode: Equatable, Sendable {
 
     /// The command that succeeds in the container once the node is ready; nil if the image may have none.
     var containerCheck: [String]? {
-        isBuiltIn ? ["/node-worker", "--ready", "/data"] : readiness ?? (hasShell ? portCheck : nil)
+        isBuiltIn ? [Self.builtInPath, "--ready", "/data"] : readiness ?? (hasShell ? portCheck : nil)
     }
 }
 

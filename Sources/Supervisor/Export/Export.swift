@@ -282,11 +282,12 @@ struct NodeImages: Sendable {
     /// - Throws: if the nodes run a program whose image only the user knows.
     init(_ plan: ClusterPlan, _ deferred: DeferredVariables, _ invocation: Invocation) throws(Failure) {
         named = invocation.arguments[Export.image]
-        runsOwnPrograms = plan.runsOwnPrograms
+        runsOwnPrograms = plan.runsOwnPrograms || plan.mesh.validator != nil
         if let named, named.isEmpty || named.hasPrefix("-") || named.contains(where: \.isWhitespace) {
             throw .usage("--image takes a name such as registry.example/node:1, not \"\(named)\"", of: invocation.verb)
         }
-        let own = (1...plan.nodes).map { plan.node($0).program }.first { !$0.isBuiltIn }
+        let validator = plan.mesh.validator.map { NodeProgram(command: $0, key: MeshPolicy.validatorKey) }
+        let own = (1...plan.nodes).map { plan.node($0).program }.first { !$0.isBuiltIn } ?? validator
         guard named == nil, let own else { return }
         let command = deferred.written(own.command.joined(separator: " "))
         throw Failure(
@@ -298,7 +299,7 @@ struct NodeImages: Sendable {
 
     /// Returns what the user has to know if `--image` does not serve all nodes, or serves several programs.
     func notes(on nodes: [ExportedNode]) -> [String] {
-        let builtIn = nodes.filter(\.isBuiltIn).map(\.name)
+        let builtIn = nodes.filter { !$0.runsUsersCode }.map(\.name)
         let programs = nodes.filter { !$0.isBuiltIn }.map(\.command[0]).distinct
         var notes = programs.count > 1 ? ["--image has to contain \(ReadableText.few(programs))"] : []
         if runsOwnPrograms, !builtIn.isEmpty {
@@ -307,12 +308,20 @@ struct NodeImages: Sendable {
                     + "make it with Packaging/image, and load it on each machine or replace its name in the output"
             )
         }
+        if nodes.contains(where: { $0.isBuiltIn && $0.runsUsersCode }) {
+            let path = ExportedNode.builtInPath
+            notes.append(
+                "\(MeshPolicy.validatorKey): the built-in nodes run in --image, because they need your validator. Make "
+                    + "\(Self.builtIn) with Packaging/image, and add this line to your Dockerfile: "
+                    + "COPY --from=\(Self.builtIn) \(path) \(path)"
+            )
+        }
         return notes
     }
 
     /// `--image` is for the user's own programs if there are any, otherwise for the built-in node.
     func image(of node: ExportedNode) -> String {
-        let own = runsOwnPrograms && node.isBuiltIn ? nil : named
+        let own = runsOwnPrograms && !node.runsUsersCode ? nil : named
         return own ?? Self.builtIn
     }
 }

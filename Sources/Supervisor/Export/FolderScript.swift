@@ -29,11 +29,11 @@ struct FolderScript: Equatable, Sendable {
     /// Whether the script copies files, and does not only create folders.
     private(set) var copiesFiles = false
 
-    /// Returns nil unless the node's template is a list.
+    /// Returns nil unless the node's template is a list, or a folder that holds a validator.
     ///
     /// - Parameter directory: the node's absolute working directory in the export.
     init?(for node: NodeSettings, _ files: ProgramFiles, at place: Place, folder: String, directory: String) {
-        guard let listing = files.listings[node.template] else { return nil }
+        guard let listing = files.listings[node.template] ?? files.listing(forValidatorOf: node) else { return nil }
         self.directory = directory
         let layout = Layout(directory: files.directory)
         // The image's working directory stands for that of the node, which may lie below the node's folder.
@@ -49,6 +49,9 @@ struct FolderScript: Equatable, Sendable {
             // A draft puts /etc/app.conf at etc/app.conf. A bare folder such as `lib` would be the system's.
             let mayBeAbsolute = part.target.contains("/") || listing.files[part.target] != nil
             let target = ReadableText.forShell(part.target)
+            if node.template.folder != nil {
+                return ["\"$image\"/\(ReadableText.forShell(layout.name(of: part.source)))", "\"$image\"/\(target)"]
+            }
             return ["\"$image\"/\(target)"] + (mayBeAbsolute ? ["/\(target)"] : [])
         }
 
@@ -100,5 +103,21 @@ struct FolderScript: Equatable, Sendable {
                 File.split(file.source).folder + "/node_modules"
         }
         return all.sorted(on: \.key).map { TemplateListing.Part(source: $1, target: $0) }
+    }
+}
+
+extension ProgramFiles {
+    /// Returns the files of a template folder that a node's validator may need: all but the node's own settings and pool,
+    /// and those with placeholders. Returns nil if there are none.
+    func listing(forValidatorOf node: NodeSettings) -> TemplateListing? {
+        guard node.validator != nil, let folder = node.template.folder, let template = templates[node.template] else {
+            return nil
+        }
+        let layout = Layout(directory: directory)
+        let paths = template.outputPaths.subtracting([".env", "known-peers.json", "transactions.json"]).sorted()
+            .filter { (try? FileInfo(at: layout.path(of: "\(folder)/\($0)"))) != nil }
+        if paths.isEmpty { return nil }
+        // The export has read these files a moment ago, as a template.
+        return try? TemplateListing(paths.map { .copy(source: "\(folder)/\($0)", target: $0) }, in: layout)
     }
 }

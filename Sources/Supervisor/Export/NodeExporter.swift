@@ -67,7 +67,7 @@ struct NodeExporter {
         if let command = readiness { readiness = try self.command(command, of: number, isInside: true) }
         let folder = place.folder(plan.exportedName(of: number))
         let script =
-            settings.program.isBuiltIn
+            !settings.runsUsersCode
             ? nil
             : FolderScript(
                 for: settings,
@@ -78,8 +78,10 @@ struct NodeExporter {
             )
         if let script { readiness = readiness.map(script.command(checking:)) }
         let defaults = addresses(settings).filter { !variableFiles.sets($0.key) }
+        var placedSettings = settings
+        placedSettings.mesh.validator = filled.validator.map { placed($0, of: settings) }
         var all = defaults.merging(variables) { _, own in own }
-            .merging(settings.meshVariables(besides: withFiles)) { _, ofMesh in ofMesh }
+            .merging(placedSettings.meshVariables(besides: withFiles)) { _, ofMesh in ofMesh }
             .merging(settingsOfMesh(settings, variables)) { _, stronger in stronger }
             .filter { !settings.program.isBuiltIn || Self.defaults[$0.key] != $0.value }
         // Under `up`, a script inherits these from the user's shell.
@@ -98,7 +100,8 @@ struct NodeExporter {
             published: published(by: settings),
             directory: directory(of: settings),
             variableFiles: variableFiles,
-            folderScript: script
+            folderScript: script,
+            secrets: ["mesh-secret", "client-token"].filter { all.values.contains("\(place.secrets)/\($0)") }
         )
     }
 
@@ -218,10 +221,19 @@ struct NodeExporter {
         var variables = [
             "KNOWN_PEERS": known.map { address(of: plan.node($0), place.host?($0)) }.joined(separator: ",")
         ]
+        if node.isBesideMesh { variables.merge(variablesOfClients) { _, new in new } }
         guard place.host != nil else { return variables }
         if plan.hosts == .separate { variables["HOST"] = ownHost(node.number) }
         if node.isPublic, !node.isJob { variables["ADVERTISE"] = address(of: node, ownHost(node.number)) }
         return variables
+    }
+
+    private var variablesOfClients: [String: String] {
+        let members = nodes.filter { $0.isBuiltIn && $0.isPublic }.map(\.number)
+        return ClientVariables.values(
+            for: members.map { (place.host?($0) ?? NodeSettings.sharedHost, place.port(0, of: $0, plan)) },
+            tokenPath: place.host == nil ? nil : "\(place.secrets)/client-token"
+        )
     }
 
     /// Returns the variables that open a known server to clients. On a separate host it needs none, because the wire
@@ -430,8 +442,15 @@ extension ClusterPlan {
             let names = ReadableText.few(overHTTP.map(\.name))
             notes.append("websocket: true for \(names), because links over HTTP cannot prove the mesh's secret")
         }
-        let own = settings.filter { !$0.program.isBuiltIn }
-        if !own.isEmpty, own.count < nodes {
+        let clients = settings.filter(\.isBesideMesh)
+        if !clients.isEmpty {
+            notes.append(
+                "\(ReadableText.few(clients.map(\.name))): to use the nodes in \(ClientVariables.nodes), your program has to "
+                    + "send the token from \(ClientVariables.tokenFile). To join their gossip, it has to prove the mesh's secret"
+            )
+        }
+        let own = settings.filter { !$0.program.isBuiltIn && !$0.isBesideMesh }
+        if !own.isEmpty, settings.contains(where: \.isBuiltIn) {
             let names = ReadableText.few(own.map(\.name))
             notes.append("\(names): the built-in nodes refuse your program unless it proves the mesh's secret")
         }

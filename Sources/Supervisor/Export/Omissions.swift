@@ -123,11 +123,12 @@ extension NodeExporter {
     private func programs(of nodes: [ExportedNode]) -> [String] {
         let own = nodes.filter { !$0.isBuiltIn }
         let programs = own.filter { !$0.isJob }.map(\.settings.program)
-        if own.isEmpty { return [] }
         let inOwnFolder = own.filter(\.settings.runsInOwnFolder)
         let keys = inOwnFolder.map(\.settings.program.key).distinct
         var notes = keys.isEmpty ? [] : ["\(ReadableText.few(keys)): the program runs in \(place.noteOnFolder)"]
-        if own.contains(where: \.usesClusterFiles) { notes.append("../ leads to \(place.noteOnParent)") }
+        if nodes.contains(where: { $0.runsUsersCode && $0.usesClusterFiles }) {
+            notes.append("../ leads to \(place.noteOnParent)")
+        }
         for program in inOwnFolder.filter({ $0.folderScript == nil }).map(\.command[0]).distinct
         where program.hasPrefix("./") {
             notes.append(
@@ -157,6 +158,7 @@ extension NodeExporter {
         var known = [".env"]
         // The built-in node prefers KNOWN_PEERS, and makes an empty pool itself.
         if !plan.runsOwnPrograms { known += ["known-peers.json"] + (hasFirstTransactions ? [] : ["transactions.json"]) }
+        known += plan.allRoles.compactMap { files.listing(forValidatorOf: plan.sample(of: $0)) }.flatMap(\.files.keys)
         let paths = Set(files.templates.values.flatMap(\.outputPaths)).subtracting(known).sorted()
         if paths.isEmpty { return [] }
         return [

@@ -53,11 +53,11 @@ struct PodTemplate {
                     whenUnsatisfiable: ScheduleAnyway
                     labelSelector:
                       matchLabels: {\(instance)}
-                \((node.isBuiltIn ? podOfBuiltInNode : podOfProgram).indented(4))
+                \((node.runsUsersCode ? podOfProgram : podOfBuiltInNode).indented(4))
                 containers:
                   - name: node
                     image: \(image.yamlQuoted)
-                    \((node.isBuiltIn ? containerOfBuiltInNode : containerOfProgram).indented(8))
+                    \((node.runsUsersCode ? containerOfProgram : containerOfBuiltInNode).indented(8))
                     \(node.settings.worker.usesTerminal ? "tty: true" : "")
                     \(node.settings.worker.takesInput ? "stdin: true" : "")
                     envFrom:
@@ -74,34 +74,48 @@ struct PodTemplate {
     }
 
     /// The mode is 0440 in decimal, because readers of YAML 1.1 and 1.2 disagree about a leading zero.
+    private var secretVolume: [String] {
+        if node.secrets.isEmpty { return [] }
+        // A client must not get the secret of the mesh.
+        let items = node.isBuiltIn ? "" : ", items: [{key: client-token, path: client-token}]"
+        return [
+            "volumes:",
+            "  - {name: secrets, secret: {secretName: \(cluster.yamlScalar), defaultMode: \(0o440)\(items)}}",
+        ]
+    }
+
+    private var volumeMounts: [String] {
+        if node.secrets.isEmpty { return ["volumeMounts: [{name: data, mountPath: /data}]"] }
+        return [
+            "volumeMounts:", "  - {name: data, mountPath: /data}",
+            "  - {name: secrets, mountPath: /run/secrets/\(cluster), readOnly: true}",
+        ]
+    }
+
     private var podOfBuiltInNode: [String] {
         [
             "securityContext:", "  runAsNonRoot: true", "  runAsUser: 65532", "  runAsGroup: 65532",
             "  fsGroup: 65532  # lets the nodes write to their volumes", "  seccompProfile: {type: RuntimeDefault}",
-            "volumes:", "  - {name: secrets, secret: {secretName: \(cluster.yamlScalar), defaultMode: \(0o440)}}",
-        ]
+        ] + secretVolume
     }
 
     private var containerOfBuiltInNode: [String] {
         [
             "securityContext:", "  allowPrivilegeEscalation: false", "  readOnlyRootFilesystem: true",
-            "  capabilities: {drop: [ALL]}", "volumeMounts:", "  - {name: data, mountPath: /data}",
-            "  - {name: secrets, mountPath: /run/secrets/\(cluster), readOnly: true}",
-        ]
+            "  capabilities: {drop: [ALL]}",
+        ] + volumeMounts
     }
 
     /// By default, `fsGroup` would open all files to the group at each start, and some programs refuse such keys.
     private var podOfProgram: [String] {
         ["securityContext: {fsGroup: 65532, fsGroupChangePolicy: OnRootMismatch}  # lets any user write to the volume"]
             + (node.hasShell ? [] : ["shareProcessNamespace: true  # as process 1, the program would miss signals"])
+            + secretVolume
     }
 
     private var containerOfProgram: [String] {
         let directory = node.containerDirectory.map { "workingDir: \($0 == "/data" ? $0 : $0.yamlQuoted)" }
-        return [
-            "command: \(texts(node.containerCommand))", directory, "volumeMounts: [{name: data, mountPath: /data}]",
-        ]
-        .compactMap(\.self)
+        return ["command: \(texts(node.containerCommand))", directory].compactMap(\.self) + volumeMounts
     }
 
     private var deferred: DeferredVariables { supplied.variables.deferred }
@@ -134,7 +148,8 @@ struct PodTemplate {
 
     /// A built-in node is unready while it catches up or its disk is full, and a restart does not help with either.
     private var livenessCheckOfBuiltInNode: String {
-        node.isPublic ? "tcpSocket: {port: mesh}" : "exec: {command: \(texts(["/node-worker", "--check", "/data"]))}"
+        node.isPublic
+            ? "tcpSocket: {port: mesh}" : "exec: {command: \(texts([ExportedNode.builtInPath, "--check", "/data"]))}"
     }
 
     private var readinessCheck: String? {

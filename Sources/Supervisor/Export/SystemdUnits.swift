@@ -140,7 +140,7 @@ struct SystemdUnits {
         let lastFirst = nodes.filter { !$0.isJob }.reversed().map { unit(of: $0) }.joined(separator: " ")
         let comment = """
             \(nodes.contains(where: \.isBuiltIn) ? "# Install node-worker in /usr/local/bin or /usr/bin." : "")
-            \(nodes.contains { $0.variables["MESH_SECRET_FILE"] != nil } ? secrets : "")
+            \(nodes.allSatisfy(\.secrets.isEmpty) ? "" : secrets)
             \(variables.commented(heading).indented(0))
             \(copies.commented("Install each env_file:").indented(0))
             # Copy the files to /etc/systemd/system, then start the nodes, now and at each boot:
@@ -208,7 +208,7 @@ struct SystemdUnits {
             \(variables.plain.map { "Environment=\(quoted("\($0.name)=\($0.value)"))" }.joined(separator: "\n"))
             \(variables.supplied.isEmpty ? "" : "EnvironmentFile=\(variables.needsFile ? "" : "-")\(variablesPath)")
             \(node.variableFiles.map { "EnvironmentFile=/etc/\(name)/\($0.name)" }.joined(separator: "\n"))
-            \(credentials(of: node).map { "LoadCredential=\($0):/etc/\(name)/\($0)" }.joined(separator: "\n"))
+            \(node.secrets.map { "LoadCredential=\($0):/etc/\(name)/\($0)" }.joined(separator: "\n"))
             \(input.isEmpty ? "" : "StandardInput=socket\nStandardOutput=journal")
             DynamicUser=yes
             \(sharedUser.map { "User=\($0)" } ?? "")
@@ -218,7 +218,7 @@ struct SystemdUnits {
             RestartSec=\(span(lifecycle.backoff.initial))
             KillSignal=\(lifecycle.stop.signal)
             TimeoutStopSec=\(span(stopTimeout(lifecycle)))
-            \(node.isBuiltIn ? Self.settingsOfBuiltInNode : settings(ofProgramIn: node))
+            \(node.runsUsersCode ? settings(ofProgramIn: node) : Self.settingsOfBuiltInNode)
             """
         return head.withoutBlankLines + "\n" + service.withoutBlankLines
     }
@@ -231,8 +231,8 @@ struct SystemdUnits {
     }
 
     private func command(of node: ExportedNode) -> [String] {
-        if node.isBuiltIn { return ["node-worker", folder(of: node)] }
-        return node.folderScript?.command(running: node.command) ?? absolute(node.command, of: node)
+        let command = node.isBuiltIn ? ["node-worker", folder(of: node)] : node.command
+        return node.folderScript?.command(running: command) ?? absolute(command, of: node)
     }
 
     /// Returns the directory in which systemd starts the node. A ``FolderScript`` starts in the node's folder, because the
@@ -306,12 +306,6 @@ struct SystemdUnits {
         case .always: "always"
         case .onFailure: "on-failure"
         case .never: "no"
-        }
-    }
-
-    private func credentials(of node: ExportedNode) -> [String] {
-        ["mesh-secret", "client-token"].filter { name in
-            node.variables.values.contains("\(Self.credentials)/\(name)")
         }
     }
 

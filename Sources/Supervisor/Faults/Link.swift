@@ -139,7 +139,7 @@ enum Link {
         let report = LinkReport(
             status.mesh.faults,
             ends.pairs(in: status),
-            among: status.members.count,
+            among: status.servers.count,
             NodeLabels(status)
         )
         for line in report.lines + distance(ends, status) { try invocation.console.print(line) }
@@ -298,7 +298,7 @@ struct LinkEnds: Equatable {
 
     /// Throws if the cluster lacks one of the nodes.
     func check(in status: ClusterStatus) throws(Failure) {
-        let all = status.members.map(\.name)
+        let all = status.servers.map(\.name)
         let members = status.linkEnds
         let missing = (from.names(outOf: all) + to.names(outOf: all)).filter { !members.contains($0) }
         if !missing.isEmpty { throw .noNodes(missing, labels: NodeLabels(status)) }
@@ -306,7 +306,7 @@ struct LinkEnds: Equatable {
 
     /// Returns the pairs of different nodes, in the order of the operands.
     func pairs(in status: ClusterStatus) -> [(String, String)] {
-        let all = status.members.map(\.name)
+        let all = status.servers.map(\.name)
         return from.names(outOf: all).flatMap { one in
             to.names(outOf: all).filter { $0 != one }.map { (one, $0) }
         }

@@ -39,7 +39,7 @@ enum Partition {
         let change = try FaultChange(invocation)
         let (before, faults) = try change.make { faults, status throws(FaultError) in
             // The other nodes form the second group, unless there are none.
-            let others = status.members.map(\.name).filter { !groups[0].contains($0) }
+            let others = status.servers.map(\.name).filter { !groups[0].contains($0) }
             try faults.divide(
                 into: groups.count == 1 && !others.isEmpty ? groups + [others] : groups,
                 silently: invocation.arguments.has(silent)

@@ -36,7 +36,7 @@ enum Kill {
         let share = try invocation.arguments.share(torn, of: invocation.verb)
         let selection = try NodeSelection(invocation)
         let client = try ControlClient(invocation)
-        let names = selection.names(outOf: try client.status().members.map(\.name)).joined(separator: ",")
+        let names = selection.names(outOf: try client.status().servers.map(\.name)).joined(separator: ",")
         let call = APICall(.cutPower, ["nodes": names, "for": time?.seconds, "torn": share])
         let answer = try client.request(call, lacking: "the nodes have not exited")
         let result = try ControlClient.read(PowerCutResult(parsing: answer))

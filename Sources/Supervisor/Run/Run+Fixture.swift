@@ -32,7 +32,7 @@ extension Run {
         CurrentProcess.ignoreBrokenPipes()
         let copy = network.testedCopy(status)
         var values = JSONObject()
-        for (name, value) in variables(status) { values[name] = .string(value) }
+        for (name, value) in try variables(status) { values[name] = .string(value) }
         reply(["variables": .object(values), "intercepts": .bool(copy != nil)])
         var input = InputLines(of: try reporting(FileDescriptor.standardInput()))
         while true {

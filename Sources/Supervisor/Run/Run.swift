@@ -1,4 +1,5 @@
 import Basics
+import ClusterConfig
 import ClusterFiles
 import CommandKit
 import ControlAPI
@@ -178,7 +179,7 @@ struct Run {
     private func perform(_ request: SpawnRequest) throws(Failure) -> GuardedCommand.Outcome {
         var request = request
         let status = try form()
-        request.environment.merge(variables(status)) { _, new in new }
+        request.environment.merge(try variables(status)) { _, new in new }
         guard try reporting(interruption.take()).isEmpty else { throw .interrupted }
         let interception = try reporting(network.intercept(&request, status))
         let command = GuardedCommand(request, interception: interception) { Self.report($0, invocation.console) }
@@ -239,7 +240,7 @@ struct Run {
         return status
     }
 
-    func variables(_ status: ClusterStatus) -> [String: String] {
+    func variables(_ status: ClusterStatus) throws(Failure) -> [String: String] {
         func addresses(_ port: (NodeStatus) -> Int?) -> String {
             status.nodes.filter { !$0.isJob }.compactMap { node in port(node).map { "\(node.host):\($0)" } }.joined(
                 separator: ","
@@ -253,7 +254,14 @@ struct Run {
         for name in Set(mesh.plan.allRoles.flatMap(\.worker.ports)) {
             variables["\(Self.nodesVariable)_\(name.uppercased())"] = addresses { $0.ports[name] }
         }
-        return variables
+        let members = status.nodes.filter { $0.canBeDialled && mesh.plan.node($0.number).isBuiltIn }
+        guard let first = members.first else { return variables }
+        let tokenPath = try ControlClient(mesh.layout, DaemonWaiter(invocation, mesh.layout)).surroundings(
+            of: first.name
+        )
+        .tokenPath
+        let ofMesh = ClientVariables.values(for: members.map { ($0.host, $0.port) }, tokenPath: tokenPath)
+        return variables.merging(ofMesh) { _, new in new }
     }
 
     private func cleanUp() throws(Failure) { try mesh.stopAndDelete(invocation.console) }

@@ -57,7 +57,7 @@ package final class LiveCluster {
         self.plan = plan
         self.origin = origin
         labels = NodeLabels(status)
-        let numbers = status.members.map(\.number)
+        let numbers = status.servers.map(\.number)
         waits = Waits(settle: plan.settle, roundTrip: plan.cluster.slowestRoundTrip(among: numbers))
         loop = try HuntLoop(until: nil)
         control = try ControlClient(layout, DaemonWaiter(invocation, layout, loop.signals))
@@ -74,7 +74,7 @@ package final class LiveCluster {
 
     /// Throws if cluster.yaml has been edited so that a request would go to somebody else's port.
     private static func requireSameAddresses(in plan: ClusterPlan, as status: ClusterStatus) throws(Failure) {
-        for node in status.members where plan.role(named: node.role) != nil {
+        for node in status.servers where plan.role(named: node.role) != nil {
             let planned = plan.node(node.number)
             let hasPorts = planned.port == node.port && planned.namedPorts.allSatisfy { node.ports[$0.name] == $0.port }
             if hasPorts, planned.host == node.host { continue }

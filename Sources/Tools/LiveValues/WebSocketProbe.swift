@@ -41,7 +41,7 @@ extension ClusterStatus {
     /// either, or a verb would change its way after the first value.
     package func prefersTransactions(_ control: ControlClient) throws(Failure) -> Bool {
         guard takesTransactions, hasPools else { return false }
-        guard let node = nodes.first(where: { $0.state == .ready && $0.address != nil }),
+        guard let node = readyMembers.first(where: { $0.address != nil }),
             let url = node.address.flatMap({ try? WebSocketURL($0) }), url.scheme == .webSocket
         else { return true }
         return try WebSocketProbe.succeeds(at: url, token: try control.credentials(of: node.name)?.token)

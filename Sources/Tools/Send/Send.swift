@@ -186,7 +186,8 @@ enum Send {
 
     /// Returns the public key of the given node, or of the first ready one; the node's name if its `.env` has no key.
     private static func sampleRecipient(among nodes: [NodeStatus], _ name: String?) throws(Failure) -> String {
-        guard let node = nodes.first(where: { name == nil ? $0.state == .ready : $0.name == name }) else {
+        guard let node = nodes.first(where: { name == nil ? $0.state == .ready && !$0.isClient : $0.name == name })
+        else {
             if let name { throw .noNodes([name]) }
             throw Failure(.failed, "no node is ready", advice: "Check the nodes with: supervisor status")
         }

@@ -119,7 +119,7 @@ struct Reach: Equatable {
     /// - Parameter origin: the node that has the transaction first.
     init(_ status: ClusterStatus, from origin: String) {
         // A node that does not report its peers may be linked with any other.
-        let ready = status.nodes.filter { $0.state == .ready }.map(\.name)
+        let ready = status.readyMembers.map(\.name)
         let reached = status.readyNodes(reachableFrom: origin, unknownPeers: ready)
         nodes = status.nodes.map(\.name).filter(reached.contains)
         areAllEqual = status.mesh.isConverged == true && !status.hasUnknownPools

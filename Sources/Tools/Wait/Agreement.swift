@@ -74,7 +74,7 @@ extension LiveCluster {
         -> Agreement?
     {
         try plan.requireReads(toTell: "whether the nodes have converged")
-        try reporting(client.follow(members: status.members.map(\.number), roles: status.roles))
+        try reporting(client.follow(members: status.servers.map(\.number), roles: status.roles))
         let nodes = readers(in: status)
         let keys = (1...plan.keys).map(ClientRequest.key) + others
         let answers: [[Call]]? = try wait(until: deadline) { done in

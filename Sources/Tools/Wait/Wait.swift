@@ -26,7 +26,7 @@ extension Verb {
             node.
 
             A stopped or paused node may hold transactions that the running nodes lack. --converged does not wait for
-            these. If such a node has more transactions than the others, the command tells you so, but still succeeds.
+            these. The command names the nodes that it has not compared, but still succeeds.
 
             For your own program, --converged compares the nodes' transactions.json files. If your program has no such
             file, describe in hunt.yaml how to `write` and `read` its data. The command sends the `read` request to all
@@ -99,6 +99,7 @@ enum Wait {
         }
         if condition.needsConverged {
             for pool in status.otherPools { invocation.console.note(sentence: pool.note) }
+            if let note = status.noteOnUncompared { invocation.console.note(sentence: note) }
         }
         if condition.needsConverged, !status.hasPools {
             invocation.console.note(
@@ -144,6 +145,7 @@ enum Wait {
                     : "every node answered the `read` request with no values. "
                         + "The nodes count as converged, but there was nothing to compare"
                 if let doubt { invocation.console.note(doubt) }
+                if let note = status.noteOnUncompared { invocation.console.note(sentence: note) }
                 status.mesh.isConverged = true
                 if invocation.wantsJSON { try invocation.console.print(status.json) }
                 return
@@ -165,6 +167,16 @@ enum Wait {
                 ? Sentence(advice)
                 : "Clear the faults with: supervisor heal"
         )
+    }
+}
+
+extension ClusterStatus {
+    /// Names the members whose data `wait --converged` could not look at; nil if there are none.
+    fileprivate var noteOnUncompared: Sentence? {
+        let names = members.filter { $0.state != .ready }.map(\.name)
+        if names.isEmpty { return nil }
+        let reason = names.count == 1 ? "it is not running. It may have" : "they are not running. They may have"
+        return "not compared: \(nodes: names), because \(reason) data that the other nodes lack"
     }
 }
 

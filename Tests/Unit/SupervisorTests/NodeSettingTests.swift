@@ -17,7 +17,11 @@ struct NodeSettingTests {
         case .template: ["template"]
         case .lists: ["lists"]
         case .hooks: ["hooks.commands", "hooks.timeout", "hooks.build", "hooks.buildTimeout"]
-        case .gossip: ["mesh.knownPeers", "mesh.topology", "mesh.degree", "mesh.durability", "mesh.allowedOrigins"]
+        case .gossip:
+            [
+                "mesh.knownPeers", "mesh.topology", "mesh.degree", "mesh.durability", "mesh.allowedOrigins",
+                "mesh.validator", "isBesideMesh",
+            ]
         case .job: ["job", "runsOnRequest"]
         case .keptData: ["keepsData"]
         case .publish: ["worker.publish"]

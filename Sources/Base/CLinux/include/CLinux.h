@@ -500,9 +500,17 @@ int linux_terminal_end(int terminal);
 
 // Files.
 
-/// Starts fdatasync(2) on another thread. Returns a pipe from which the result can be read, 0 or an error number as an
-/// `int32_t`; or -1 and errno.
-int linux_synchronise(int file);
+/// What to bring to the disk: the content of a file and, unless `folder` is -1, everything directly in that folder.
+struct linux_synchronisation {
+    int32_t file, folder;
+};
+
+/// Waits until the request's files are on the disk. Returns 0 or an error number.
+int linux_synchronise(struct linux_synchronisation request);
+
+/// Starts a thread that reads requests for `linux_synchronise` from one pipe, and writes each result into another as an
+/// `int32_t`. The thread ends when `requests` is closed. Returns 0, or -1 and errno.
+int linux_start_synchroniser(int *requests, int *results);
 
 // Host names.
 

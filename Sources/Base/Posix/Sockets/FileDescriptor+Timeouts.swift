@@ -14,6 +14,16 @@ extension FileDescriptor {
         try? set(Self.tcp, TCP_USER_TIMEOUT, Int32(clamping: timeout.nanoseconds / 1_000_000), "TCP_USER_TIMEOUT")
     }
 
+    /// Makes the system probe the other end of a silent connection, and end the connection if it does not answer.
+    /// Other sockets than TCP's have no such options, and stay as they are.
+    package func probePeer(every interval: Duration, attempts: Int) {
+        let seconds = Int32(clamping: interval.components.seconds)
+        try? set(Self.tcp, TCP_KEEPIDLE, seconds, "TCP_KEEPIDLE")
+        try? set(Self.tcp, TCP_KEEPINTVL, seconds, "TCP_KEEPINTVL")
+        try? set(Self.tcp, TCP_KEEPCNT, Int32(clamping: attempts), "TCP_KEEPCNT")
+        try? set(SOL_SOCKET, SO_KEEPALIVE, 1, "SO_KEEPALIVE")
+    }
+
     /// The settings of keep-alive, which default to the machine's; nil without SO_KEEPALIVE.
     package var keepAlive: (idle: Duration, interval: Duration, probes: Int)? {
         guard option(SOL_SOCKET, SO_KEEPALIVE) == 1, let idle = option(Self.tcp, TCP_KEEPIDLE),

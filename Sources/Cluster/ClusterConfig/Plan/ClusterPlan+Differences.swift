@@ -65,6 +65,7 @@ extension NodeSettings {
         keys["mesh"] = [
             "topology": .string(mesh.topology.rawValue), "degree": .number(JSONNumber(mesh.degree)),
             "durability": .string(mesh.durability.rawValue), "allowed_origins": .strings(mesh.allowedOrigins),
+            "validate": .strings(validator ?? []),
         ]
         return .object(keys)
     }

@@ -62,6 +62,7 @@ package struct ClusterPlan: Equatable, Sendable {
     /// The commands that run besides the nodes' programs, each with its key in cluster.yaml.
     package var commands: [(key: String, command: [String])] {
         allRoles.flatMap(\.commands) + hooks.commands(named: roles.isEmpty ? [.setup] : [.setup, .ready])
+            + (mesh.validator.map { [(MeshPolicy.validatorKey, $0)] } ?? [])
     }
 
     /// Whether any role has the hook `init`. The nodes of the others then have their names as ids.
@@ -203,16 +204,20 @@ package struct LogPolicy: Equatable, Sendable {
 /// The topology of the mesh and the durability of its transactions.
 package struct MeshPolicy: Equatable, Sendable {
     /// The numbers of the nodes that every node knows when it starts; distinct, in the order of the file.
-    package var knownPeers = [1, 3]
+    package var knownPeers = MeshPolicy.usualKnownPeers
     package var topology = Topology.full
     /// How many peers a node of a partial mesh has, one of ``degrees``.
     package var degree = 8
     package var durability = Durability.normal
+    /// The command with which each built-in node checks the transactions that enter the mesh there.
+    package var validator: [String]?
     package var links = Links.auto
     package var start = StartOrder.together
     /// The web origins, such as `https://example.org`, whose pages may connect to the nodes.
     package var allowedOrigins: [String] = []
 
+    static let usualKnownPeers = [1, 3]
+    package static let validatorKey = "mesh.validate"
     /// The valid degrees of a partial mesh: below 3 it would fall apart.
     package static let degrees = 3...64
 
@@ -242,11 +247,11 @@ package struct MeshPolicy: Equatable, Sendable {
         case independent
     }
 
-    /// Which failures an acknowledged transaction survives.
+    /// When a transaction is synced to the disk.
     package enum Durability: String, CaseIterable, Sendable {
-        /// A crash of the node; a power cut except in the last moments before it.
+        /// Before it is acknowledged, on the node that acknowledges it. Its peers sync a moment later.
         case normal
-        /// A power cut, too: a transaction is synced to the disk before it is acknowledged.
+        /// On every node, before that node passes it on or lets anybody read it.
         case strict
     }
 

@@ -136,6 +136,9 @@ package struct NodeSettings: Equatable, Sendable {
     package var isJob: Bool { job != nil }
     /// Whether the node is a job whose role has `nodes: 0`.
     package var runsOnRequest = false
+    /// Whether the node runs a program of the user's in a role beside one of built-in nodes. It is then a *client* of the
+    /// mesh, unless it turns out to take part in the gossip.
+    package var isBesideMesh = false
     /// `localhost`, or the node's own address with separate hosts.
     package var host = NodeSettings.sharedHost
     package var port: Int
@@ -178,6 +181,15 @@ package struct NodeSettings: Equatable, Sendable {
     }
 
     package var isBuiltIn: Bool { worker.command == NodeProgram.builtIn }
+    /// The command of `mesh.validate`, if the node runs it.
+    package var validator: [String]? { isBuiltIn ? mesh.validator : nil }
+    /// Whether the node's own processes run code of the user's.
+    package var runsUsersCode: Bool { !isBuiltIn || mesh.validator != nil }
+    /// Whether other nodes may start with this one as a known peer. A possible client is one only if the user says so.
+    package var canBeKnownPeer: Bool {
+        let isChosen = mesh.knownPeers != MeshPolicy.usualKnownPeers && mesh.knownPeers.contains(number)
+        return place.canBeDialled && !isJob && (!isBesideMesh || isChosen)
+    }
     package var environment: [String: String] { worker.environment }
     package var isPublic: Bool { place.isPublic }
     package var awaitsID: Bool { id == .awaited }
@@ -247,6 +259,7 @@ extension ClusterPlan {
             prerequisites: kind.prerequisites,
             job: kind.job,
             runsOnRequest: kind.isJob && kind.nodes == 0,
+            isBesideMesh: hasBuiltInRole && !kind.isBuiltIn && own.command != NodeProgram.builtIn && !own.reports,
             host: host,
             port: port,
             address: "\(usesWebSocket ? "ws" : "http")://\(host):\(port)",
@@ -320,7 +333,12 @@ extension ClusterPlan {
     }
 
     /// Whether the mesh may form although a node has no link, as a dashboard has that nobody calls.
-    package var allowsIdleNodes: Bool { runsOwnPrograms && mesh.links == .auto && memberRoles.count > 1 }
+    package var allowsIdleNodes: Bool {
+        runsOwnPrograms && mesh.links == .auto && memberRoles.count > 1 && !hasBuiltInRole
+    }
+
+    /// Whether one of the roles has built-in nodes. The mesh then consists of those, and of the programs that join them.
+    package var hasBuiltInRole: Bool { roles.contains { $0.isBuiltIn && $0.nodes > 0 } }
 
     /// Whether connections between nodes are to pass through the wire: a program of the user's own applies no faults.
     package var observesConnections: Bool {
@@ -353,7 +371,7 @@ extension ClusterPlan {
     /// Returns the numbers of the nodes that a node knows when it starts.
     package func knownNumbers(of number: Int, existing: some Sequence<Int>) -> [Int] {
         let reachable = existing.filter {
-            roles.isEmpty ? overrides[$0]?.canBeDialled ?? true : node($0).place.canBeDialled && !node($0).isJob
+            roles.isEmpty ? overrides[$0]?.canBeDialled ?? true : node($0).canBeKnownPeer
         }
         return mesh.knownNumbers(of: number, reachable: reachable)
     }
@@ -396,6 +414,7 @@ extension NodeSettings {
         add("DEGREE", String(mesh.degree), isUsual: mesh.degree == usual.degree)
         add("DURABILITY", mesh.durability.rawValue, isUsual: mesh.durability == usual.durability)
         add("ALLOWED_ORIGINS", mesh.allowedOrigins.joined(separator: ","), isUsual: mesh.allowedOrigins.isEmpty)
+        variables["VALIDATE"] = validator?.map(ReadableText.forShell).joined(separator: " ")
         return variables
     }
 }

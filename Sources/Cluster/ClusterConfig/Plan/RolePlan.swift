@@ -24,6 +24,7 @@ package struct RolePlan: Equatable, Sendable {
     package var prerequisites: Set<String> = []
 
     package var isJob: Bool { job != nil }
+    package var isBuiltIn: Bool { worker.command == NodeProgram.builtIn }
 
     /// The commands that run in its nodes in addition to their program, each with its key in cluster.yaml.
     package var commands: [(key: String, command: [String])] {
@@ -110,10 +111,10 @@ extension ClusterPlan {
     /// The paths of the templates that are folders.
     package var templateFolders: [String] { templates.compactMap(\.folder) }
 
-    /// Whether the supervisor has to guess which files the nodes depend on: the cluster has a build hook or runs a
-    /// program of the user's, and at least one role has no `sources`.
+    /// Whether the supervisor has to guess which files the nodes depend on: the cluster has a build hook, a
+    /// validator or a program of the user's, and at least one role has no `sources`.
     package var guessesSources: Bool {
-        (runsOwnPrograms || hooks.build != nil) && allRoles.contains { $0.sources == nil }
+        (runsOwnPrograms || hooks.build != nil || mesh.validator != nil) && allRoles.contains { $0.sources == nil }
     }
 
     /// Returns nil if cluster.yaml does not have this role.

@@ -202,6 +202,7 @@ extension ClusterPlan {
         checkPublishedPorts(file)
         checkKnownPeers(file)
         checkNodeID(file)
+        checkValidator(file)
         checkBuildHook(file)
         var placeholders = PlaceholderCheck(self, file.problems)
         placeholders.check(file)
@@ -286,6 +287,17 @@ extension ClusterPlan {
                 at: value.position
             )
         }
+    }
+
+    /// Reports a validator that no node would run. The user would believe that transactions are checked.
+    private func checkValidator(_ file: ConfigSection) {
+        guard let written = file.node("mesh")?["validate"], mesh.validator != nil,
+            !(allRoles.map(\.worker.command) + overrides.values.compactMap(\.command)).contains(NodeProgram.builtIn)
+        else { return }
+        file.problems.report(
+            "mesh.validate works only with the built-in node, and no node runs that; delete the key",
+            at: written.position
+        )
     }
 
     private func checkInitHook(of role: RolePlan, _ file: ConfigSection) {
@@ -408,7 +420,8 @@ extension MeshPolicy {
         ("known_peers", "The numbers of the nodes that every node dials first."),
         ("topology", "With partial, a built-in node links with about `degree` others."),
         ("degree", "How many peers a node of a partial mesh has."),
-        ("durability", "With strict, a transaction is on the disk before it is acknowledged."),
+        ("durability", "With strict, every node syncs a transaction to the disk before anybody can read it."),
+        ("validate", "A command that accepts or rejects each transaction before a built-in node stores it."),
         ("allowed_origins", "The web pages that may talk to the nodes."),
         ("links", "Which links your programs make. The mesh is formed when these exist."),
         ("start", "The order in which the nodes start."),
@@ -422,6 +435,7 @@ extension MeshPolicy {
         topology = section.value("topology", as: .oneOf, default: topology)
         degree = section.value("degree", as: .integer(Self.degrees), default: degree)
         durability = section.value("durability", as: .oneOf, default: durability)
+        validator = section.command("validate", example: "[python3, validate.py]")
         links = section.value("links", as: .oneOf, default: links)
         start = section.value("start", as: .oneOf, default: start)
         let origins = "[https://example.org]"

@@ -15,6 +15,7 @@ struct PlaceholderCheck {
     mutating func check(_ file: ConfigSection) {
         for role in plan.allRoles { check(role, in: file) }
         check(file.node("hooks")?["ready"], of: plan.node(1), isStrict: true)
+        check(file.node("mesh")?["validate"], of: plan.node(1), isStrict: true)
         check(file.node("hooks")?["setup"], in: .cluster, of: plan.node(1), isStrict: true)
         for entry in file.node("overrides")?.entries ?? [] {
             guard let node = NodeName.number(ofName: entry.key).map(plan.node) else { continue }

@@ -39,9 +39,8 @@ extension RolePlan {
         }
         let times = HealthPolicy(in: file.section("health", keys: HealthPolicy.keys), defaults: HealthPolicy())
         var roles = entries.map { RolePlan($0, among: entries.map(\.key), defaults: defaults, times, file.problems) }
-        let isBuiltIn = { (role: RolePlan) in role.worker.command == NodeProgram.builtIn }
         for (entry, role) in zip(entries, roles)
-        where isBuiltIn(role) && !roles.allSatisfy(isBuiltIn) && entry.value["command"] == nil {
+        where role.isBuiltIn && !roles.allSatisfy(\.isBuiltIn) && entry.value["command"] == nil {
             let advice = "if that is what you want, write `command: [\(NodeProgram.builtInName)]`"
             file.problems.warn(
                 "the role `\(entry.key)` has no command, so it runs the built-in node; \(advice)",

@@ -5,7 +5,7 @@ import YAML
 ///
 /// | written | becomes |
 /// |---|---|
-/// | `command: redis-server --save ""` | `command: [redis-server, --save, ""]`, also for hooks and `health.ready` |
+/// | `command: redis-server --save ""` | `command: [redis-server, --save, ""]`, also for the other commands |
 /// | `env: [A=1, B]` | `env: {A: 1, B: "${B}"}`, without B if the user's shell lacks it |
 /// | `x-anything: …` | nothing, because such a key only holds anchors |
 struct Shorthands {
@@ -26,6 +26,7 @@ struct Shorthands {
             case "worker": expand(value)
             case "roles", "overrides": value.mapValues { expand($1) }
             case "hooks", "health": value.mapValues { Self.hookKeys.contains($0) ? command($1) : $1 }
+            case "mesh": value.mapValues { $0 == "validate" ? command($1) : $1 }
             case "command": command(value)
             case "env": environment(value)
             default: value

@@ -17,7 +17,7 @@ import YAML
 /// Commands and `env` are texts for the nodes' programs, which have their own use for `${…}`; see ``Reader``.
 struct Variables {
     private static let maxDepth = 8
-    private static let programKeys = ["command", "env", "build"] + HookPlan.Name.allCases.map(\.key)
+    private static let programKeys = ["command", "env", "build", "validate"] + HookPlan.Name.allCases.map(\.key)
 
     /// The final consumer of a value, which decides how its variables are replaced.
     private enum Reader {

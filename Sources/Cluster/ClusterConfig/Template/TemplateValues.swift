@@ -274,16 +274,16 @@ package struct TemplateValues: Equatable, Sendable {
 }
 
 extension NodeSettings {
-    /// Returns these settings with the placeholders in the command and the environment replaced.
+    /// Returns these settings with the placeholders in the commands and the environment replaced.
     ///
     /// - Parameter nodes: all nodes of the cluster by number, including this one. Evaluated only if there is a placeholder.
     package func filled(among nodes: @autoclosure () -> [NodeSettings]) throws(TemplateError) -> NodeSettings {
-        guard [worker.command, Array(environment.values)].joined().contains(where: { $0.contains("{{") }) else {
-            return self
-        }
+        let texts = [worker.command, validator ?? [], Array(environment.values)]
+        guard texts.joined().contains(where: { $0.contains("{{") }) else { return self }
         let values = values(among: nodes())
         var filled = self
         filled.worker.command = try values.fill(worker.command)
+        if let validator { filled.mesh.validator = try values.fill(validator) }
         let budget = ExpansionBudget.forPlaceholders()
         for (name, text) in environment {
             let value = try values.fill(text, in: .variable)
@@ -297,9 +297,7 @@ extension NodeSettings {
     ///
     /// - Parameter nodes: all nodes of the cluster by number, including this one.
     package func values(among nodes: [NodeSettings]) -> TemplateValues {
-        let reachable = nodes.indices.compactMap {
-            nodes[$0].place.canBeDialled && !nodes[$0].isJob ? nodes[$0].number : nil
-        }
+        let reachable = nodes.indices.compactMap { nodes[$0].canBeKnownPeer ? nodes[$0].number : nil }
         return TemplateValues(node: self, nodes: nodes, known: mesh.knownNumbers(of: number, reachable: reachable))
     }
 }

@@ -168,12 +168,14 @@ extension HealthPolicy {
 
 extension MeshPolicy {
     fileprivate var json: JSONValue {
-        [
+        var members: JSONObject = [
             "known_peers": .array(knownPeers.map { .number(JSONNumber($0)) }), "topology": .string(topology.rawValue),
             "degree": .number(JSONNumber(degree)), "durability": .string(durability.rawValue),
             "allowed_origins": .strings(allowedOrigins), "links": .string(links.rawValue),
             "start": .string(start.rawValue),
         ]
+        members["validate"] = validator.map(JSONValue.strings)
+        return .object(members)
     }
 }
 

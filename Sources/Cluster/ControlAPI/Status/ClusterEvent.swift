@@ -196,8 +196,11 @@ package struct MeshProgress: Equatable, Sendable {
         self.mesh = mesh
     }
 
-    /// Whether several nodes are ready, but no links are expected.
-    package var isLinkless: Bool { ready > 1 && mesh.links == 0 && mesh.linksExpected == 0 }
+    /// The number of ready nodes without the clients.
+    package var readyMembers: Int { ready - mesh.clients }
+
+    /// Whether several members are ready, but no links are expected.
+    package var isLinkless: Bool { readyMembers > 1 && mesh.links == 0 && mesh.linksExpected == 0 }
 }
 
 extension MeshProgress: APIDocument {
@@ -222,7 +225,7 @@ extension MeshProgress {
     /// `3 of 3 nodes ready, 3 of 3 links, formed and converged`.
     package var sentence: String {
         let formed = mesh.isSparse ? ", connected" : ", formed"
-        let isMesh = ready > 1 && mesh.isFormed && !isLinkless && mesh.idle == 0
+        let isMesh = readyMembers > 1 && mesh.isFormed && !isLinkless && mesh.idle == 0
         let state = !isMesh ? "" : formed + (mesh.isConverged == true ? " and converged" : "")
         return "\(ready) of \(ReadableText.count(nodes, "node")) ready, \(linksText)" + state
     }

@@ -73,8 +73,11 @@ package struct ClusterStatus: Equatable, Sendable {
     /// Whether anything suggests that the nodes understand `supervisor send`.
     package var takesSubmissions = true
 
-    /// The nodes of the mesh: all but the jobs.
-    package var members: [NodeStatus] { nodes.filter { !$0.isJob } }
+    /// All nodes but the jobs.
+    package var servers: [NodeStatus] { nodes.filter { !$0.isJob } }
+    /// The nodes of the mesh: all but the jobs and the clients.
+    package var members: [NodeStatus] { nodes.filter { !$0.isJob && !$0.isClient } }
+    package var readyMembers: [NodeStatus] { nodes.filter { $0.state == .ready && !$0.isClient } }
     package var takesTransactions: Bool { sample == nil }
     /// The number of all faults: those of links, those of nodes, and traps.
     package var faultCount: Int { nodes.reduce(mesh.faults.count + traps.count) { $0 + $1.faults.texts.count } }

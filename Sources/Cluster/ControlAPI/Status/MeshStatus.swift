@@ -24,6 +24,10 @@ package struct MeshStatus: Equatable, Sendable {
     package var blocked = 0
     /// The number of ready nodes that are not linked with the largest part of the mesh, and need not be.
     package var idle = 0
+    /// The number of ready nodes that are clients of the mesh, and so no part of it.
+    package var clients = 0
+    /// Whether a client has only just got ready, and may yet turn out to be a member.
+    package var isUndecided = false
     /// The links that an exit or a fault has ended, if a formed mesh has been split since then.
     package var lostLinks: [NodePair] = []
     /// The nodes that crash again after each start, although they get ready.
@@ -52,7 +56,7 @@ package struct MeshStatus: Equatable, Sendable {
     }
 
     /// Whether all expected links exist, except those cut by faults.
-    package var isAsFormedAsCanBe: Bool { links + linksCut >= linksExpected }
+    package var isAsFormedAsCanBe: Bool { links + linksCut >= linksExpected && !isUndecided }
 }
 
 extension MeshStatus: APIDocument {
@@ -82,6 +86,8 @@ extension MeshStatus: APIDocument {
         fields.optional("degree", &degree, .count)
         fields.optional("sparse", &isSparse, .flag, default: false)
         fields.optional("idle", &idle, .count, default: 0)
+        fields.optional("clients", &clients, .count, default: 0)
+        fields.optional("undecided", &isUndecided, .flag, default: false)
         fields.optional("lost_links", &lostLinks, .nodePairs, default: [])
         fields.optional("blocked", &blocked, .count, default: 0)
         fields.optional("hook", &hook, .text)

@@ -13,6 +13,8 @@ package struct NodeStatus: Equatable, Sendable {
     package var label: String?
     /// Whether the node runs to its end. A job is `starting` while it runs, and `stopped` when it is done.
     package var isJob = false
+    /// Whether the node's role stands beside the built-in nodes, and takes no part in their gossip.
+    package var isClient = false
     /// When the job runs; nil for a server.
     package var jobKind: JobKind?
     /// Whether the latest run of a job has succeeded, or the job was skipped.
@@ -53,6 +55,8 @@ package struct NodeStatus: Equatable, Sendable {
     package var peers: [String]?
     /// The number of transactions in the node's pool; nil if unknown.
     package var transactions: Int?
+    /// The number of transactions that the node's process has refused as invalid, also by its validator.
+    package var rejected = 0
     /// The number of transactions that a peer had when the node linked with it; nil once the node has as many.
     package var catchingUpTo: Int?
     /// What the node itself knows to be wrong, in sentences for people.
@@ -153,6 +157,8 @@ extension NodeStatus: APIDocument {
         fields.optional("on_request", &runsOnRequest, .flag, default: false)
         fields.optional("job", &isJob, .flag, default: false)
         declareDone(&fields)
+        fields.optional("client", &isClient, .flag, default: false)
+        fields.optional("rejected", &rejected, .largeCount, default: 0)
         fields.optional("job_kind", &jobKind, .wordIfKnown(), default: nil)
         fields.optional("pending", &isPending, .flag, default: false)
         fields.optional("edited", &edited, .texts, default: [])

@@ -47,9 +47,21 @@ extension ControlServer {
 
     func beginFeed(_ request: ControlRequest, on connection: Connection, _ reply: Reply) throws(APIError) {
         let feed = try withAPIError(.badRequest, "invalid query") { try FeedRequest(request.head) }
-        let source = try source(of: feed.start, named: request.head.query("node"))
+        let name = request.head.query("node")
+        let owner: PoolOwner
+        var refusal: String?
+        do {
+            owner = try source(of: feed.start, named: name)
+        } catch {
+            guard error.code == .unknownCursor, let restart = feed.restart else { throw error }
+            owner = try source(of: restart, named: name)
+            refusal = error.message.plain
+        }
         let fields = request.fieldsOfStream(type: feed.contentType)
-        try feedStreams.add(FeedStream(feed, from: source, to: connection, fields: fields, reply))
+        let stream = FeedStream(feed, refusal: refusal, from: owner, to: connection, fields: fields, reply) {
+            [mesh = parts.mesh] in name == nil && mesh.current.lastPools.mayHaveMore(than: owner.node.name)
+        }
+        try feedStreams.add(stream)
     }
 
     /// Returns the node that a cursor has come from, since no other can continue there. Otherwise returns the node

@@ -145,7 +145,7 @@ final class LogStreams {
             try LogStream(layout, of: nodes, follows: follows, on: connection, loop: loop)
         }
         streams[connection.id] = stream
-        connection.beginStream(request.fieldsOfStream(type: "application/x-ndjson"))
+        connection.beginStream(request.fieldsOfStream(type: "application/x-ndjson"), isFinite: !follows)
         stream.begin(last: count)
     }
 

@@ -52,6 +52,9 @@ enum Metrics {
         page.nodes("supervisor_node_transactions", "gauge", "Transactions in the node's pool.", status) {
             $0.transactions.map(Double.init)
         }
+        page.nodes("supervisor_node_rejected_total", "counter", "Transactions that the node has rejected.", status) {
+            $0.transactions == nil ? nil : Double($0.rejected)
+        }
         page.traffic("sent", "Bytes sent to", status, \.sent)
         page.traffic("received", "Bytes received from", status, \.received)
         return page.text

@@ -89,6 +89,15 @@ final class StatusReport {
     private func status(of node: Node) -> NodeStatus {
         var status = node.status()
         if node.role != nil { status.label = parts.nodes.labels.label(of: node.name) }
+        let mesh = parts.mesh.current
+        if mesh.isClient(node.name) {
+            status.isClient = true
+            status.peers = nil
+            status.transactions = nil
+            status.hasStoredNothing = false
+        } else if mesh.hasClients {
+            status.peers?.removeAll(where: mesh.isClient)
+        }
         let admission = parts.nodes.admission
         if let reason = admission.reasonToWait(of: node) {
             status.reason = reason
@@ -133,7 +142,7 @@ final class StatusReport {
         }
         if parts.mesh.current.isObserved { describePools(in: &status) }
         status.unappliedConfiguration = changeReporter.unappliedFile()
-        for (index, node) in nodes.enumerated() where !node.hasSynced(sync) {
+        for (index, node) in nodes.enumerated() where !node.hasSynced(sync) && !status.nodes[index].isClient {
             status.nodes[index].transactions = nil
             status.mesh.isConverged = false
         }
@@ -143,7 +152,9 @@ final class StatusReport {
     /// Decides whether pools and `send` apply to the programs. The default template gives any program an empty pool file,
     /// so the file alone counts only until the nodes are seen to speak a protocol without transactions.
     private func describePools(in status: inout ClusterStatus) {
-        let mayGossip = status.takesTransactions && (network.hasSeenWebSocket || !network.hasSeenOtherProtocol)
+        let mayGossip =
+            status.takesTransactions
+            && (parts.plan.hasBuiltInRole || network.hasSeenWebSocket || !network.hasSeenOtherProtocol)
         status.hasPools = status.nodes.contains { node in
             node.transactions ?? 0 > 0
                 || mayGossip && (node.transactions != nil || parts.layout.hasPoolFile(of: node.name))

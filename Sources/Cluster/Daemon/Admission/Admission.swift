@@ -122,7 +122,7 @@ struct Admission<Node: AdmissionCandidate> {
         }
         guard condition == .knownPeer else { return .start }
         let seeds = node.wanted.mesh.knownPeers.compactMap { seed in
-            nodes.first { $0.wanted.number == seed && $0.wanted.place.canBeDialled && !$0.wanted.isJob }
+            nodes.first { $0.wanted.number == seed && $0.wanted.canBeKnownPeer }
         }
         if seeds.contains(where: { $0.wanted.number != number && $0.state == .ready }) { return .start }
         let coming = seeds.prefix { $0.wanted.number != number }.filter(isComing)

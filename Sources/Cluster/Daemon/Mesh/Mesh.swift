@@ -7,7 +7,8 @@ import Supervision
 // the time and the links. The links come from the wire process if one runs, and otherwise from KernelLinks.
 // MeshSplits finds the nodes that an exit or a fault has left apart, and CrashLoops those that crash after each start.
 // With several roles, IdleNodes lets the mesh count as formed although some nodes have no links. Introductions joins the
-// parts of a split mesh of built-in nodes. PoolCensus knows the transactions outside the ready nodes.
+// parts of a split mesh of built-in nodes. MeshClients knows the roles that only use such a mesh. PoolCensus knows the
+// transactions outside the ready nodes.
 
 /// The links and pools of the nodes, and how many links to expect.
 ///
@@ -44,7 +45,13 @@ struct Mesh {
     static let exitDelay: Duration = .seconds(1)
 
     private var policy: MeshPolicy
-    private var expected: MeshPolicy.Links
+    private var planned: MeshPolicy.Links
+    private var hasBuiltInRole: Bool
+    private var clients = MeshClients()
+    /// The members that run programs of the user's.
+    private var programs: Set<String> = []
+    /// Built-in nodes link as their topology says, so there is nothing to find out about a mesh of only those.
+    private var expected: MeshPolicy.Links { planned == .auto && hasBuiltInRole && programs.isEmpty ? .full : planned }
     /// Whether the daemon finds the links. Otherwise the nodes report them.
     let isObserved: Bool
     var formation: ClusterFormation
@@ -57,8 +64,7 @@ struct Mesh {
     var isQuiet = false
     /// Whether a removed node's transactions are still on their way to another node.
     var hasHandovers = false
-    /// The pool that each node has last reported. It is kept when the node stops.
-    private(set) var lastPools: [String: PoolReport] = [:]
+    private(set) var lastPools = LastPools()
     private var reaches: [String: NodeReach] = [:]
     private var hasHadJob = false
     private var meantToRun: Set<String> = []
@@ -81,18 +87,20 @@ struct Mesh {
 
     init(_ plan: ClusterPlan) {
         policy = plan.mesh
-        expected = plan.expectedLinks
+        planned = plan.expectedLinks
+        hasBuiltInRole = plan.hasBuiltInRole
         isObserved = plan.observesLinks
         idle = plan.allowsIdleNodes ? IdleNodes() : nil
-        formation = ClusterFormation(isPartial: policy.topology == .partial || expected == .connected)
+        formation = ClusterFormation(isPartial: policy.topology == .partial || planned == .connected)
     }
 
     mutating func follow(_ plan: ClusterPlan) {
         let old = exchange(&policy, with: plan.mesh)
         idle = plan.allowsIdleNodes ? idle ?? IdleNodes() : nil
         if idle == nil { formation.excuse([]) }
-        guard old.topology != policy.topology || expected != plan.expectedLinks else { return }
-        expected = plan.expectedLinks
+        hasBuiltInRole = plan.hasBuiltInRole
+        guard old.topology != policy.topology || planned != plan.expectedLinks else { return }
+        planned = plan.expectedLinks
         formation.isPartial = policy.topology == .partial || expected == .connected
         linksCut = nil
         linkedCompletely = 0
@@ -106,40 +114,70 @@ struct Mesh {
             settleAt ?? .distantFuture,
             quietAt ?? .distantFuture,
             idle?.deadline ?? .distantFuture,
-            loops.deadline ?? .distantFuture
+            loops.deadline ?? .distantFuture,
+            clients.deadline ?? .distantFuture
         )
     }
 
     /// Adds a node, or replaces its settings.
     mutating func add(_ node: NodeSettings) {
+        let wasReady = formation.isReady(node.name) || clients.isReady(node.name)
+        let wasClient = isClient(node.name)
+        clients.add(node)
+        let isMember = !node.isJob && !isClient(node.name)
+        if isMember, !node.isBuiltIn { programs.insert(node.name) } else { programs.remove(node.name) }
         if node.isJob {
             hasHadJob = true
             reaches[node.name] = nil
             return formation.nodeRemoved(node.name)
         }
-        if isObserved { settings[node.name] = node }
+        if isObserved { settings[node.name] = isMember ? node : nil }
         let reach: NodeReach = !node.place.canBeDialled ? .dialsOnly : node.usesWebSocket ? .webSocket : .http
         if reaches.updateValue(reach, forKey: node.name) != reach { formation.nodeRemoved(node.name) }
         formation.nodeAdded(node.name, reach: reach, isNative: !isObserved)
+        if wasClient != isClient(node.name) { setReadiness(of: node.name, to: wasReady) }
     }
+
+    var hasClients: Bool { !clients.isEmpty }
+
+    func isClient(_ name: String) -> Bool { clients.contains(name) }
+
+    /// Records that a node takes part in the gossip. If it was a client, its whole role becomes a part of the mesh.
+    mutating func admit(_ name: String) {
+        for node in clients.admitRole(of: name) { add(node) }
+    }
+
+    /// The formation has the clients too, so that their links are known if they become members. It counts only ready
+    /// nodes, so a client is never ready there.
+    private mutating func setReadiness(of name: String, to isReady: Bool) {
+        linksCut = nil
+        clients.update(name, isReady: isReady)
+        formation.readinessChanged(name, isReady: isReady && !isClient(name))
+        lastPools.update(name, isReady: isReady)
+    }
+
+    private var readyCount: Int { formation.readyCount + clients.readyCount }
 
     mutating func remove(_ name: String) {
         update(name, state: .stopped)
         reaches[name] = nil
         settings[name] = nil
-        lastPools[name] = nil
+        clients.remove(name)
+        programs.remove(name)
         idle?.forget(name)
         splits.forget(name)
         lostLinks = lostLinks.filter { $0.first != name && $0.second != name }
         formation.nodeRemoved(name)
     }
 
+    /// Forgets the pool of a removed node, whose transactions have gone to another node or into a file.
+    mutating func forgetPool(of name: String) { lastPools.remove(name) }
+
     mutating func update(_ name: String, state: NodeState) {
-        linksCut = nil
         if state.isMeantToRun { meantToRun.insert(name) } else { meantToRun.remove(name) }
         if [.stopping, .stopped, .failed].contains(state) { loops.forget(name) }
-        if state != .ready, reaches[name] != nil { isDisturbed = true }
-        formation.readinessChanged(name, isReady: state == .ready)
+        if state != .ready, reaches[name] != nil, !isClient(name) { isDisturbed = true }
+        setReadiness(of: name, to: state == .ready)
     }
 
     /// Replaces the faults. Call this before the links that they cut have closed.
@@ -168,7 +206,8 @@ struct Mesh {
     /// - Parameter pool: nil if the pool of the node is unknown.
     mutating func poolReported(by name: String, _ pool: PoolReport?) {
         formation.poolReported(by: name, pool)
-        if let pool { lastPools[name] = pool }
+        guard let pool, !isClient(name) else { return }
+        lastPools.reported(by: name, pool, isAgreed: formation.readyCount > 1 && !formation.hasDifferentPools)
     }
 
     mutating func launched(_ name: String, at now: Instant) {
@@ -249,6 +288,7 @@ struct Mesh {
         }
         let isComplete = formation.readyCount == reaches.count
         loops.advance(to: now)
+        clients.advance(to: now)
         splits.advance(formation, settings, faults: faults, onDemandLinks: traffic.onDemandLinks)
         idle?.advance(
             &formation,
@@ -258,7 +298,7 @@ struct Mesh {
             required: splits.requiredNodes
         )
         if expected == .auto, policy.topology == .full { chooseShape(at: now, traffic) }
-        if formation.readyCount == meantToRun.count, loops.hasNewcomers, progress(during: nil).mesh.isFormed {
+        if readyCount == meantToRun.count, loops.hasNewcomers, progress(during: nil).mesh.isFormed {
             loops.meshFormed()
         }
     }
@@ -288,7 +328,7 @@ struct Mesh {
 
     /// The shape counts only when all nodes are ready: the first two or three are often fully linked even in a sparse mesh.
     private var isFull: Bool {
-        seen.ready > 2 && seen.ready == meantToRun.count && seen.links == formation.pairsExpected
+        seen.ready > 2 && seen.ready + clients.readyCount == meantToRun.count && seen.links == formation.pairsExpected
     }
 
     private mutating func reconsider(settlingAt end: Instant) {
@@ -305,7 +345,7 @@ struct Mesh {
     ///
     /// - Parameter hook: the name of the running hook.
     mutating func progress(during hook: String?) -> MeshProgress {
-        let makesNoLinks = policy.links == .auto && isQuiet && !hasHadLinks
+        let makesNoLinks = policy.links == .auto && expected != .full && isQuiet && !hasHadLinks
         let linksExpected = linksExpected
         let isLinkless =
             expected == .none || makesNoLinks || idle != nil && formation.readyCount > 1 && linksExpected == 0
@@ -316,7 +356,7 @@ struct Mesh {
         let crashLoops = loops.current
         let isConverged = isAtRest ? !formation.hasDifferentPools : formation.isConverged
         var mesh = MeshStatus(
-            isFormed: (isAtRest || formation.isFormed && !isSplit) && crashLoops.isEmpty,
+            isFormed: (isAtRest || formation.isFormed && !isSplit) && crashLoops.isEmpty && !clients.isUndecided,
             isConverged: isConverged.map { $0 && !isSplit && crashLoops.isEmpty && !hasHandovers },
             links: isLinkless ? 0 : formation.links,
             linksExpected: isLinkless ? 0 : linksExpected,
@@ -327,7 +367,9 @@ struct Mesh {
             hook: hook
         )
         mesh.crashLoops = crashLoops
-        var progress = MeshProgress(ready: formation.readyCount, nodes: meantToRun.count, mesh: mesh)
+        mesh.clients = clients.readyCount
+        mesh.isUndecided = clients.isUndecided
+        var progress = MeshProgress(ready: readyCount, nodes: meantToRun.count, mesh: mesh)
         if idle != nil, mesh.isFormed, !isAtRest { progress.mesh.idle = formation.outsiders.count }
         if mesh.isFormed, expected != .none, !lostLinks.isEmpty { progress.mesh.lostLinks = lostLinksOfIdleNodes }
         if mesh.isSparse { progress.linksPossible = formation.pairsExpected }

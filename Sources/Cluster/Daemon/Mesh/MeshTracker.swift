@@ -45,8 +45,8 @@ final class MeshTracker {
 
     func progress(during hook: String?) -> MeshProgress { current.progress(during: hook) }
 
-    /// Returns the peers to which a node has links. Returns nil if it has no process, or if no link has been seen in
-    /// the cluster.
+    /// Returns the nodes to which a node has connections. Returns nil if it has no process, or if no link has been seen
+    /// in the cluster.
     func peers(of node: Node) -> [String]? {
         current.hasHadLinks && node.hasProcess ? current.formation.peers(of: node.name) : nil
     }

@@ -12,7 +12,7 @@ extension Node {
     var isWanted: Bool { lifecycle.record.intent == .running }
 
     /// Whether the node runs a program or a hook of the user's, which may store data anywhere.
-    var runsUsersCode: Bool { !wanted.traits.comesWithSupervisor || !wanted.hooks.commands.isEmpty }
+    var runsUsersCode: Bool { wanted.runsUsersCode || !wanted.hooks.commands.isEmpty }
 
     /// Whether the node is stopped because its program exited with code 0 by itself, and not because a user stopped it.
     var hasFinished: Bool { state == .stopped && (history.hasEndedByItself || isDone) }

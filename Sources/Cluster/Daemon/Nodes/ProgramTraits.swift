@@ -29,7 +29,11 @@ struct ProgramTraits {
 }
 
 extension NodeSettings {
-    var traits: ProgramTraits { isBuiltIn ? .builtIn : ProgramTraits() }
+    var traits: ProgramTraits {
+        var traits = isBuiltIn ? .builtIn : ProgramTraits()
+        if mesh.validator != nil { traits.isSingleProcess = false }
+        return traits
+    }
 }
 
 extension NodeProgram {

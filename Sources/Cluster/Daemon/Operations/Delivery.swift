@@ -15,6 +15,7 @@ final class Delivery {
 
     private let nodes: NodeRegistry
     private let waiters: Waiters
+    private let mesh: MeshTracker
     /// The nodes that the request has named; nil if it leaves the choice to the daemon.
     private let named: [Node]?
     private let done: ([Result<Receipt, APIError>]) -> Void
@@ -36,6 +37,7 @@ final class Delivery {
     ) {
         nodes = parts.nodes
         waiters = parts.waiters
+        mesh = parts.mesh
         named = try? recipients.get()
         self.done = done
         endOfWaiting = parts.loop.now + Self.restartTimeout
@@ -107,7 +109,7 @@ final class Delivery {
     // MARK: Choosing a node
 
     private var candidates: [Node] {
-        let all = named ?? nodes.all
+        let all = named ?? nodes.all.filter { !mesh.current.isClient($0.name) }
         if attempts == 0 { return all }
         return all.filter { $0.settings.traits.comesWithSupervisor && !unable.contains($0.number) }
     }
@@ -132,6 +134,13 @@ final class Delivery {
         guard let node = ready.first ?? candidates.first else { throw .noReadyNode }
         if node.wanted.isJob {
             throw APIError(.conflict, "\(node.wanted.mention) is a job; submit to another node")
+        }
+        if mesh.current.isClient(node.name) {
+            throw APIError(
+                .conflict,
+                "\(node: node.name) is a client of the mesh, because it has not sent a HANDSHAKE to a built-in node. "
+                    + "Send the transaction to a member of the mesh"
+            )
         }
         guard node.driver.intake != .never else {
             throw APIError(

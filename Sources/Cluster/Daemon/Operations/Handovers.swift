@@ -119,6 +119,10 @@ final class Handovers {
     /// The daemon could carry a pool across a partition, too, but the partition would then not be a true one.
     private func heir(of node: Node, _ progress: Progress) -> Heir {
         guard Self.activeStates.contains(progress.state) else { return .missing(reason: "it was not running") }
+        // A node stores a handed-over pool without asking its validator.
+        guard node.settings.isBuiltIn || node.settings.mesh.validator == nil else {
+            return .missing(reason: "the validator has not checked them")
+        }
         let ready = nodes.all.filter { $0 !== node && $0.state == .ready }
         if ready.isEmpty { return .missing(reason: "no other node was ready to take them") }
         let isReachable = { (other: Node) in other !== node && !self.network.faults.isCut(node.name, other.name) }

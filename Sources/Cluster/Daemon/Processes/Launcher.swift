@@ -153,7 +153,7 @@ final class Launcher {
             // The built-in node reads `.env` itself, so its driver does not pass these variables on.
             variables = NodeEnvironment(inherited: node.environment).variables(
                 of: try filled(node),
-                with: withoutCopiedVariables(.init(fromFolderOf: node), of: node),
+                with: completed(.init(fromFolderOf: node), of: node),
                 marker: ""
             )
         } catch {
@@ -176,6 +176,21 @@ final class Launcher {
         } catch {
             throw TemplateError("env_file cannot be read: \(error)")
         }
+    }
+
+    /// Adds the variables that tell a client where the mesh is.
+    private func completed(_ additions: NodeEnvironment.Additions, of node: Node) -> NodeEnvironment.Additions {
+        var result = withoutCopiedVariables(additions, of: node)
+        guard node.settings.isBesideMesh else { return result }
+        let members = nodes.all.filter { $0.wanted.isBuiltIn && $0.wanted.place.canBeDialled }
+        // A node whose variables cannot be read does not start, and reports that itself.
+        let tokenPath = members.first.flatMap { try? surroundings(of: $0) }?.tokenPath
+        let variables = ClientVariables.values(
+            for: members.map { ($0.wanted.host, $0.wanted.port) },
+            tokenPath: tokenPath
+        )
+        result.place.merge(variables) { _, new in new }
+        return result
     }
 
     /// Leaves out the variables of a `.env` that was copied from the project. A container would not get them either.
@@ -222,7 +237,7 @@ final class Launcher {
             arguments: program.arguments + settings.worker.command.dropFirst(),
             environment: NodeEnvironment(inherited: inherited).variables(
                 of: settings,
-                with: withoutCopiedVariables(node.driver.environment, of: node),
+                with: completed(node.driver.environment, of: node),
                 marker: layout.marker(of: node.name)
             ),
             workingDirectory: node.workingPath,

@@ -15,7 +15,7 @@ struct NodeEnvironment {
     /// open it to the network.
     private static let builtInSettings: Set<String> = [
         "BIND", "ADVERTISE", "KNOWN_PEERS", "TOPOLOGY", "DEGREE", "DURABILITY", "MY_PUBLIC_KEY", "LOG_LEVEL",
-        "ALLOWED_ORIGINS", "ALLOWED_HOSTS", "INSECURE",
+        "ALLOWED_ORIGINS", "ALLOWED_HOSTS", "INSECURE", "VALIDATE",
     ]
 
     /// The variables that differ between any two terminals of a user, and the beginnings of such names. Of PATH, only the
@@ -35,7 +35,7 @@ struct NodeEnvironment {
     struct Additions {
         /// Variables that everything else overrides.
         var defaults: [String: String] = [:]
-        /// What a shell would say about its place, instead of the inherited values.
+        /// Variables about the place of the node, such as those that a shell would set. They override inherited values.
         var place: [String: String] = [:]
         /// The contents of the node's `.env`, for programs that do not read it themselves.
         var dotEnv: [String: String] = [:]

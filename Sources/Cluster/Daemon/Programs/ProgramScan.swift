@@ -41,9 +41,11 @@ final class ProgramScan {
         // Without the other nodes, `add` and `remove` cannot change what the command names.
         let filled = (try? node.filled(among: [node])) ?? node
         // If a file of `env_file` cannot be read, the node's start reports that.
-        let complete = (try? filled.withVariablesOfFiles(in: layout, inheriting: environment)) ?? filled
+        var complete = (try? filled.withVariablesOfFiles(in: layout, inheriting: environment)) ?? filled
+        // The only code of the user's in a built-in node is its validator.
+        if let validator = filled.validator { complete.worker.command = validator }
         var walk = CommandWalk(complete, environment, templatePaths: paths, facts)
-        if !node.traits.comesWithSupervisor {
+        if node.runsUsersCode {
             if filled.worker != node.worker { walk.ownWords = Self.words(of: filled).subtracting(Self.words(of: node)) }
             walk.readCommand()
         }

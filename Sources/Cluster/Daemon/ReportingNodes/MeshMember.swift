@@ -5,6 +5,8 @@ import Supervision
 final class MeshMember {
     private(set) var pool: PoolReport?
     private(set) var problems: [String] = []
+    /// How many transactions the node's process has refused as invalid.
+    var rejectedCount = 0
     private var link: NodeLink?
     /// How many transactions the node will have once it has caught up; nil if it is not catching up.
     private(set) var catchingUpTo: Int?
@@ -32,6 +34,7 @@ final class MeshMember {
     func linkChanged(to link: NodeLink?) {
         self.link = link
         catchingUpTo = nil
+        rejectedCount = 0
         for answer in exchange(&answers, with: [:]).values { answer("it has exited, or lost its link to the daemon") }
     }
 

@@ -83,7 +83,9 @@ final class NodeLink: ConnectionOwner {
         switch message {
         case .register: refuse("registered already")
         case .peers(let joined, let left): driver?.reported(joined: joined, left: left)
-        case .pool(let pool, let problems, let goal): driver?.reported(pool, problems: problems, catchingUpTo: goal)
+        case .pool(let pool, let problems, let goal, let rejected):
+            driver?.member?.rejectedCount = rejected
+            driver?.reported(pool, problems: problems, catchingUpTo: goal)
         case .answered(let request, let answer): questions?.received(answer, to: request)
         case .tookOver(let path, let failure): driver?.member?.tookOver(path, failure: failure)
         case .sent(let peer, let kind, let text): try driver?.reported(message: text, kind: kind, to: peer)

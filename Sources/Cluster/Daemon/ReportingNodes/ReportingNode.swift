@@ -7,6 +7,7 @@ import EventLoop
 import JSON
 import Posix
 import Supervision
+import WebSocket
 
 /// Drives a program that reports itself over a ``NodeLink``: the built-in node, or any other with `worker.reports`.
 final class ReportingNode: NodeDriver {
@@ -39,10 +40,24 @@ final class ReportingNode: NodeDriver {
         var additions: NodeEnvironment.Additions =
             program == nil ? .init(defaults: Self.memoryTuning) : .init(fromFolderOf: node)
         additions.fixed["SUPERVISOR_SOCKET"] = drivers.socketPath
-        if program == nil { additions.fixed[ClusterMark.variable] = clusterMark.text }
+        if program == nil {
+            additions.fixed[ClusterMark.variable] = clusterMark.text
+            additions.defaults["KNOWN_PEERS"] = missingKnownPeers
+        }
         // Links that were opened before the welcome would escape faults and reports.
         if drivers.messages.isWatched || !faults.peers.isEmpty { additions.fixed["SUPERVISOR_FAULTS"] = "wait" }
         return additions
+    }
+
+    /// The known peers of a built-in node whose template gives it none; nil if its folder names them.
+    private var missingKnownPeers: String? {
+        let folder = node.folderPath
+        guard (try? FileInfo(at: "\(folder)/known-peers.json")) == nil,
+            (try? DotEnv.load(from: folder))?["KNOWN_PEERS"] == nil
+        else { return nil }
+        let reachable = drivers.nodes.all.filter(\.wanted.canBeKnownPeer).map(\.number)
+        return node.settings.mesh.knownNumbers(of: node.number, reachable: reachable)
+            .compactMap { drivers.nodes[number: $0]?.wanted.address }.joined(separator: ",")
     }
 
     /// Includes the members that the node's files were made among, since its known peers may have been removed by now.
@@ -96,6 +111,7 @@ final class ReportingNode: NodeDriver {
             status.peers = peers.elements.map(\.text)
             status.transactions = own.pool?.transactions
             status.problems = own.problems
+            status.rejected = own.rejectedCount
             status.catchingUpTo = own.catchingUpTo
         }
         if isObserved { status.peers = drivers.mesh.peers(of: node) }
@@ -183,6 +199,9 @@ final class ReportingNode: NodeDriver {
     }
 
     func reported(joined: [String], left: [String]) {
+        if drivers.mesh.current.hasClients {
+            for name in joined.compactMap(drivers.nodes.name(ofPeer:)) { drivers.mesh.change { $0.admit(name) } }
+        }
         if isObserved { return drivers.mesh.checkLinksSoon() }
         drivers.mesh.change { mesh in
             for peer in left {
@@ -245,5 +264,18 @@ private struct PeerName: Comparable, Sendable {
 
     static func < (left: PeerName, right: PeerName) -> Bool {
         (left.text.utf8.count, left.text) < (right.text.utf8.count, right.text)
+    }
+}
+
+extension NodeRegistry {
+    /// Returns the node that has introduced itself to its peers by this name or address, in any spelling.
+    fileprivate func name(ofPeer text: String) -> String? {
+        if let name = names[text] { return name }
+        guard let address = try? WebSocketURL(text) else { return nil }
+        return all.first { node in
+            let hosts = [node.settings.host, node.name] + (node.settings.role?.hostNames ?? [])
+            let isOnHost = hosts.contains(address.isLoopback ? NodeSettings.sharedHost : address.host)
+            return isOnHost && node.settings.port == address.port
+        }?.name
     }
 }

@@ -32,13 +32,14 @@ struct Preflight {
             in: templates,
             environment: environment
         )
-        // The programs of hooks and of the readiness check run only after the folders are made.
+        // The programs of hooks, of the readiness check and of the validator run only after the folders are made.
         for role in plan.allRoles {
             guard var node = selected.first(where: { $0.role?.name == role.name }) else { continue }
             let ready =
                 role.name != nil && node.number == request.all.first(where: { !$0.isJob })?.number
                 ? plan.hooks.commands[.ready] : nil
-            for (key, command) in role.commands + (ready.map { [("hooks.ready", $0)] } ?? []) {
+            let others = [ready.map { ("hooks.ready", $0) }, node.validator.map { (MeshPolicy.validatorKey, $0) }]
+            for (key, command) in role.commands + others.compactMap(\.self) {
                 node.program = NodeProgram(command: command, key: key + (role.name.map { " of the role \($0)" } ?? ""))
                 try WorkerProgram.require(
                     filled([node], among: request.all, environment),

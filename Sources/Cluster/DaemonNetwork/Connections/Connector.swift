@@ -226,7 +226,7 @@ final class Connector {
 
     private func isKnownPeer(_ target: String, of dialler: String) -> Bool {
         guard let target = endpoints[target]?.settings, let dialler = endpoints[dialler]?.settings else { return false }
-        let reachable = endpoints.all.filter(\.settings.place.canBeDialled).map(\.settings.number)
+        let reachable = endpoints.all.filter(\.settings.canBeKnownPeer).map(\.settings.number)
         return plan.mesh.knownNumbers(of: dialler.number, reachable: reachable).contains(target.number)
     }
 

@@ -3,55 +3,11 @@ import Gossip
 import Posix
 import Transport
 
-/// Admits the readers of the feed, and sends them their transactions.
+/// Sends the readers of the feed their transactions.
 extension Worker {
     /// How many bytes the node encodes for readers in one turn. Further readers wait for the next turn, so that many
     /// replays at once do not delay writers and peers.
     private static let feedBytesPerTurn = 512 << 10
-    /// How long a stream of events may be silent. Proxies close idle responses, often after a minute.
-    private static let commentInterval: Duration = .seconds(15)
-
-    // MARK: New readers
-
-    /// Why the node takes no further reader; nil if it has room for one.
-    var refusalOfReader: String? {
-        guard readers.all.count >= FeedReaders.maxCount else { return nil }
-        return "\(FeedReaders.maxCount) clients are reading this node's feed, the most allowed; try again later, or "
-            + "read from another node"
-    }
-
-    func position(of start: FeedStart) throws(UnknownCursor) -> Int {
-        try cursors.position(of: start, in: node.pool, storedCount: node.storedCount)
-    }
-
-    /// Handles SUBSCRIBE. It gets an answer only if it fails.
-    func subscribe(_ link: LinkID, from start: FeedStart) {
-        // The client's earlier transactions get their answers first, and come before `now`.
-        if !node.batch.isEmpty { commitTransactions() }
-        guard let connection = transport.connection(link.number) else { return }
-        readers.remove(connection.id)
-        if let reason = refusalOfReader {
-            connection.send(text: MessageEncoder.error(code: "unavailable", info: reason))
-            return
-        }
-        do {
-            let position = try position(of: start)
-            readers.add(FeedReader(connection, format: .messages, positions: position..<Int.max, now: loop.now))
-        } catch {
-            connection.send(text: MessageEncoder.error(code: UnknownCursor.code, info: error.description))
-        }
-    }
-
-    /// Starts to send new transactions to a naive peer without an address.
-    ///
-    /// Such a peer reads the feed, and does not get pushes. A push is dropped if the peer is slow, and a naive peer
-    /// cannot ask for what it has missed.
-    func openTunnel(_ link: LinkID) {
-        if !node.batch.isEmpty { commitTransactions() }
-        guard let connection = transport.connection(link.number), readers[connection.id] == nil else { return }
-        let positions = node.storedCount..<Int.max
-        readers.add(FeedReader(connection, format: .plainMessages, positions: positions, now: loop.now))
-    }
 
     /// Keeps the transactions of the stored batch from going back to the naive peers that have sent them.
     func leaveOutOwnTransactions() {
@@ -65,12 +21,11 @@ extension Worker {
         }
     }
 
-    // MARK: Sending
-
     /// Sends one piece to each reader that is behind and whose socket has room. Call this after the turn's batch.
     ///
     /// - Returns: whether another turn has to follow at once.
     func continueFeeds() -> Bool {
+        continueSearches()
         // Ending a response removes its reader, so go through a copy.
         let waiting = readers.all
         let firstInLine = readers.firstInLine
@@ -78,10 +33,13 @@ extension Worker {
         let storedCount = node.storedCount
         var firstPostponed: Int?
         var pieces: [FeedPiece] = []
-        var hasMoreToSend = false
+        var hasMoreToSend = !readers.searches.isEmpty
         for step in waiting.indices {
             let index = (firstInLine + step) % waiting.count
             let reader = waiting[index]
+            if reader.caughtUpNotice != nil, reader.caughtUpNotice?.position == nil, obstacleToCatchingUp == nil {
+                reader.caughtUpNotice?.position = storedCount
+            }
             if reader.isBlocked {
                 // The socket reports when it has room again, unless the write at the end of this turn empties the queue.
                 if reader.connection.isDirty { hasMoreToSend = true }
@@ -98,16 +56,17 @@ extension Worker {
     /// - Parameter pieces: the pieces that this turn has encoded so far.
     /// - Returns: false if the reader has to wait for the next turn.
     private func sendPiece(of wanted: Range<Int>, to reader: FeedReader, sharing pieces: inout [FeedPiece]) -> Bool {
+        let request = reader.request(for: wanted)
         if wanted.isEmpty {
-            if reader.format == .events, loop.now - reader.lastSentAt >= Self.commentInterval {
-                reader.sendComment(now: loop.now)
+            if reader.format == .events, loop.now - reader.lastSentAt >= FeedFormat.commentInterval {
+                reader.send(notice: FeedFormat.comment, now: loop.now)
             }
-        } else if let shared = pieces.last(where: { $0.wanted == wanted && $0.format == reader.format }) {
+        } else if let shared = pieces.last(where: { $0.request == request && $0.count < reader.limit }) {
             reader.send(shared, now: loop.now)
         } else {
-            guard pieces.reduce(0, { $0 + $1.output.count }) < Self.feedBytesPerTurn else { return false }
+            guard pieces.reduce(0, { $0 + $1.costInBytes }) < Self.feedBytesPerTurn else { return false }
             do {
-                let piece = try feedPiece(wanted, as: reader.format)
+                let piece = try feedPiece(request, limit: reader.limit)
                 pieces.append(piece)
                 reader.send(piece, now: loop.now)
             } catch {
@@ -115,14 +74,20 @@ extension Worker {
                 reader.connection.drop()
             }
         }
+        if let notice = reader.caughtUpNotice, reader.position >= notice.position ?? .max {
+            let cursor = cursors.cursor(at: reader.position, in: node.pool)
+            reader.send(notice: reader.format.caughtUp(at: cursor, ignoredFields: notice.ignoredFields), now: loop.now)
+            reader.caughtUpNotice = nil
+        }
         if reader.isDone { reader.connection.endStream() }
         return true
     }
 
-    /// Encodes the first of these stored transactions, and as many more as fit into a piece.
-    func feedPiece(_ wanted: Range<Int>, as format: FeedFormat) throws(SystemCallError) -> FeedPiece {
-        let start = cursors.cursor(at: wanted.lowerBound, in: node.pool)
-        return try FeedPiece(wanted, from: start, as: format, in: node.pool) { offset, count throws(SystemCallError) in
+    func feedPiece(_ request: FeedPiece.Request, limit: Int) throws(SystemCallError) -> FeedPiece {
+        let start = cursors.cursor(at: request.positions.lowerBound, in: node.pool)
+        return try FeedPiece(request, limit: limit, from: start, in: node.pool) {
+            offset,
+            count throws(SystemCallError) in
             try readPool(at: offset, count: count)
         }
     }

@@ -127,8 +127,10 @@ extension Worker {
     }
 
     /// Why clients should use another node for now; nil if this one is healthy and has caught up.
-    private var obstacleToReadiness: String? {
-        if let obstacleToHealth { return obstacleToHealth }
+    private var obstacleToReadiness: String? { obstacleToHealth ?? obstacleToCatchingUp }
+
+    /// Why the node may lack transactions that its peers have had for a while; nil if it has caught up.
+    var obstacleToCatchingUp: String? {
         if awaitsFaults || node.awaitsFirstPeer(now: loop.now) { return "waiting for the first answer from a peer" }
         return node.catchUpGoal(now: loop.now) == nil ? nil : "catching up with its peers"
     }

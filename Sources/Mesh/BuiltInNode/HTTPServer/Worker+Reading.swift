@@ -11,8 +11,9 @@ extension Worker {
 
     /// Returns the text of a stored transaction; nil if the pool has none with this id.
     func transaction(withID text: String) throws(SystemCallError) -> [UInt8]? {
-        guard let id = TransactionID(hexadecimal: text), let location = node.pool.location(of: id), location.isStored
-        else { return nil }
+        guard let id = TransactionID(hexadecimal: text) else { return nil }
+        let location = node.pool.location(of: id) ?? node.formerIDs.current(for: id).flatMap(node.pool.location)
+        guard let location, location.isStored else { return nil }
         return try readPool(at: location.offset, count: Int(location.count))
     }
 
@@ -46,22 +47,46 @@ extension Worker {
         } catch {
             return connection.respondError(status: 400, code: "bad_request", error.description)
         }
-        let start: Int
-        do {
-            start = try position(of: request.start)
-        } catch {
-            return connection.respondError(status: 409, code: UnknownCursor.code, error.description)
-        }
-        if let reason = refusalOfReader { return connection.respondError(status: 503, code: "unavailable", reason) }
+        guard hasRoomForReader else { return connection.refuse(.tooManyReaders) }
+        beginFeed(request, head, at: request.start, on: connection)
+    }
 
-        let cursor = cursors.cursor(at: start, in: node.pool).description
-        connection.beginStream(feedFields(for: request, head, cursor: cursor), allowingPauses: true)
-        guard head.method != "HEAD" else { return connection.endStream() }
-        connection.stream(request.preamble(at: cursor))
-        let available = (request.follows ? Int.max : node.storedCount) - start
-        let positions = start..<start + min(request.limit, available)
-        let format: FeedFormat = request.wantsEvents ? .events : .lines
-        readers.add(FeedReader(connection, format: format, positions: positions, now: loop.now))
+    /// - Parameter earlier: why the feed does not start at the client's cursor.
+    private func beginFeed(
+        _ request: FeedRequest,
+        _ head: HTTPRequestHead,
+        at start: FeedStart,
+        after earlier: UnknownCursor? = nil,
+        on connection: Connection
+    ) {
+        locate(start, request.filter, for: connection.id) { [unowned self] result in
+            switch (result, request.restart) {
+            case (.failure(.unknownCursor(let problem)), let restart?):
+                beginFeed(request, head, at: restart, after: problem, on: connection)
+            case (.failure(let refusal), _):
+                connection.refuse(refusal)
+            case (.success(let position), _):
+                let cursor = cursors.cursor(at: position, in: node.pool)
+                let fields = feedFields(for: request, head, cursor: cursor.description)
+                connection.beginStream(fields, isFinite: !request.follows, allowingPauses: true)
+                guard head.method != "HEAD" else { return connection.endStream() }
+                connection.stream(request.preamble(at: cursor, refusal: earlier?.description))
+                readers.add(reader(for: request, from: position, on: connection))
+            }
+        }
+    }
+
+    private func reader(for request: FeedRequest, from start: Int, on connection: Connection) -> FeedReader {
+        let reader = FeedReader(
+            connection,
+            format: request.format,
+            positions: start..<(request.follows ? Int.max : node.storedCount),
+            filter: request.filter,
+            limit: request.limit,
+            now: loop.now
+        )
+        if request.wantsCaughtUp { reader.caughtUpNotice = FeedReader.CaughtUpNotice() }
+        return reader
     }
 
     private func feedFields(for request: FeedRequest, _ head: HTTPRequestHead, cursor: String) -> HTTPFields {
@@ -78,7 +103,7 @@ extension Worker {
     // MARK: The whole pool
 
     func sendPool(on connection: Connection) {
-        connection.beginStream(.json.readable(byOriginOf: connection.requestFields))
+        connection.beginStream(.json.readable(byOriginOf: connection.requestFields), isFinite: true)
         downloads[connection.id] = PoolDownload(end: poolFile.end)
         continueDownload(on: connection)
     }
@@ -103,5 +128,11 @@ extension Worker {
         }
         downloads[connection.id] = download.isDone ? nil : download
         if download.isDone { connection.endStream() }
+    }
+}
+
+extension Connection {
+    fileprivate func refuse(_ refusal: FeedRefusal) {
+        respondError(status: refusal.status, code: refusal.code, refusal.description)
     }
 }

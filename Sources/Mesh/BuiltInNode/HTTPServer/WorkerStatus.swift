@@ -15,10 +15,11 @@ extension Worker {
             "version": .string(Version.current),
             "peers": .array(node.peerNames.map(JSONValue.string)),
             "transactions": .number(JSONNumber(node.pool.count)),
+            "rejected": .integer(metrics.transactionsRejected),
             "fingerprint": .string(node.pool.summary.fingerprintText),
             "catching_up": .bool(goal != nil),
             "catching_up_to": .optional(goal, JSONValue.integer),
-            "readers": .integer(readers.all.count),
+            "readers": .integer(readers.count),
             "links": .number(JSONNumber(node.links.count)),
             "uptime_seconds": JSONNumber((loop.now - started).seconds).map(JSONValue.number) ?? .null,
             "problem": poolFile.failure.map { .string("\($0)") } ?? .null,
@@ -34,7 +35,10 @@ extension Worker {
                 metrics.transactionsStored
             ),
             ("transactions_duplicate_total", "counter", "Transactions received again.", metrics.duplicatesReceived),
-            ("transactions_rejected_total", "counter", "Transactions refused.", metrics.transactionsRejected),
+            (
+                "transactions_rejected_total", "counter", "Transactions refused as invalid, also by the validator.",
+                metrics.transactionsRejected
+            ),
             ("copies_sent_total", "counter", "TRANSACTION messages sent to peers.", metrics.copiesSent),
             ("pushes_held_back_total", "counter", "Pushes withheld from slow peers.", metrics.pushesHeldBack),
             ("fault_messages_lost_total", "counter", "Messages that a fault has lost.", metrics.messagesLost),
@@ -47,7 +51,7 @@ extension Worker {
                 "catching_up", "gauge", "1 while the node fetches transactions that a peer had when the two linked.",
                 node.catchUpGoal(now: loop.now) == nil ? 0 : 1
             ),
-            ("readers", "gauge", "Clients that read the feed now.", readers.all.count),
+            ("readers", "gauge", "Clients that read the feed now.", readers.count),
             ("peers", "gauge", "Peers linked now.", node.peerNames.count),
             ("links", "gauge", "Links open now, WebSocket clients included.", node.links.count),
         ]
@@ -74,7 +78,8 @@ struct WorkerMetrics {
         transactionsStored += batch.newCount
         for item in batch.items {
             switch item.outcome {
-            case .new: break
+            // The node has failed, and the transaction may be a good one.
+            case .new, .rejected(.notStored): break
             case .duplicate: duplicatesReceived += 1
             case .rejected: transactionsRejected += 1
             }

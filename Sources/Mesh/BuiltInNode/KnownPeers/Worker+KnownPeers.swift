@@ -39,6 +39,9 @@ extension Worker {
         // stopped.
         let isProblem = wasAnswered || !address.isLoopback
         failedDials[address.key]?.problem = isProblem ? "cannot link with the known peer \(address.text): \(end)" : nil
+        if let family = address.pinnedIP.flatMap({ SocketAddress(literal: $0, port: 0) })?.ipFamily {
+            failedDials[address.key]?.isInOtherFamily = !settings.listen.contains { $0.ipFamily == family }
+        }
         guard warns else { return }
         log.write(.warn, "cannot reach a known peer; trying again", ["address": address.text, "reason": "\(end)"])
     }
@@ -47,6 +50,7 @@ extension Worker {
     var knownPeerProblems: [String] {
         failedDials.compactMap { key, failures in
             guard failures.isLasting, let problem = failures.problem else { return nil }
+            if failures.isInOtherFamily, !node.peerNames.isEmpty { return nil }
             return node.links.all.contains { $0.addresses.contains { $0.key == key } } ? nil : problem
         }
         .sorted()
@@ -65,6 +69,9 @@ struct DialFailures {
     private var reported: Set<String> = []
     /// The latest failure, as `status` tells it; nil if it is not worth telling.
     var problem: String?
+    /// Whether the address is one of several for a name, and this node does not listen in its IP family. The other nodes
+    /// then probably do not either, and are reached at their other addresses.
+    var isInOtherFamily = false
 
     var isLasting: Bool { count >= Self.failuresBeforeWarning }
 

@@ -24,17 +24,19 @@ import Posix
 /// Each turn appends its transactions in one write, which overwrites the closing bracket. If the process is killed
 /// during the write, the file has complete lines and at most one torn line at the end, which was never acknowledged.
 struct PoolFile: ~Copyable {
+    /// When the transactions reach the disk. In both cases they do before they are acknowledged.
     enum Durability: Sendable {
-        /// Transactions are written before they are acknowledged, and synchronised soon after. They survive a crash of
-        /// the process, but a power cut may lose the most recent ones.
+        /// Peers and readers get a transaction first. A peer synchronises it a moment later.
         case normal
-        /// Transactions are synchronised before they are acknowledged.
+        /// Every node synchronises a transaction before anybody else learns of it.
         case strict
     }
 
-    private struct Running: ~Copyable {
-        let synchronisation: FileSynchronisation
+    /// A synchronisation on the other thread.
+    private struct Running {
+        /// The offset up to which it covers the file.
         let end: Int64
+        let includesFolder: Bool
     }
 
     private var file: FileDescriptor
@@ -47,8 +49,12 @@ struct PoolFile: ~Copyable {
     /// Bytes written after ``synchronisedEnd``, kept until they are on disk. After a failed synchronisation the kernel
     /// may drop the pages and report success the next time, so the bytes have to be written again from this copy.
     private var recent: [UInt8] = []
-    /// A synchronisation on another thread, of everything up to `end`.
+    /// Nil until the first synchronisation, so that a node without transactions has no second thread.
+    private(set) var synchroniser: FileSynchroniser?
     private var running: Running?
+    /// Whether this process has synchronised the file together with its folder. The files of a new node may not be on
+    /// the disk yet, and neither may the last transactions of a process that was killed.
+    private var hasSynchronisedFolder = false
     /// Whether a synchronisation has failed and ``recent`` has yet to be written again.
     private var hasLostPages = false
     /// Why the file refuses appends; nil if it accepts them. ``recover()`` resets it.
@@ -122,47 +128,55 @@ struct PoolFile: ~Copyable {
         if written?.sizeInBytes != end { written = nil }
     }
 
+    /// Returns whether the transactions before an offset would survive a power cut.
+    func isOnDisk(upTo offset: Int64) -> Bool { hasSynchronisedFolder && offset <= synchronisedEnd }
+
+    /// Whether there are transactions that no finished synchronisation has covered.
+    var hasUnsynchronisedBytes: Bool { !recent.isEmpty }
+
     /// Waits until every transaction is on the disk.
-    mutating func synchronise() throws(SystemCallError) {
-        guard !recent.isEmpty else { return }
+    ///
+    /// - Parameter folder: the descriptor of the node's folder, if ``isOnDisk(upTo:)`` has to be true afterwards.
+    mutating func synchronise(with folder: Int32? = nil) throws(SystemCallError) {
+        let folder = hasSynchronisedFolder ? nil : folder
+        guard !recent.isEmpty || folder != nil else { return }
         do throws(SystemCallError) {
-            try flushToDisk()
+            try flushToDisk(with: folder)
         } catch {
             failed(error)
             throw error
         }
     }
 
-    /// Whether a burst has filled ``recent`` so far that ``synchroniseInBackground()`` should be called at once.
+    /// Whether a burst has filled ``recent`` so far that ``beginSynchronisation(with:)`` should be called at once.
     ///
     /// Early synchronisations let ``recent`` reuse its memory. New pages for it would cost a tenth of the node's time.
-    var isSynchronisationDue: Bool {
-        guard recent.count >= Self.burstBytes else { return false }
-        switch running {
-        case .some(let running): return running.synchronisation.isDone
-        case .none: return true
+    var isSynchronisationDue: Bool { recent.count >= Self.burstBytes && running == nil }
+
+    /// Starts to write the transactions to the disk on another thread, unless that thread is busy. Call
+    /// ``collectSynchronisation()`` when the ``synchroniser`` has a result.
+    ///
+    /// - Parameter folder: as for ``synchronise(with:)``.
+    mutating func beginSynchronisation(with folder: Int32? = nil) throws(SystemCallError) {
+        let folder = hasSynchronisedFolder ? nil : folder
+        guard failure == nil, running == nil, !recent.isEmpty || folder != nil else { return }
+        do throws(SystemCallError) {
+            if synchroniser == nil { synchroniser = try FileSynchroniser() }
+            try synchroniser?.begin(FileSynchroniser.Request(file, folder: folder))
+            running = Running(end: end, includesFolder: folder != nil)
+        } catch {
+            // The system has no thread or descriptor left, so synchronise on this thread, although that blocks the node.
+            try synchronise(with: folder)
         }
     }
 
-    /// Starts to write the transactions to the disk on another thread.
-    ///
-    /// - Returns: whether to call this again after a pause, to learn the result and to synchronise what is new.
-    mutating func synchroniseInBackground() throws(SystemCallError) -> Bool {
-        guard failure == nil else { return false }
-        if let isDone = running?.synchronisation.isDone, !isDone { return true }
+    /// Takes the result of the other thread, if it has one.
+    mutating func collectSynchronisation() throws(SystemCallError) {
+        guard synchroniser?.isDone == true else { return }
         do throws(SystemCallError) {
             try finishRunning()
-            guard !recent.isEmpty else { return false }
-            guard let synchronisation = try? FileSynchronisation(of: file) else {
-                // The system has no thread or descriptor left, so synchronise on this thread, although that blocks the
-                // node.
-                try flushToDisk()
-                return false
-            }
-            running = Running(synchronisation: synchronisation, end: end)
-            return true
         } catch {
-            failed(error)
+            if failure == nil { failed(error) }
             throw error
         }
     }
@@ -170,27 +184,29 @@ struct PoolFile: ~Copyable {
     /// Waits for the synchronisation on the other thread, if there is one.
     private mutating func finishRunning() throws(SystemCallError) {
         guard let finished = running.take() else { return }
-        let end = finished.end
         do throws(SystemCallError) {
-            try finished.synchronisation.finish()
+            try synchroniser?.finish()
         } catch {
             hasLostPages = true
             throw error
         }
         // The kernel reports an error only once, perhaps to another call. After a failure, keep everything.
-        if !hasLostPages { synchronised(upTo: end) }
+        if hasLostPages { return }
+        if finished.includesFolder { hasSynchronisedFolder = true }
+        synchronised(upTo: finished.end)
     }
 
     /// Brings every transaction to the disk, and rewrites those that a failed synchronisation may have lost.
-    private mutating func flushToDisk() throws(SystemCallError) {
+    private mutating func flushToDisk(with folder: Int32? = nil) throws(SystemCallError) {
         try finishRunning()
         if hasLostPages {
             // Without truncating first, ext4 would reuse the same blocks and treat them as never written.
             try file.truncate(toBytes: max(synchronisedEnd, Int64(Self.opening.count)))
             try writeRecent(from: synchronisedEnd)
         }
-        try synchroniseFile()
+        try synchroniseFile(with: folder)
         hasLostPages = false
+        if folder != nil { hasSynchronisedFolder = true }
         synchronised(upTo: end)
     }
 
@@ -207,9 +223,9 @@ struct PoolFile: ~Copyable {
         }
     }
 
-    private mutating func synchroniseFile() throws(SystemCallError) {
+    private mutating func synchroniseFile(with folder: Int32? = nil) throws(SystemCallError) {
         do throws(SystemCallError) {
-            try file.synchroniseData()
+            try FileSynchroniser.Request(file, folder: folder).perform()
         } catch {
             hasLostPages = true
             throw error
@@ -366,7 +382,8 @@ extension PoolFile {
         try? File.setMode(of: path, to: FileInfo(of: file, path: Self.name).mode & 0o666 | 0o600)
         let new = try File.open(path, .updating)
         try new.lockAsPool(path)
-        running = nil
+        // The other thread may still use the old file. Its result does not matter, since the new file has everything.
+        if running.take() != nil { try? synchroniser?.finish() }
         file = new
         noteOwnWrite()
         makeCopy(in: folder)

@@ -40,6 +40,9 @@ struct PoolFolder: ~Copyable {
         lock = folder
     }
 
+    /// The descriptor of the open folder.
+    var descriptor: Int32 { lock.rawValue }
+
     /// The path of the pool file with symbolic links resolved, or the unresolved path if the file is missing.
     private var target: String { (try? Directory.canonicalPath(poolPath)) ?? poolPath }
 

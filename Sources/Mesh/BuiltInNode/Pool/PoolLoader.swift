@@ -31,8 +31,8 @@ enum PoolRepair: CustomStringConvertible {
         case .relaidOut(let transactions, let duplicates, let backup):
             "rewrote its transactions.json with one transaction per line. It kept \(transactions), "
                 + "and left out \(duplicates) \(duplicates == 1 ? "duplicate" : "duplicates"). "
-                + "Transactions with slightly different numbers also count as duplicates, "
-                + "if those numbers round to the same 64-bit floating-point value. "
+                + "Transactions with slightly different fractions also count as duplicates, "
+                + "if those fractions round to the same 64-bit floating-point value. "
                 + "The original file is kept as \(backup)"
         }
     }

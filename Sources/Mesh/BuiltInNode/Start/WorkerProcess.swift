@@ -36,8 +36,8 @@ struct CommandLineOptions {
           --check  only ask whether the folder's node runs and is healthy; exit code 1 if not
           --ready  the same, and the node must also have caught up with its peers
 
-        Settings: PORT, BIND, ADVERTISE, KNOWN_PEERS, PUBLIC, WEBSOCKET, TOPOLOGY, DEGREE, DURABILITY, NODE_ID, LOG_LEVEL,
-        ALLOWED_ORIGINS, ALLOWED_HOSTS, MESH_SECRET_FILE, CLIENT_TOKEN_FILE, INSECURE
+        Settings: PORT, BIND, ADVERTISE, KNOWN_PEERS, PUBLIC, WEBSOCKET, TOPOLOGY, DEGREE, DURABILITY, VALIDATE, NODE_ID,
+        LOG_LEVEL, ALLOWED_ORIGINS, ALLOWED_HOSTS, MESH_SECRET_FILE, CLIENT_TOKEN_FILE, INSECURE
 
         Example:
           PORT=4001 KNOWN_PEERS=ws://localhost:4003 node-worker ./node-1

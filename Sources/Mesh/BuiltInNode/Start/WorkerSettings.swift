@@ -20,6 +20,8 @@ struct WorkerSettings {
     var usesWebSocket: Bool
     var topology: Topology
     var durability: PoolFile.Durability
+    /// The command line of the validator; nil if the node accepts every well-formed transaction.
+    var validator: String?
     var allowedOrigins: [String]
     /// Additional host names that the node accepts in the Host header. If peers reach the node through another port,
     /// for example that of a proxy, the entry includes that port, as `name:port`.
@@ -72,6 +74,7 @@ struct WorkerSettings {
             usesWebSocket: usesWebSocket,
             topology: try values.topology(),
             durability: try values.durability(),
+            validator: values["VALIDATE"].flatMap { $0.isEmpty ? nil : $0 },
             allowedOrigins: values.list("ALLOWED_ORIGINS"),
             allowedHosts: values.list("ALLOWED_HOSTS").map { $0.lowercased() },
             secret: secret,

@@ -94,7 +94,7 @@ extension Worker {
         do throws(SystemCallError) {
             // The supervisor is about to delete the other file, so this one has to survive a power cut.
             try ensurePoolIsIntact()
-            try poolFile.synchronise()
+            try poolFile.synchronise(with: folder.descriptor)
         } catch {
             poolFailed(error)
             failure = "transactions.json: \(error)"

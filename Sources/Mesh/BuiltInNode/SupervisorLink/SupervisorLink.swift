@@ -99,9 +99,7 @@ final class SupervisorLink {
                 send(.traffic(worker.traffic))
             case .mesh(let order): carryOut(order)
             case .ask(let request, let question):
-                let (answer, bytes) = worker.answer(question)
-                send(.answered(request: request, answer))
-                if let bytes { bytes.withUnsafeBytes { connection?.send(.binary, $0) } }
+                answer(question, request: request)
             case .sync(let request):
                 worker.checkPool()
                 reportPool()
@@ -147,6 +145,14 @@ final class SupervisorLink {
         }
     }
 
+    private func answer(_ question: PoolQuestion, request: Int) {
+        guard let connection else { return }
+        worker.answer(question, on: connection.id) { [unowned self] answer, bytes in
+            send(.answered(request: request, answer))
+            bytes?.withUnsafeBytes { connection.send(.binary, $0) }
+        }
+    }
+
     private func submit(_ message: String, request: Int) {
         let number = worker.expectAnswer(.supervisor(request))
         Array(message.utf8).withUnsafeBytes { worker.node.submitted($0, by: number) }
@@ -179,7 +185,7 @@ final class SupervisorLink {
         guard isOpen else { return }
         // Once the supervisor knows of a new link, it may report the mesh as formed. So it has to know before that
         // whether this node is catching up.
-        if case .pool(_, _, let reported) = reportedPool, reported != catchUpGoal { reportPool() }
+        if case .pool(_, _, let reported, _) = reportedPool, reported != catchUpGoal { reportPool() }
         let peers = worker.node.peerNames
         let joined = peers.lacking(in: reportedPeers)
         let left = reportedPeers.lacking(in: peers)
@@ -202,7 +208,12 @@ final class SupervisorLink {
     /// Reports the pool and the node's problems, if they have changed.
     func reportPool() {
         guard isOpen else { return }
-        let report = WorkerMessage.pool(currentPool, problems: worker.problemSentences, catchingUpTo: catchUpGoal)
+        let report = WorkerMessage.pool(
+            currentPool,
+            problems: worker.problemSentences,
+            catchingUpTo: catchUpGoal,
+            rejected: worker.metrics.transactionsRejected
+        )
         guard report != reportedPool else { return }
         reportedPool = report
         send(report)

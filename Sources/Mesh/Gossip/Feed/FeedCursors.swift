@@ -26,23 +26,38 @@ package struct FeedCursors: Sendable {
         return cursor
     }
 
-    /// Returns the position at which a reader starts.
+    /// Returns the position at which a reader without a filter starts.
     ///
     /// - Parameter storedCount: how many transactions of the pool are stored.
-    package mutating func position(of start: FeedStart, in pool: borrowing PoolIndex, storedCount: Int)
-        throws(UnknownCursor) -> Int
-    {
+    package mutating func position(
+        of start: FeedStart,
+        in pool: borrowing PoolIndex,
+        storedCount: Int,
+        formerIDs: FormerIDs = FormerIDs()
+    ) throws(UnknownCursor) -> Int {
         switch start {
         case .first:
             return 0
-        case .now:
-            return storedCount
+        case .last(let count):
+            return max(0, storedCount - count)
         case .after(let text):
             guard let given = FeedCursor(text) else { throw .malformed(text) }
             guard given.isFrom(node) else { throw .ofAnotherNode }
-            guard given.position <= storedCount, cursor(at: given.position, in: pool) == given else { throw .outdated }
-            return given.position
+            guard given.position <= storedCount else { throw .outdated }
+            if cursor(at: given.position, in: pool) == given { return given.position }
+            if !formerIDs.isEmpty, cursor(at: given.position, in: pool, with: formerIDs) == given {
+                return given.position
+            }
+            throw .outdated
         }
+    }
+
+    /// Returns the cursor that the node had at a position when its transactions had their former identities.
+    private func cursor(at position: Int, in pool: borrowing PoolIndex, with formerIDs: FormerIDs) -> FeedCursor {
+        let former = formerIDs.byCurrent
+        var cursor = checkpoints[0]
+        for index in 0..<position { cursor.advance(over: former[pool[index].id] ?? pool[index].id) }
+        return cursor
     }
 }
 

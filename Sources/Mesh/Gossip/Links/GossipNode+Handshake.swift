@@ -21,6 +21,7 @@ extension GossipNode {
     /// Encodes a HANDSHAKE that names these addresses.
     func greeting(_ named: [NodeAddress], _ adjust: (inout NativeDetails) -> Void = { _ in }) -> [UInt8] {
         var details = ownDetails
+        details.validationTag = validationTag(of: settings.identity)
         adjust(&details)
         return MessageEncoder.handshake(
             addresses: named,
@@ -145,6 +146,7 @@ extension GossipNode {
         if node.identity == settings.identity { return foundItself(on: known) }
         let isNewPeer = links.link(to: node.identity) == nil
         links.recognise(link, as: .native(node.identity))
+        if node.details.validationTag == validationTag(of: node.identity) { validation?.trustedLinks.insert(link) }
         var actions = noteAddress(of: node, at: link, now: now)
         carryOverAddresses(to: node.identity, now: now)
         actions += met(handshake, node, on: link, isNew: isNewPeer, now: now)

@@ -8,7 +8,7 @@ package enum Message {
     /// The entry is the transaction's `data` on the tape. `isMissed` marks one that is sent in a reconciliation.
     case transaction(JSONEntry, isMissed: Bool)
     /// A client asks for the node's transactions.
-    case subscribe(FeedStart)
+    indirect case subscribe(Subscription)
     /// A summary of the sender's pool, as an invitation to compare.
     case digest(PoolSummary)
     /// The sender gets its missing transactions from a faster peer now. On the wire this is a DIGEST with `"stop":true`.
@@ -66,6 +66,8 @@ package struct NativeDetails: Equatable, Sendable {
     package var tunnels: [String] = []
     /// In a partial mesh: the sender's request or answer about becoming neighbours.
     package var neighbour: NeighbourSignal?
+    /// Shows for which mesh the sender has a validator; nil if it has none.
+    package var validationTag: UInt64?
 
     package init() {}
 }

@@ -50,6 +50,11 @@ package enum MessageEncoder {
             Hexadecimal.append(UInt128(fingerprint), to: &bytes)
             bytes.append(literal: "\"")
         }
+        if let tag = details.validationTag {
+            bytes.append(literal: #","validates":""#)
+            Hexadecimal.append(UInt128(tag), to: &bytes)
+            bytes.append(literal: "\"")
+        }
         if details.isIntroduced { bytes.append(literal: #","introduced":true"#) }
         if details.isUnanswered { bytes.append(literal: #","unanswered":true"#) }
         if !details.unproven.isEmpty {

@@ -42,7 +42,7 @@ struct MessageReader {
         switch type {
         case .transaction, .success, .error: throw .unknownType(typeName)
         case .handshake: return .handshake(try body.handshake())
-        case .subscribe: return .subscribe(try body.feedStart())
+        case .subscribe: return .subscribe(try body.subscription())
         case .digest where tape.member("stop", of: root) != nil: return .stop
         case .digest: return .digest(try body.summary(body.data, "data"))
         case .summaries: return .summaries(try body.prefix(), try body.ranges())
@@ -115,7 +115,8 @@ struct MessageBody {
         var details = NativeDetails()
         details.isIntroduced = tape.member("introduced", of: node) != nil
         details.isUnanswered = tape.member("unanswered", of: node) != nil
-        details.fingerprint = tape.member("peers", of: node).flatMap(tape.string(of:)).flatMap { UInt64($0, radix: 16) }
+        details.fingerprint = word(tape.member("peers", of: node))
+        details.validationTag = word(tape.member("validates", of: node))
         details.unproven = strings(tape.member("unproven", of: node))
         if let tunnels = tape.member("tunnels", of: node).flatMap(tape.elements(of:)) {
             details.tunnels = tunnels.prefix(limits.maxTunnels).compactMap(name(_:))
@@ -126,6 +127,10 @@ struct MessageBody {
         return details
     }
 
+    private func word(_ digits: JSONEntry?) -> UInt64? {
+        digits.flatMap(tape.string(of:)).flatMap { UInt64($0, radix: 16) }
+    }
+
     private func strings(_ entry: JSONEntry?) -> [String] {
         guard let elements = entry.flatMap(tape.elements(of:)) else { return [] }
         return elements.compactMap(tape.string(of:))
@@ -133,13 +138,34 @@ struct MessageBody {
 
     // MARK: SUBSCRIBE
 
-    /// Reads `since`. Both it and `data` may be missing or null.
-    func feedStart() throws(MessageError) -> FeedStart {
-        guard let data, data.kind != .null else { return .first }
+    /// Reads a SUBSCRIBE message. `data` and each of its members may be missing or null.
+    func subscription() throws(MessageError) -> Subscription {
+        var ignored = keys(of: root, besides: ["type", "data"])
+        guard let data, data.kind != .null else { return Subscription(ignoredFields: ignored) }
         guard data.kind == .object else { throw bad("data", #"an object such as {"since":"now"}"#) }
-        guard let since = member("since"), since.kind != .null else { return .first }
-        guard let text = tape.string(of: since) else { throw bad("data.since", #"a cursor, or "now""#) }
-        return FeedStart(since: text)
+        ignored += keys(of: data, besides: ["since", "last", "match"])
+        let since = try optionalMember("since", #"a cursor, or "now""#, tape.string(of:))
+        let last = try optionalMember("last", "a number of transactions") {
+            tape.integer(of: $0).flatMap { $0 >= 0 ? Int($0) : nil }
+        }
+        let filter = try optionalMember("match", FeedFilter.expectation) { entry in
+            tape.withVerbatimText(of: entry) { FeedFilter(String(decoding: $0, as: UTF8.self)) }
+        }
+        return Subscription(start: FeedStart(since: since, last: last), filter: filter, ignoredFields: ignored)
+    }
+
+    private func optionalMember<Value>(_ name: StaticString, _ expected: String, _ read: (JSONEntry) -> Value?)
+        throws(MessageError) -> Value?
+    {
+        guard let entry = member(name), entry.kind != .null else { return nil }
+        guard let value = read(entry) else { throw bad("data.\(name)", expected) }
+        return value
+    }
+
+    /// Returns a few of an object's other keys, shortened, because the node keeps them until it answers.
+    private func keys(of object: JSONEntry, besides known: [String]) -> [String] {
+        let keys = tape.members(of: object)?.compactMap { tape.string(of: $0.key) } ?? []
+        return keys.filter { !known.contains($0) }.prefix(8).map { String($0.unicodeScalars.prefix(64)) }
     }
 
     // MARK: Names

@@ -7,7 +7,7 @@ import JSON
 /// Handled one by one, each transaction would cost a write to the file and another for every peer. The transactions of
 /// one turn share these writes, and no timer holds any of them back.
 ///
-/// ``received(_:on:now:)`` reads the message (``MessageReader``), checks the transaction (``TransactionValidator``) and
+/// ``received(_:on:now:)`` reads the message (``MessageReader``), checks the transaction (``TransactionChecker``) and
 /// adds it to the turn's ``TransactionBatch``. ``identifyArrivals(now:)`` hashes the transactions that have gathered and
 /// looks them up in the pool (``PoolIndex``). At the end of the turn, ``BatchShell/finishBatch(now:)`` stores the batch
 /// and pushes it to the links that ``pushPlan()`` returns.
@@ -17,11 +17,11 @@ extension GossipNode {
     /// - Parameter bytes: one whole text message, which is not used after the call.
     package mutating func received(_ bytes: UnsafeRawBufferPointer, on link: LinkID, now: Instant) -> [GossipAction] {
         guard let source = links.source(of: link) else { return [] }
-        if let plain = PlainTransaction(message: bytes), validator.admit(plain) {
+        if let plain = PlainTransaction(message: bytes), checker.admit(plain) {
             batch.add(line: plain.text, from: source)
             return []
         }
-        if case .native = source, let plain = PlainTransaction(missed: bytes), validator.admit(plain) {
+        if case .native = source, let plain = PlainTransaction(missed: bytes), checker.admit(plain) {
             batch.add(line: plain.text, from: .reconciled(link))
             return []
         }
@@ -41,7 +41,7 @@ extension GossipNode {
         } catch {
             // A client's answers keep the order of its transactions.
             let actions = identifyArrivals(now: now)
-            batch.append(.rejected(error), source: source)
+            reject(error, from: source)
             return actions
         }
     }
@@ -65,11 +65,11 @@ extension GossipNode {
             return []
         case (.handshake(let handshake), _):
             return received(handshake, on: link, now: now)
-        case (.subscribe(let start), _):
+        case (.subscribe(let subscription), _):
             guard links[link]?.maySubscribe == true else {
                 return receivedUnreadable(.unknownType(MessageType.subscribe.rawValue), from: source)
             }
-            return [.subscribe(link, start)]
+            return [.subscribe(link, subscription)]
         case (_, .unknown), (_, .naive):
             return refuse(source)
         // Comparing pools.
@@ -122,7 +122,7 @@ extension GossipNode {
             guard case .transaction(let data, _) = content else { throw .unknownType("that is not TRANSACTION") }
             try admit(data, of: message, from: source)
         } catch {
-            batch.append(.rejected(error), source: source)
+            reject(error, from: source)
         }
     }
 
@@ -138,7 +138,7 @@ extension GossipNode {
         of bytes: UnsafeRawBufferPointer,
         from source: TransactionBatch.Source
     ) throws(Rejection) {
-        try validator.admit(data, on: reader.tape)
+        try checker.admit(data, on: reader.tape)
         batch.add(UnsafeRawBufferPointer(rebasing: bytes[data.range]), from: source)
     }
 
@@ -150,32 +150,43 @@ extension GossipNode {
             let arrival = batch.arrivals[index]
             switch result {
             case .failure(let rejection):
-                batch.append(.rejected(rejection), source: arrival.source)
-            // Inserting before the write makes a second copy in this batch a duplicate. `batchFailed` undoes it.
-            case .success(let id) where pool.insert(id, at: .pending):
-                let source = effectiveSource(of: id, from: arrival.source)
-                receivedNew(id, from: source, now: now)
-                batch.append(.new(id: id, text: arrival.text), source: source)
-                antiEntropy.received(id)
-                if case .reconciled(let link) = arrival.source {
-                    antiEntropy.found(on: link, bytes: arrival.text.count, now: now)
-                    catchUp.fetched(poolCount: pool.count, now: now)
-                }
+                reject(rejection, from: arrival.source)
+            case .success(let id) where needsValidation(from: arrival.source):
+                hold(id, arrival, now: now)
             case .success(let id):
-                if case .reconciled(let link) = arrival.source {
-                    antiEntropy.source.delivered(on: link, bytes: arrival.text.count)
-                }
-                batch.append(.duplicate(id: id, text: arrival.text), source: arrival.source)
-                actions += receivedDuplicate(id, from: arrival.source, now: now)
+                let more = enter(id, arrival, now: now)
+                if !more.isEmpty { actions += more }
             }
         }
         batch.removeArrivals()
         return actions
     }
 
-    /// Hashes the transactions that ``validator`` has admitted, and prepares the pool to look them up.
+    /// Adds an acceptable transaction to the pool and to the items of the batch, as a new one or as a duplicate.
+    @inline(__always)
+    mutating func enter(_ id: TransactionID, _ arrival: TransactionBatch.Arrival, now: Instant) -> [GossipAction] {
+        // Inserting before the write makes a second copy in this batch a duplicate. `batchFailed` undoes it.
+        guard pool.insert(id, at: .pending) else {
+            if case .reconciled(let link) = arrival.source {
+                antiEntropy.source.delivered(on: link, bytes: arrival.text.count)
+            }
+            batch.append(.duplicate(id: id, text: arrival.text), source: arrival.source)
+            return receivedDuplicate(id, from: arrival.source, now: now)
+        }
+        let source = effectiveSource(of: id, from: arrival.source)
+        receivedNew(id, from: source, now: now)
+        batch.append(.new(id: id, text: arrival.text), source: source)
+        antiEntropy.received(id)
+        if case .reconciled(let link) = arrival.source {
+            antiEntropy.found(on: link, bytes: arrival.text.count, now: now)
+            catchUp.fetched(poolCount: pool.count, now: now)
+        }
+        return []
+    }
+
+    /// Hashes the transactions that ``checker`` has admitted, and prepares the pool to look them up.
     mutating func identifyAdmitted() -> [Result<TransactionID, Rejection>] {
-        let results = validator.identifyAdmitted()
+        let results = checker.identifyAdmitted()
         pool.prepareToInsert(results.lazy.compactMap { try? $0.get() })
         return results
     }
@@ -184,7 +195,7 @@ extension GossipNode {
 
     private mutating func refuse(_ source: TransactionBatch.Source) -> [GossipAction] {
         if case .submitter = source {
-            batch.append(.rejected(.unknownType("of native peers")), source: source)
+            reject(.unknownType("of native peers"), from: source)
             return []
         }
         return [
@@ -203,7 +214,7 @@ extension GossipNode {
         case .naive:
             return [.notice(.ignoredMessage(error.description))]
         case .submitter:
-            batch.append(.rejected(rejection(error)), source: source)
+            reject(rejection(error), from: source)
             return []
         }
     }

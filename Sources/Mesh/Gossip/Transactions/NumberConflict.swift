@@ -2,8 +2,8 @@ import JSON
 
 /// Two different numbers that round to the same double, at the same place of two transactions.
 ///
-/// An identity rests on doubles (RFC 8785), so `{"id":1234567890123456789}` and `{"id":1234567890123456790}` have the
-/// same one. A pool can hold only the first, and must not acknowledge the second as a duplicate.
+/// An identity rounds fractions to doubles (RFC 8785), so `{"x":0.1}` and `{"x":0.10000000000000000001}` have the same
+/// one. A pool can hold only the first, and must not acknowledge the second as a duplicate.
 package struct NumberConflict: Equatable, Sendable, CustomStringConvertible {
     private static let maxShownCharacters = 60
 
@@ -22,7 +22,7 @@ package struct NumberConflict: Equatable, Sendable, CustomStringConvertible {
         "the transaction contains the number \(submitted.text.prefix(Self.maxShownCharacters)), "
             + "and an almost identical transaction is already stored with the number "
             + "\(stored.text.prefix(Self.maxShownCharacters)). "
-            + "Nodes compare numbers as 64-bit floating-point values, so they cannot tell the two transactions apart. "
+            + "Nodes compare fractions as 64-bit floating-point values, so they cannot tell the two transactions apart. "
             + "Write such numbers as strings"
     }
 }

@@ -89,6 +89,12 @@ package struct TransactionBatch: Sendable {
         bytes.append(contentsOf: line)
     }
 
+    /// Adds the text of a transaction that arrived in an earlier turn, and returns its range.
+    mutating func keep(_ text: [UInt8]) -> Range<Int> {
+        bytes += text
+        return bytes.count - text.count..<bytes.count
+    }
+
     mutating func removeArrivals() {
         arrivals.removeAll(keepingCapacity: true)
     }
@@ -120,8 +126,12 @@ package enum Rejection: Error, Equatable, Sendable, CustomStringConvertible {
     indirect case numberConflict(NumberConflict)
     case unusableField(String)
     case wrongHash(expected: String, found: String)
-    /// The pool file could not be written; nothing was stored.
+    /// The user's validator has rejected the transaction for this reason, which may be empty.
+    case byValidator(String)
+    /// The pool file could not be written, or the validator has not answered; nothing was stored.
     case notStored(String)
+    /// The transaction was written and forwarded, but the disk has failed afterwards.
+    case notSynchronised(String)
 
     /// An error code for programs, which stays the same across versions.
     package var code: String {
@@ -134,7 +144,8 @@ package enum Rejection: Error, Equatable, Sendable, CustomStringConvertible {
         case .numberConflict: "number_conflict"
         case .unusableField: "unusable_field"
         case .wrongHash: "wrong_hash"
-        case .notStored: "not_stored"
+        case .byValidator: "rejected"
+        case .notStored, .notSynchronised: "not_stored"
         }
     }
 
@@ -156,8 +167,12 @@ package enum Rejection: Error, Equatable, Sendable, CustomStringConvertible {
             "the transaction's \(name) is neither a string, a number, a boolean nor null"
         case .wrongHash(let expected, let found):
             "the transaction's hash is \(found), but its fields hash to \(expected)"
+        case .byValidator(let reason):
+            "the validator has rejected the transaction" + (reason.isEmpty ? "" : ": \(reason)")
         case .notStored(let problem):
             "the transaction could not be stored: \(problem)"
+        case .notSynchronised(let problem):
+            "the transaction may not have reached the disk, although peers may have it: \(problem)"
         }
     }
 }

@@ -79,6 +79,7 @@ extension Connection {
         case .readingRequest where !holdsInput: linger(after: .closed)
         case .lingering where !output.isEmpty: updateInterest()
         case .readingRequest, .answering: updateInterest()
+        case .streaming where exchange?.isFinite == true: updateInterest()
         // The frames that arrived before the upgrade are processed first, then the end.
         case .webSocket where holdsInput: updateInterest()
         case .exchanging: responseInputEnded()

@@ -16,6 +16,8 @@ final class HTTPExchange {
     var streamFraming = StreamFraming.chunked
     /// Whether the client of such an answer may stop reading for as long as it likes.
     var allowsPauses = false
+    /// Whether such an answer ends by itself.
+    var isFinite = false
 
     init(limits: HTTPLimits) {
         requests = HTTPRequestParser(limits: limits)
@@ -123,6 +125,10 @@ extension Connection {
     /// Whether more connections are open than the limit allows. Only reserved places are left for this one.
     package var isSurplus: Bool { listener.map { $0.connections > $0.maxConnections } ?? false }
 
+    /// How the system finds out that the client of a silent answer has vanished, as a laptop does when it sleeps.
+    private static let probeInterval: Duration = .seconds(10)
+    private static let probeAttempts = 2
+
     private var dateLine: [UInt8] { transport.date.line(at: transport.loop.now) }
 
     /// Answers the current request.
@@ -179,12 +185,17 @@ extension Connection {
 
     /// Starts an answer of unknown length. ``stream(_:)`` continues it until either side ends it.
     ///
-    /// - Parameter allowingPauses: true if the client may stop reading for longer than ``TransportLimits/stallTimeout``.
-    ///   The caller then has to limit the number of such streams, and their backlog.
-    package func beginStream(_ fields: HTTPFields, allowingPauses: Bool = false) {
+    /// - Parameters:
+    ///   - isFinite: true if the caller will end the answer. It then goes on if the client ends its output, as `nc`
+    ///     does after the request. For an endless answer, that is the only sign that the client has left.
+    ///   - allowingPauses: true if the client may stop reading for longer than ``TransportLimits/stallTimeout``.
+    ///     The caller then has to limit the number of such streams, and their backlog.
+    package func beginStream(_ fields: HTTPFields, isFinite: Bool = false, allowingPauses: Bool = false) {
         guard phase == .answering, let head = exchange?.request?.head else { return }
         exchange?.streamFraming = StreamFraming(for: head)
         exchange?.allowsPauses = allowingPauses
+        exchange?.isFinite = isFinite
+        if !isFinite { socket?.probePeer(every: Self.probeInterval, attempts: Self.probeAttempts) }
         var fields = fields
         if head.minorVersion > 0 { fields.add("Transfer-Encoding", "chunked") }
         fields.add("Connection", "close")

@@ -161,6 +161,6 @@ enum BenchVerb {
         guard try reporting(TemporaryRoot(around: layout)) != nil else { return [:] }
         var plan = try layout.loadPlan()
         plan.rolesOfNodes = status.roles
-        return status.members.reduce(into: [:]) { $0[$1.number] = plan.node($1.number).port }
+        return status.servers.reduce(into: [:]) { $0[$1.number] = plan.node($1.number).port }
     }
 }

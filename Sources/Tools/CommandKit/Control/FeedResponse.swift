@@ -36,16 +36,21 @@ package final class FeedResponse {
     ///
     /// - Parameters:
     ///   - cursor: nil to start with the first transaction.
+    ///   - last: how many of the newest transactions to start with if there is no cursor; nil for all.
+    ///   - match: the JSON object whose fields the transactions must have.
     ///   - node: nil lets the daemon choose one.
     package static func request(
         after cursor: String?,
+        last: Int?,
+        match: String?,
         from node: String?,
         follows: Bool,
         _ layout: Layout,
         _ waiter: DaemonWaiter
     ) throws(Failure) -> Start {
         let connection = try ControlConnection(to: layout, limits: HTTPLimits(bodyBytes: .max), waiter)
-        try connection.send(APICall(.feed, ["since": cursor, "node": node, "follow": follows]))
+        let call = APICall(.feed, ["since": cursor, "last": last, "match": match, "node": node, "follow": follows])
+        try connection.send(call)
         guard case .head(let head) = try connection.next(lacking: "the node has not answered") else {
             throw Failure(.failed, "the daemon's response has no head")
         }

@@ -135,7 +135,7 @@ package struct Formation {
             "\(nodes: zip(names, reasons).filter { $1 == reason }.map(\.0)) \(reason)"
         }
         return Failure(
-            names.count < status.members.count ? .someOnly : .failed,
+            names.count < status.servers.count ? .someOnly : .failed,
             lines.joined(separator: "\n"),
             advice: "Find out why with: supervisor logs \(node: names[0])"
         )
@@ -258,17 +258,18 @@ package struct FormedCluster {
     package func tell(_ invocation: Invocation) {
         let console = invocation.console
         let progress = status.progress
-        let nodes = ReadableText.count(progress.ready, "node")
+        let nodes = ReadableText.count(progress.readyMembers, "node")
         let links = ReadableText.count(status.mesh.links, "link")
         let time = ReadableText.duration(seconds: duration.seconds)
         if progress.isLinkless || status.mesh.isFormed && status.mesh.idle > 0 {
             console.note("\(progress.readyText) in \(time), \(progress.linksText)")
-        } else if progress.ready < 2 {
+        } else if progress.readyMembers < 2 {
             console.note("\(progress.readyText) in \(time)")
         } else if status.mesh.isFormed, status.mesh.isSparse {
             console.note("connected \(nodes) by \(progress.linksText) in \(time)")
         } else if status.mesh.isFormed {
-            console.note("formed a mesh of \(nodes) with \(links) in \(time)")
+            let clients = status.mesh.clients == 0 ? "" : "; \(ReadableText.count(status.mesh.clients, "client")) ready"
+            console.note("formed a mesh of \(nodes) with \(links) in \(time)\(clients)")
         } else if status.mesh.linksCut == 0 {
             console.note("\(progress.readyText) in \(time), \(progress.linksText) at the moment")
         } else {
@@ -428,13 +429,13 @@ extension ClusterEvent {
 }
 
 extension ClusterStatus {
-    package var hasUnknownPools: Bool { nodes.contains { $0.state == .ready && $0.transactions == nil } }
+    package var hasUnknownPools: Bool { readyMembers.contains { $0.transactions == nil } }
 
     /// Returns `origin` and the ready nodes that it can reach through ready nodes.
     ///
     /// - Parameter unknownPeers: what to assume for a node that does not report its peers.
     package func readyNodes(reachableFrom origin: String, unknownPeers: [String]) -> Set<String> {
-        var rest = nodes.filter { $0.state == .ready }.map { ($0.name, Set($0.peers ?? unknownPeers)) }
+        var rest = readyMembers.map { ($0.name, Set($0.peers ?? unknownPeers)) }
         var reached = [(origin, rest.first { $0.0 == origin }?.1 ?? [])]
         var next = 0
         while next < reached.count {
@@ -452,8 +453,9 @@ extension ClusterStatus {
         var progress = MeshProgress(ready: ready, nodes: nodes.count(where: \.state.isMeantToRun), mesh: mesh)
         if progress.isLinkless { progress.linksSeen = linksAmongPeers }
         if mesh.isSparse {
-            let hidden = nodes.count { $0.state == .ready && !$0.canBeDialled }
-            progress.linksPossible = (ready * (ready - 1) - hidden * (hidden - 1)) / 2
+            let members = progress.readyMembers
+            let hidden = readyMembers.count { !$0.canBeDialled }
+            progress.linksPossible = (members * (members - 1) - hidden * (hidden - 1)) / 2
         }
         return progress
     }

@@ -30,7 +30,7 @@ package struct Shortfall {
     /// Whether a node is about to get ready. Nodes that were stopped or have failed do not count.
     private var isStarting: Bool { !status.progress.isSettled(failed: status.nodes.count { $0.state == .failed }) }
 
-    private var readyNodes: [NodeStatus] { status.nodes.filter { $0.state == .ready } }
+    private var readyNodes: [NodeStatus] { status.readyMembers }
 
     /// Without a health check, such nodes count as ready between their crashes.
     private var crashedWithoutLinks: [NodeStatus] {
@@ -102,7 +102,7 @@ package struct Shortfall {
                     ? "\nThe port that a node has to listen on is in the environment variable PORT" : "")
         }
         let mayLinkOnDemand = !isStarting && !status.mesh.isFormed && readyNodes.contains { $0.transactions == nil }
-        let mayLackPort = status.members.contains {
+        let mayLackPort = status.servers.contains {
             $0.state == .starting && $0.pid != nil && ($0.listens ?? []).isEmpty
         }
         return "Wait longer with: supervisor wait \(includingPools ? "--converged " : "")--timeout 2m"

@@ -158,6 +158,8 @@ package struct StatusTable {
         if let count = node.transactions, let goal = node.catchingUpTo {
             remarks.append("catching up: \(count) of \(goal)")
         }
+        if node.rejected > 0 { remarks.append("rejected \(node.rejected)") }
+        if node.isClient { remarks.append("client") }
         if !node.isPublic { remarks.append("private") }
         if !node.speaksWebSocket { remarks.append("HTTP only") }
         if !node.outOfDate.isEmpty { remarks.append("out of date") }
@@ -293,7 +295,7 @@ extension ClusterStatus {
 
     /// The ready nodes, in groups that are not linked with each other.
     var linkedParts: [[String]] {
-        var rest = nodes.filter { $0.state == .ready }.map(\.name)
+        var rest = readyMembers.map(\.name)
         var parts: [[String]] = []
         while let first = rest.first {
             let part = readyNodes(reachableFrom: first, unknownPeers: [])

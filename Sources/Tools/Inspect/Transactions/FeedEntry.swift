@@ -23,6 +23,13 @@ struct FeedEntry {
         data = rest.dropLast()
     }
 
+    /// Returns the cursor of a line without a transaction, which follows those that a filter has left out.
+    static func cursor(aloneIn line: ArraySlice<UInt8>) -> ArraySlice<UInt8>? {
+        var rest = line
+        let cursor = takeString(after: #"{"cursor":""#, from: &rest)
+        return rest.elementsEqual(#""}"#.utf8) ? cursor : nil
+    }
+
     /// Takes a head, and the text after it up to the next quote.
     private static func takeString(after head: String, from rest: inout ArraySlice<UInt8>) -> ArraySlice<UInt8>? {
         guard skip(head, in: &rest), let quote = rest.firstIndex(of: UInt8(ascii: "\"")) else { return nil }

@@ -27,8 +27,15 @@ struct MeshReader {
     /// The cursor of the last transaction from that node; nil to start with the first.
     private var cursor: String?
     private var seen: Set<Digest256> = []
+    private let last: Int?
+    private let match: String?
 
-    init(from node: String?, _ invocation: Invocation) throws(Failure) {
+    /// - Parameters:
+    ///   - last: how many of the newest transactions to start with; nil for all.
+    ///   - match: the JSON object whose fields the transactions must have.
+    init(from node: String?, last: Int?, match: String?, _ invocation: Invocation) throws(Failure) {
+        self.last = last
+        self.match = match
         self.invocation = invocation
         layout = try invocation.layout()
         waiter = DaemonWaiter(invocation, layout)
@@ -85,7 +92,16 @@ struct MeshReader {
     /// - Returns: false if the command's time is over first.
     private mutating func read(follows: Bool, _ receive: Receiver) throws(Failure) -> Bool {
         repeat {
-            switch try FeedResponse.request(after: cursor, from: requestedNode, follows: follows, layout, waiter) {
+            let start = try FeedResponse.request(
+                after: cursor,
+                last: last,
+                match: match,
+                from: requestedNode,
+                follows: follows,
+                layout,
+                waiter
+            )
+            switch start {
             case .begun(let response):
                 if try read(response, receive) { return true }
             case .refused(let error):
@@ -140,14 +156,17 @@ struct MeshReader {
         var entries: [FeedEntry] = []
         var lastCursor: ArraySlice<UInt8>?
         for line in lines[...].nonEmptyLines {
-            guard let entry = FeedEntry(line) else {
+            if let entry = FeedEntry(line) {
+                lastCursor = entry.cursor
+                if seen.insert(entry.id).inserted { entries.append(entry) }
+            } else if let cursor = FeedEntry.cursor(aloneIn: line) {
+                lastCursor = cursor
+            } else {
                 throw Failure(
                     .failed,
                     "cannot parse this line of the feed: \(String(decoding: line.prefix(200), as: UTF8.self))"
                 )
             }
-            lastCursor = entry.cursor
-            if seen.insert(entry.id).inserted { entries.append(entry) }
         }
         if let lastCursor { cursor = String(decoding: lastCursor, as: UTF8.self) }
         return entries

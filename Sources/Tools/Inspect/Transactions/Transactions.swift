@@ -1,6 +1,7 @@
 import Basics
 import CommandKit
 import ControlAPI
+import Gossip
 import JSON
 import Posix
 
@@ -16,7 +17,7 @@ extension Verb {
         summary: "show the transactions that the nodes have stored",
         operands: "[ID]",
         operandCount: 0...1,
-        options: [Transactions.node, Transactions.lines, Transactions.follow],
+        options: [Transactions.node, Transactions.lines, Transactions.match, Transactions.follow],
         details: """
             Prints the transactions of one node, one per line, in the order in which that node stored them. You can pipe
             this output into `send -`. With --json, each line also has the transaction's id and its position, called
@@ -27,7 +28,8 @@ extension Verb {
 
             With -f, it keeps printing new transactions until the cluster is taken down or --timeout has passed. If the
             node stops or falls behind, the command continues with another node, and prints no transaction twice. If
-            some transactions have not been printed yet when the cluster is taken down, the command exits with an error.
+            a node may have transactions that were not printed when the cluster is taken down, the command exits with an
+            error.
 
             With both -f and --node, the command stays with the node that you chose. If that node stops, the command
             waits for it to start again. It switches only if you remove that node.
@@ -35,6 +37,7 @@ extension Verb {
         examples: [
             ("transactions", "print all transactions"),
             ("transactions -n 5 -f", "print the last five, and then each new one"),
+            (#"transactions --match '{"to":"bob"}'"#, "print the transactions whose field `to` is \"bob\""),
             ("transactions --node node-2", "print the transactions of node-2"),
         ],
         run: Transactions.run
@@ -53,18 +56,26 @@ enum Transactions {
         value: "COUNT",
         "print only this many of the newest transactions (default: all)"
     )
+    static let match = CommandOption(
+        "match",
+        value: "JSON",
+        "print only the transactions that have all fields of this object, with the same values"
+    )
     static let follow = CommandOption("follow", letter: "f", "show new transactions as they are stored")
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let arguments = invocation.arguments
         let name = try arguments[node].map(invocation.node(named:))
         let count = try arguments.numberOrAll(lines, of: invocation.verb) ?? .max
+        if let filter = arguments[match], FeedFilter(filter) == nil {
+            throw .usage("--match needs \(FeedFilter.expectation), in single quotes", of: invocation.verb)
+        }
         guard let id = arguments.operands.first else {
             return try list(last: count, of: name, follows: arguments.has(follow), invocation)
         }
-        if arguments.has(follow) || arguments.has(lines) {
+        if arguments.has(follow) || arguments.has(lines) || arguments.has(match) {
             throw .usage(
-                "an id names a single transaction, so it cannot be combined with -f or -n",
+                "an id names a single transaction, so it cannot be combined with -f, -n or --match",
                 of: invocation.verb
             )
         }
@@ -87,9 +98,16 @@ enum Transactions {
 
     private static func list(last count: Int, of node: String?, follows: Bool, _ invocation: Invocation) throws(Failure)
     {
-        if follows { Readable.endWaitsWithReaderOfOutput() }
-        var reader = try MeshReader(from: node, invocation)
+        let filter = invocation.arguments[match]
         let printAll = { (entries: [FeedEntry]) throws(Failure) in try print(entries, invocation) }
+        guard follows else {
+            var reader = try MeshReader(from: node, last: count < .max ? count : nil, match: filter, invocation)
+            try reader.readStored(printAll)
+            return reader.noteOtherPools()
+        }
+        Readable.endWaitsWithReaderOfOutput()
+        // A follower may have to go on with another node, and has to know then which transactions are old. So it reads all.
+        var reader = try MeshReader(from: node, last: nil, match: filter, invocation)
         if count < .max {
             var last: [FeedEntry] = []
             try reader.readStored { entries in
@@ -97,10 +115,8 @@ enum Transactions {
                 if last.count / 2 > count { last.removeFirst(last.count - count) }
             }
             try printAll(last.suffix(count))
-        } else if !follows {
-            try reader.readStored(printAll)
         }
-        if follows { try reader.follow(printAll) } else { reader.noteOtherPools() }
+        try reader.follow(printAll)
     }
 
     // MARK: Printing
@@ -130,9 +146,17 @@ enum Transactions {
     }
 
     private static func looksLikeMessage(_ text: UnsafeRawBufferPointer) -> Bool {
-        // Parsing every transaction would be slow. A quick look finds the type, unless escapes hide it.
-        let mayBeMessage = JSONPeek.string("type", in: text) != nil || text.contains(UInt8(ascii: "\\"))
-        guard mayBeMessage, let value = try? JSONValue(parsing: Array(text)) else { return false }
+        guard mayHaveTypeOfMessage(text), let value = try? JSONValue(parsing: Array(text)) else { return false }
         return value["type"] == "TRANSACTION" && value["data"] != nil
+    }
+
+    /// Rules out most transactions with a quick look, because parsing all would be slow. An escape may hide the type.
+    private static func mayHaveTypeOfMessage(_ text: UnsafeRawBufferPointer) -> Bool {
+        var members = JSONPeek.Members(of: text)
+        while let name = members.next() {
+            if name.contains(UInt8(ascii: "\\")) { return true }
+            if name.elementsEqual("type".utf8) { return members.string?.elementsEqual("TRANSACTION".utf8) ?? true }
+        }
+        return false
     }
 }

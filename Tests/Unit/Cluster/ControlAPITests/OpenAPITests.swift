@@ -41,12 +41,16 @@ import Testing
         var mesh = MeshStatus(isFormed: true, isConverged: true, links: 1, linksExpected: 1, degree: 3, isSparse: true)
         (mesh.hook, mesh.blocked) = ("ready", 1)
         mesh.idle = 1
+        mesh.clients = 1
+        mesh.isUndecided = true
         mesh.lostLinks = [NodePair("node-1", "node-2")]
         mesh.crashLoops = ["node-1": CrashLoop(crashes: 2, uptime: .seconds(1))]
         var node = NodeStatus(name: "node-1", number: 1, state: .ready, port: 4001, isPublic: true, directory: "/x")
         node.isSlowToStart = true
         node.lastRunLogStart = 80
         node.catchingUpTo = 9
+        node.isClient = true
+        node.rejected = 1
         node.problems = ["refuses transactions"]
         node.isJob = true
         node.runsOnRequest = true

@@ -84,9 +84,24 @@ import Testing
     @Test func aFailureOfTheOtherThreadIsNoticed() throws {
         var file = PoolFile(opened: try File.open("/dev/null", .updating), end: 0)
         _ = try file.append(Self.node(submitting: 10).batch, .normal)
-        #expect(throws: SystemCallError.self) { while try file.synchroniseInBackground() {} }
+        #expect(throws: SystemCallError.self) { try file.synchroniseOnOtherThread() }
         #expect(file.failure != nil)
-        #expect(try file.synchroniseInBackground() == false, "recovering does it")
+        #expect(file.isOnDisk(upTo: file.end) == false)
+    }
+
+    @Test func nothingCountsAsOnTheDiskBeforeTheFolderIs() throws {
+        let folder = try TemporaryFolder()
+        try folder.write("transactions.json", "[]\n")
+        let opened = try PoolFolder(locking: folder.path)
+        var file = PoolFile(opened: try File.open(opened.poolPath, .updating), end: 0)
+        _ = try file.append(Self.node(submitting: 10).batch, .strict)
+        let first = file.end
+        #expect(file.isOnDisk(upTo: first) == false)
+        try file.synchroniseOnOtherThread(with: opened.descriptor)
+        _ = try file.append(Self.node(submitting: 20).batch, .normal)
+        #expect(file.isOnDisk(upTo: first) == true)
+        #expect(file.isOnDisk(upTo: file.end) == false)
+        _ = consume opened
     }
 
     @Test func aBurstIsSynchronisedEarly() throws {
@@ -99,7 +114,7 @@ import Testing
             _ = try file.append(node.batch, .normal)
         }
         #expect(file.isSynchronisationDue == true)
-        while try file.synchroniseInBackground() {}
+        try file.synchroniseOnOtherThread()
         #expect(file.isSynchronisationDue == false)
     }
 
@@ -110,7 +125,8 @@ import Testing
         var locations: [TextLocation] = []
         for size in 1...200 {
             locations += try file.append(Self.node(submitting: size).batch, .normal)
-            _ = try file.synchroniseInBackground()
+            try file.collectSynchronisation()
+            try file.beginSynchronisation()
         }
         for (index, location) in locations.enumerated() {
             #expect(
@@ -118,7 +134,7 @@ import Testing
                     + #"{"text":""}"#.utf8.count
             )
         }
-        while try file.synchroniseInBackground() {}
+        try file.synchroniseOnOtherThread()
         #expect(try JSONValue(parsing: try folder.text("transactions.json")).array?.count == 200)
     }
 
@@ -140,5 +156,15 @@ import Testing
         #expect(String(decoding: text, as: UTF8.self) == #"{"text":"\#(String(repeating: "x", count: 20))"}"#)
         let everything = try file.read(at: 0, count: Int(file.end))
         #expect(String(decoding: everything, as: UTF8.self) + "\n]\n" == whole)
+    }
+}
+
+extension PoolFile {
+    fileprivate mutating func synchroniseOnOtherThread(with folder: Int32? = nil) throws {
+        repeat {
+            try beginSynchronisation(with: folder)
+            _ = try Readable.wait(for: [try #require(synchroniser).resultDescriptor], until: .distantFuture)
+            try collectSynchronisation()
+        } while hasUnsynchronisedBytes
     }
 }

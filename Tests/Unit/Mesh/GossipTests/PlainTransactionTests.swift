@@ -15,7 +15,7 @@ import Testing
     /// Returns the verdict on a message, or nil if it is not plain.
     private func verdict(on message: [UInt8]) throws -> Result<TransactionID, Rejection>? {
         try message.withUnsafeBytes { bytes in
-            var validator = TransactionValidator(limits: GossipLimits())
+            var validator = TransactionChecker(limits: GossipLimits())
             guard let plain = PlainTransaction(message: bytes), validator.admit(plain) else { return nil }
             var reader = MessageReader(limits: GossipLimits())
             guard case .transaction(let data, isMissed: false) = try reader.read(bytes) else {

@@ -71,6 +71,7 @@ struct UpPlanner {
         {
             throw APIError(.configuration, "\(layout.configFile): \(clash)")
         }
+        if !request.isPublic { try checkPrivacy(of: plan.create.map(\.settings)) }
         if !new.isEmpty { try checkReach(of: plan.all) }
         plan.createsCluster = !isCreated && nodes.isEmpty && plan.takenBack.isEmpty
         return plan
@@ -318,6 +319,18 @@ struct UpPlanner {
             .badRequest,
             "node-\(last) is out of range: node numbers go up to \(cluster.nodeNumbers.upperBound) "
                 + "with base_port \(cluster.basePort); ask for fewer nodes, or change base_port"
+        )
+    }
+
+    /// Refuses private nodes that speak only HTTP. Over HTTP, each end of a link has to accept requests.
+    private func checkPrivacy(of new: [NodeSettings]) throws(APIError) {
+        guard let node = new.first(where: { !$0.usesWebSocket }) else { return }
+        let role = cluster.overrides[node.number]?.usesWebSocket == false ? nil : node.role
+        throw APIError(
+            .configuration,
+            "\(node.name) cannot be private, because it speaks only HTTP, so no node could answer it. "
+                + "Add it without --private, or delete `websocket: false` from "
+                + "\(role.map { "roles.\($0.name)" } ?? "overrides.\(node.name)") in \(layout.configFile)"
         )
     }
 

@@ -5,11 +5,11 @@ import Testing
 @testable import Gossip
 
 @Suite("Transaction validator")
-struct TransactionValidatorTests {
+struct TransactionCheckerTests {
     private func validate(_ text: String, limits: GossipLimits = GossipLimits()) throws -> Digest256 {
         var tape = JSONTape()
         let data = try tape.parse(text)
-        var validator = TransactionValidator(limits: limits)
+        var validator = TransactionChecker(limits: limits)
         try validator.admit(data, on: tape)
         return try validator.identifyAdmitted()[0].get()
     }

@@ -6,7 +6,7 @@ import JSON
 /// The identity is the SHA-256 of the canonical form (RFC 8785) of `data`, so that the same transaction in another
 /// notation has the same identity. Hashing takes most of the time, and several messages are hashed faster together than
 /// one after the other. So ``admit(_:on:)`` checks everything else, and ``identifyAdmitted()`` computes all hashes.
-struct TransactionValidator {
+struct TransactionChecker {
     /// The member `hash` of a transaction, which has to be that of its fields.
     private enum WrittenHash {
         case digest(Digest256)
@@ -32,19 +32,26 @@ struct TransactionValidator {
     }
 
     /// Checks a transaction, except for its hash.
-    mutating func admit(_ data: JSONEntry, on tape: JSONTape) throws(Rejection) {
+    ///
+    /// - Returns: whether it has a whole number that a double cannot hold.
+    @discardableResult
+    mutating func admit(_ data: JSONEntry, on tape: JSONTape) throws(Rejection) -> Bool {
         guard data.kind == .object else { throw .notAnObject }
         guard data.range.count <= limits.transactionBytes else {
             throw .tooLarge(bytes: data.range.count, limit: limits.transactionBytes)
         }
         let hash = try admitHash(of: data, on: tape)
+        var hasLongWholeNumber = false
         do {
-            try messages.append { output throws(JSONError) in try tape.appendCanonicalText(of: data, to: &output) }
+            try messages.append { output throws(JSONError) in
+                hasLongWholeNumber = try tape.appendCanonicalText(of: data, to: &output)
+            }
         } catch {
             if hash != nil { messages.removeLast() }
             throw .numberOutOfRange("\(error)")
         }
         admitted.append(hash)
+        return hasLongWholeNumber
     }
 
     /// Does the same without a tape. Returns false if the transaction is too large, which ``admit(_:on:)`` then reports.

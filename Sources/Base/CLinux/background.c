@@ -9,6 +9,7 @@
 #include <netinet/in.h>
 #include <nss.h>
 #include <pthread.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -132,6 +133,9 @@ int linux_synchronise(struct linux_synchronisation request) {
 // library would create a heap for it.
 static void *synchronise_on_request(void *argument) {
     int requests = (int)((uintptr_t)argument >> 32), results = (int)((uintptr_t)argument & UINT32_MAX);
+    // A batch thread does not interrupt others when it wakes. With few processors, those are the peers that are just
+    // receiving the transaction. If the system refuses, the thread works all the same.
+    sched_setscheduler(0, SCHED_BATCH, &(struct sched_param){0});
     struct linux_synchronisation request;
     while (read(requests, &request, sizeof request) == sizeof request) {
         int32_t code = linux_synchronise(request);

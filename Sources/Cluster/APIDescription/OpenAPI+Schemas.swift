@@ -113,8 +113,9 @@ extension OpenAPI {
     private static var feedEntry: JSONValue {
         JSONSchema.object([
             DeclaredField("cursor", schema: JSONSchema.text),
-            DeclaredField("id", schema: JSONSchema.text),
-            DeclaredField("data", schema: JSONSchema.anyObject),
+            DeclaredField("id", isRequired: false, schema: JSONSchema.text),
+            DeclaredField("data", isRequired: false, schema: JSONSchema.anyObject),
+            DeclaredField("caught_up", isRequired: false, schema: JSONSchema.flag),
         ])
     }
 

@@ -16,7 +16,7 @@ package struct SimulationSettings: Sendable {
     package var topology = Topology.full
     /// How often links lose, duplicate and reorder messages.
     package var quality = LinkQuality.perfect
-    /// Whether nodes synchronise their pool files before they acknowledge transactions.
+    /// Whether nodes synchronise every transaction at once, and not only those that they acknowledge.
     package var isStrict = false
     /// Minimum size of a transaction's `data` in bytes.
     package var transactionBytes = 0

@@ -56,7 +56,7 @@ extension Simulator {
         for number in hosts[index].disk.losePower(now: now, using: &random) {
             ledger.erased(number)
             let entry = ledger.entries[number]
-            if settings.isStrict, entry.isAcknowledged, entry.holders == 0 { throw .lost(entry.id) }
+            if entry.isAcknowledged, entry.holders == 0 { throw .lost(entry.id) }
         }
     }
 

@@ -64,12 +64,15 @@ struct PodNames {
 }
 
 extension ClusterPlan {
-    /// This plan with one list of known peers for all nodes, if a configured peer does not exist yet.
+    /// This plan with one list of known peers for all nodes, if a configured peer does not exist yet, or is a client.
     ///
     /// Each node would otherwise get its own replacement for that peer. Two nodes would then need two StatefulSets, and
     /// adding node-3 would merge the sets and rename a pod.
     fileprivate var sharingSubstitutePeers: ClusterPlan {
-        guard mesh.knownPeers.contains(where: { $0 > nodes && node($0).isPublic }) else { return self }
+        let hasReplacedPeer = mesh.knownPeers.map(node).contains { peer in
+            peer.isPublic && (peer.number > nodes || peer.isBesideMesh && !peer.isJob && !peer.canBeKnownPeer)
+        }
+        guard hasReplacedPeer else { return self }
         let lists = Set((1...nodes).map { knownNumbers(of: $0, existing: 1...nodes) })
         guard lists.count > 1 else { return self }
         var plan = self

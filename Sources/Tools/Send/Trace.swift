@@ -57,6 +57,7 @@ enum Trace {
     ) throws(Failure) -> Reach {
         var checkedAt = microsecondsNow
         var status = try client.status()
+        spread.clients = Set(status.nodes.filter(\.isClient).map(\.name))
         var reach = Reach(status, from: spread.origin)
         var pause = firstPollInterval
         var nextPoll = MonotonicClock.now() + pause

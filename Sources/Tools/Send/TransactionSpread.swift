@@ -35,6 +35,8 @@ struct TransactionSpread {
 
     /// The transaction's text as it was submitted, and in canonical form; both without white space.
     private let texts: [[UInt8]]
+    /// The clients of the mesh. One that reads a feed gets the transaction too, but is no step on its way.
+    var clients: Set<String> = []
     private var tape = JSONTape()
     private var identities = TransactionIdentities()
 
@@ -82,6 +84,7 @@ struct TransactionSpread {
             if case .skipped(let count, _) = event { missed += count }
             return
         }
+        if clients.contains(message.to) || clients.contains(message.from) { return }
         if message.count > 1 { missed += message.count }
         guard let isCatchingUp = carries(message), let sent = Timestamp.microseconds(in: message.time) else { return }
         start = min(start, sent)

@@ -12,11 +12,12 @@ extension Verb {
         summary: "wait until the nodes are connected, agree, or reach a state",
         options: [Wait.formed, Wait.converged, Wait.node, Wait.state],
         details: """
-            Waits until all the conditions that you give are true at the same time. The default is --formed. During a
-            long wait, the command prints what is still missing. If it times out, it exits with code 5.
+            Waits until all the conditions that you give are true at the same time. Without a condition, it waits until
+            the mesh has formed and its clients are ready. During a long wait, the command prints what is still missing.
+            If it times out, it exits with code 5.
 
-            --formed and --converged ignore nodes that are stopped or paused. If your programs do not connect to each
-            other, the mesh is formed as soon as they are ready.
+            --formed and --converged ignore the clients of a built-in mesh, and nodes that are stopped or paused. If
+            your programs do not connect to each other, the mesh is formed as soon as they are ready.
 
             The command fails at once if waiting cannot help. This happens if a node is in the state `failed`, for
             example after too many crashes. With --converged, it also happens if the supervisor has no way to read the
@@ -211,6 +212,7 @@ struct WaitProgress {
 struct WaitCondition: Equatable, Sendable {
     private var needsFormed: Bool
     private(set) var needsConverged: Bool
+    private var needsClients: Bool
     private let state: NodeState
     /// The nodes that must have the state; nil for none.
     private let nodes: NodeSelection?
@@ -224,7 +226,8 @@ struct WaitCondition: Equatable, Sendable {
         } else {
             nodes = arguments.has(Wait.state) ? .all : nil
         }
-        needsFormed = arguments.has(Wait.formed) || !needsConverged && nodes == nil
+        needsClients = !arguments.has(Wait.formed) && !needsConverged && nodes == nil
+        needsFormed = arguments.has(Wait.formed) || needsClients
     }
 
     var needsMesh: Bool { needsFormed || needsConverged }
@@ -234,11 +237,16 @@ struct WaitCondition: Equatable, Sendable {
         var condition = self
         condition.needsConverged = false
         condition.needsFormed = true
+        condition.needsClients = true
         return condition
     }
 
+    private func shortfall(in status: ClusterStatus) -> Shortfall {
+        Shortfall(needsClients ? status : status.withoutClients)
+    }
+
     func holds(in status: ClusterStatus) -> Bool {
-        let shortfall = Shortfall(status)
+        let shortfall = shortfall(in: status)
         if needsFormed, !shortfall.isFormed { return false }
         if needsConverged, !shortfall.isConverged { return false }
         return mismatches(in: status).isEmpty
@@ -246,7 +254,7 @@ struct WaitCondition: Equatable, Sendable {
 
     /// Throws if the condition cannot hold, however long the command waits.
     func requireChance(in status: ClusterStatus) throws(Failure) {
-        let shortfall = Shortfall(status)
+        let shortfall = shortfall(in: status)
         if needsMesh, let failure = shortfall.failedNodes { throw failure }
         // Unknown pools are an error only once a link exists. Before that, the programs may turn out to make no links.
         if needsConverged, status.mesh.isConverged == nil, status.mesh.links + status.mesh.linksCut > 0 {
@@ -263,13 +271,13 @@ struct WaitCondition: Equatable, Sendable {
         let mismatches = mismatches(in: status)
         if !mismatches.isEmpty { return mismatches }
         let labels = NodeLabels(status)
-        let lines = Shortfall(status).lines(includingPools: needsConverged).map { $0.text(with: labels) }
+        let lines = shortfall(in: status).lines(includingPools: needsConverged).map { $0.text(with: labels) }
         return lines.isEmpty ? [status.progress.linksText] : lines
     }
 
     func timeout(in status: ClusterStatus) -> Failure {
         let mismatches = mismatches(in: status)
-        if mismatches.isEmpty { return Shortfall(status).timeout(includingPools: needsConverged) }
+        if mismatches.isEmpty { return shortfall(in: status).timeout(includingPools: needsConverged) }
         return Failure(
             .timedOut,
             "timed out: \(mismatches.joined(separator: "; "))",

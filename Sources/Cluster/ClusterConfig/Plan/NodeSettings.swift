@@ -340,6 +340,12 @@ extension ClusterPlan {
     /// Whether one of the roles has built-in nodes. The mesh then consists of those, and of the programs that join them.
     package var hasBuiltInRole: Bool { roles.contains { $0.isBuiltIn && $0.nodes > 0 } }
 
+    /// The roles that are members of a built-in mesh from their start; nil unless another role may be a client.
+    package var rolesOfBuiltInMesh: Set<String>? {
+        let certain = memberRoles.filter { !sample(of: $0).isBesideMesh }
+        return certain.count == memberRoles.count ? nil : Set(certain.compactMap(\.name))
+    }
+
     /// Whether connections between nodes are to pass through the wire: a program of the user's own applies no faults.
     package var observesConnections: Bool {
         wire == .all

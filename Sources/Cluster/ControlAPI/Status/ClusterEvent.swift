@@ -219,8 +219,8 @@ extension MeshProgress {
     /// Whether no hook is running, and at most `failed` of the nodes that should run are not ready.
     package func isSettled(failed: Int) -> Bool { mesh.hook == nil && ready + failed >= nodes }
 
-    /// Whether every node that should run is ready and linked.
-    package var isUp: Bool { isSettled(failed: 0) && mesh.isFormed }
+    /// Whether every node that should run is ready, stays so, and is linked.
+    package var isUp: Bool { isSettled(failed: 0) && mesh.isFormed && mesh.crashLoops.isEmpty }
 
     /// `3 of 3 nodes ready, 3 of 3 links, formed and converged`.
     package var sentence: String {

@@ -78,6 +78,14 @@ package struct ClusterStatus: Equatable, Sendable {
     /// The nodes of the mesh: all but the jobs and the clients.
     package var members: [NodeStatus] { nodes.filter { !$0.isJob && !$0.isClient } }
     package var readyMembers: [NodeStatus] { nodes.filter { $0.state == .ready && !$0.isClient } }
+    /// The status as it would be if the mesh had no clients.
+    package var withoutClients: ClusterStatus {
+        var status = self
+        status.nodes.removeAll(where: \.isClient)
+        status.mesh.clients = 0
+        for node in nodes where node.isClient { status.mesh.crashLoops[node.name] = nil }
+        return status
+    }
     package var takesTransactions: Bool { sample == nil }
     /// The number of all faults: those of links, those of nodes, and traps.
     package var faultCount: Int { nodes.reduce(mesh.faults.count + traps.count) { $0 + $1.faults.texts.count } }

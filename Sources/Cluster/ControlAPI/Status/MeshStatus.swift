@@ -3,7 +3,7 @@ import JSON
 /// The state of the mesh.
 package struct MeshStatus: Equatable, Sendable {
     /// Whether all ready nodes that can be linked are, or in a partial mesh, whether they are connected through each
-    /// other. True for a single ready node, and false while there are ``crashLoops``.
+    /// other. True for a single ready node, and false while a member is in ``crashLoops``.
     package var isFormed: Bool
     /// Whether the mesh is formed, the pools of all ready nodes are equal, and no removed node is handing over its pool.
     /// Nil if a ready node does not report its pool.

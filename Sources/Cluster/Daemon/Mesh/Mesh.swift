@@ -298,9 +298,7 @@ struct Mesh {
             required: splits.requiredNodes
         )
         if expected == .auto, policy.topology == .full { chooseShape(at: now, traffic) }
-        if readyCount == meantToRun.count, loops.hasNewcomers, progress(during: nil).mesh.isFormed {
-            loops.meshFormed()
-        }
+        if readyCount == meantToRun.count, loops.hasNewcomers, progress(during: nil).isUp { loops.meshFormed() }
     }
 
     /// Decides whether the programs mean to make a full mesh, or only a connected one.
@@ -354,10 +352,11 @@ struct Mesh {
         let isAtRest =
             formation.readyCount == 1 || isLinkless && formation.readyCount > 0 || hasHadJob && reaches.isEmpty
         let crashLoops = loops.current
+        let areMembersStable = crashLoops.keys.allSatisfy(isClient)
         let isConverged = isAtRest ? !formation.hasDifferentPools : formation.isConverged
         var mesh = MeshStatus(
-            isFormed: (isAtRest || formation.isFormed && !isSplit) && crashLoops.isEmpty && !clients.isUndecided,
-            isConverged: isConverged.map { $0 && !isSplit && crashLoops.isEmpty && !hasHandovers },
+            isFormed: (isAtRest || formation.isFormed && !isSplit) && areMembersStable && !clients.isUndecided,
+            isConverged: isConverged.map { $0 && !isSplit && areMembersStable && !hasHandovers },
             links: isLinkless ? 0 : formation.links,
             linksExpected: isLinkless ? 0 : linksExpected,
             degree: policy.topology == .partial ? policy.degree : nil,

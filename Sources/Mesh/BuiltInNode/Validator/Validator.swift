@@ -26,8 +26,8 @@ final class Validator {
     private lazy var restartTimer = DeadlineTimer(loop) { [unowned self] in start() }
     private lazy var silenceTimer = DeadlineTimer(loop) { [unowned self] in checkSilence() }
     private var lastVerdictAt = Instant.origin
-    /// The last line that the current process has written to standard error.
-    private var lastRemark: String?
+    /// The last lines that the current process has written to standard error.
+    private var remarks: [String] = []
     private var failure: (text: String, time: Instant)?
     private var nextPause = Duration.zero
 
@@ -47,7 +47,7 @@ final class Validator {
     }
 
     func start() {
-        lastRemark = nil
+        remarks = []
         do {
             let settings = worker.settings
             process = try ValidatorProcess(command, in: settings.folder, as: settings.name, loop: loop) {
@@ -71,6 +71,7 @@ final class Validator {
         worker.execute(worker.node.identifyArrivals(now: loop.now))
         if let process {
             process.write(worker.node.takeValidationRequests())
+            if worker.flow.isValidatorBehind, lastVerdictAt == loop.now { process.gatherOutput() }
         } else {
             worker.node.validatorFailed(worker.isStopping ? "the node is stopping" : failure?.text ?? "")
         }
@@ -87,12 +88,13 @@ final class Validator {
                 lastVerdictAt = loop.now
                 nextPause = .zero
             } catch {
-                lastRemark = nil
-                fail("has printed a line that \(error): \(Self.quoted(line)). Print everything else to standard error")
+                remarks = []
+                fail("has printed a line that \(error): \(Self.quoted(line)). \(error.advice)")
             }
         case .remark(let line):
             worker.log.write(.info, "validator: \(line)")
-            if !line.allSatisfy(\.isWhitespace) { lastRemark = Self.quoted(line.utf8) }
+            if !line.allSatisfy(\.isWhitespace) { remarks.append(line) }
+            if remarks.count > ErrorLine.searchedLines { remarks.removeFirst() }
         case .exited(let status):
             fail("has exited" + (status.map { " (\($0))" } ?? ""))
         }
@@ -104,15 +106,17 @@ final class Validator {
 
     private func checkSilence() {
         guard silenceDeadline <= loop.now else { return }
+        let seconds = Self.timeout.components.seconds
         fail(
-            "has not answered for \(Self.timeout.components.seconds) seconds. It has to flush its output after each line"
+            "has not answered for \(seconds) seconds. It may be stuck, or it does not flush its output after each line"
         )
     }
 
     /// - Parameter event: what the validator has done, as the rest of a sentence about it.
     private func fail(_ event: String) {
         process.take()?.end()
-        let text = "the validator \(event)" + (lastRemark.map { ". Its last message was: \($0)" } ?? "")
+        let remark = ErrorLine.telling(in: remarks).map { ". It has reported: \(Self.quoted($0.utf8))" }
+        let text = "the validator \(event)" + (remark ?? "")
         failure = (text, loop.now)
         worker.log.write(.error, text)
         worker.node.validatorFailed(text)

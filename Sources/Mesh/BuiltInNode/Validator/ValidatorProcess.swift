@@ -13,7 +13,10 @@ final class ValidatorProcess {
         case exited(ExitStatus?)
     }
 
+    private static let gatherTime: Duration = .milliseconds(1)
+
     private let loop: EventLoop
+    private lazy var gatherTimer = DeadlineTimer(loop) { [weak self] in self?.endGathering() }
     private let report: (Event) -> Void
     private let input: Pipe
     private var unwritten: [UInt8] = []
@@ -50,6 +53,27 @@ final class ValidatorProcess {
         if requests.isEmpty { return }
         unwritten += requests
         if !room.isRegistered { writeRequests() }
+    }
+
+    /// Lets the output gather for a moment.
+    ///
+    /// A validator flushes each verdict. If the node woke for every line, it would store and forward the transactions
+    /// one by one, and take the processor from the validator.
+    func gatherOutput() {
+        guard output.isRegistered, !gatherTimer.isSet else { return }
+        do {
+            try loop.modify(output, interest: [])
+            gatherTimer.set(after: Self.gatherTime)
+        } catch {
+            // The node then reads each line as it comes.
+        }
+    }
+
+    private func endGathering() {
+        guard output.isRegistered else { return }
+        // If this fails, the validator runs into its timeout.
+        try? loop.modify(output, interest: .readable)
+        output.read()
     }
 
     /// Closes the pipes, and kills the process with all that it has started. No event follows.

@@ -220,8 +220,11 @@ extension GossipNode {
     }
 
     private func rejection(_ error: MessageError) -> Rejection {
-        if case .unknownType(let type) = error { return .unknownType(type) }
-        return .malformedMessage(error.description)
+        switch error {
+        case .unknownType(let type): .unknownType(type)
+        case .badMember: .badField(error.description)
+        case .notJSON, .notAnObject, .noType: .malformedMessage(error.description)
+        }
     }
 
     // MARK: The batch

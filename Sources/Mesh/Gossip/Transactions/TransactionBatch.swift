@@ -118,6 +118,8 @@ package struct TransactionBatch: Sendable {
 /// Why a transaction was not accepted.
 package enum Rejection: Error, Equatable, Sendable, CustomStringConvertible {
     case malformedMessage(String)
+    /// A message of a known type has a field that is missing or wrong.
+    case badField(String)
     case unknownType(String)
     case notAnObject
     case tooLarge(bytes: Int, limit: Int)
@@ -136,7 +138,7 @@ package enum Rejection: Error, Equatable, Sendable, CustomStringConvertible {
     /// An error code for programs, which stays the same across versions.
     package var code: String {
         switch self {
-        case .malformedMessage: "malformed_message"
+        case .malformedMessage, .badField: "malformed_message"
         case .unknownType: "unknown_type"
         case .notAnObject: "not_an_object"
         case .tooLarge: "too_large"
@@ -153,6 +155,8 @@ package enum Rejection: Error, Equatable, Sendable, CustomStringConvertible {
         switch self {
         case .malformedMessage(let problem):
             "not a message: \(problem); expected {\"type\":\"TRANSACTION\",\"data\":{…}}"
+        case .badField(let problem):
+            problem
         case .unknownType(let type):
             "unknown message type \(type); expected HANDSHAKE, TRANSACTION or SUBSCRIBE"
         case .notAnObject:

@@ -44,4 +44,13 @@ package enum BadVerdict: Error, Equatable, Sendable, CustomStringConvertible {
         case .outOfTurn: "is not about the transaction that is next"
         }
     }
+
+    /// What the validator has to do instead.
+    package var advice: String {
+        switch self {
+        case .notAnObject: "Print everything but the verdicts to standard error"
+        case .noID, .noDecision: #"A verdict looks like {"id":"…","accept":true}"#
+        case .outOfTurn: "Answer each transaction once, in the order of arrival"
+        }
+    }
 }

@@ -110,11 +110,13 @@ struct Disk: Sendable {
         }
         hops[number] = UInt8(min(hop, Int(Self.absent) - 1))
         if isStrict {
-            synchronised = lines.count
+            synchroniseNow()
         } else if synchronisesAt == nil {
             synchronisesAt = now + Self.synchronisationDelay
         }
     }
+
+    mutating func synchroniseNow() { synchronised = lines.count }
 
     private mutating func synchronise(now: Instant) {
         guard let due = synchronisesAt, due <= now else { return }

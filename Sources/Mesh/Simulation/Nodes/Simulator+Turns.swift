@@ -127,6 +127,7 @@ extension Simulator: BatchShell {
     }
 
     private mutating func acknowledge(_ id: TransactionID, isDuplicate: Bool, in message: inout [UInt8]) {
+        hosts[turn.host].disk.synchroniseNow()
         ledger.number(of: id).map { ledger.acknowledged($0) }
         MessageEncoder.appendSuccess(id: id, isDuplicate: isDuplicate, to: &message)
     }

@@ -16,7 +16,7 @@ package struct Shortfall {
     }
 
     /// Whether every node that should run is ready or has failed, and the ready ones are linked.
-    package var isFormed: Bool { status.mesh.isFormed && !isStarting }
+    package var isFormed: Bool { status.mesh.isFormed && !isStarting && status.mesh.crashLoops.isEmpty }
 
     /// The same, without the links that faults cut.
     package var isAsFormedAsCanBe: Bool { status.mesh.isAsFormedAsCanBe && !isStarting }

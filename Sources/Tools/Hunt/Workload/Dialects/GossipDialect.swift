@@ -21,7 +21,7 @@ final class GossipDialect: Dialect {
     /// How long a program gets to send SUCCESS, before its file counts for the first time.
     private static let firstAnswerTime: Duration = .milliseconds(500)
 
-    let traits: DialectTraits = DialectTraits()
+    private(set) var traits: DialectTraits = DialectTraits()
     private let time = Timestamp.now()
     /// The programs that have answered SUCCESS. Their files are no acknowledgement.
     private var answering: Set<[String]> = [[NodeProgram.builtInName]]
@@ -29,6 +29,12 @@ final class GossipDialect: Dialect {
     private var silent: Set<[String]> = []
     /// False once a node has turned out to have a role, because `check` refuses a cluster with roles.
     private var canBeChecked = true
+
+    /// - Parameter roles: the roles whose nodes keep transactions; nil for all.
+    init(at roles: Set<String>? = nil) {
+        traits.rolesOfWrites = roles
+        traits.rolesOfReads = roles
+    }
 
     var valueTraits: ValueTraits { ValueTraits(envelopeBytes: transaction("").utf8.count) }
 

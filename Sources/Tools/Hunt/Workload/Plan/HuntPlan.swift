@@ -12,7 +12,7 @@ package struct HuntPlan {
 
     /// Returns the plan for a cluster whose requests hunt.yaml does not describe.
     package static func usual(for cluster: ClusterPlan) -> HuntPlan {
-        var plan = HuntPlan(cluster: cluster)
+        var plan = HuntPlan(dialect: GossipDialect(at: cluster.rolesOfBuiltInMesh), cluster: cluster)
         guard let maelstrom = cluster.maelstrom else { return plan }
         let workload = maelstrom.makeWorkload(.story)
         plan.dialect = MaelstromDialect(workload, latency: maelstrom.latency)

@@ -23,6 +23,7 @@ CLUSTER_SETTINGS: dict[str, dict[str, Any]] = {
     "roles.NAME.*": {"hosts": "separate", "worker": {"command": ["./server"]}, "roles": {"db": {}}},
     "lists.NAME.*": {"roles": {"db": {}}, "lists": {"example": {"each": "{{name}}"}}},
     "maelstrom*": {"worker": {"command": ["./server"]}, "maelstrom": {"workload": "txn-list-append"}},
+    "mesh.validate": {},
     "*.nat": {"hosts": "separate"},
     "worker.hostname": {"hosts": "separate", "worker": {"command": ["./server"]}},
     "worker.port": {"hosts": "separate", "worker": {"command": ["./server"]}},

@@ -111,17 +111,27 @@ def test_status_says_why_a_node_refuses_transactions(alone):
     eventually(lambda: "problems" not in alone.node(1), "the node has recovered")
 
 
-def test_a_number_that_a_double_cannot_tell_from_a_stored_one_is_refused(alone):
-    lines = ["{}", '{"id":1234567890123456789}', '{"id":1234567890123456790}', '{"id": 1234567890123456789.0}']
+def test_whole_numbers_that_differ_are_stored_on_both_sides_of_a_partition(mesh):
+    mesh.do("partition", 1, "2,3")
+    mesh.do("send", '{"id":1234567890123456789}', "--node", 1)
+    mesh.do("send", '{"id":1234567890123456790}', "--node", 2)
+    mesh.do("heal")
+    mesh.wait_until_converged()
+    for number in (1, 2, 3):
+        assert sorted(data["id"] for data in mesh.pool(number)) == [1234567890123456789, 1234567890123456790]
+
+
+def test_a_fraction_that_a_double_cannot_tell_from_a_stored_one_is_refused(alone):
+    lines = ["{}", '{"x":0.1}', '{"x":0.10000000000000000001}', '{"x": 1e-1}']
     for _ in ("in one batch", "against the file"):
         result = alone.run("send", "-", stdin="\n".join(lines) + "\n")
         assert result.returncode == 6 and len(result.stdout.split()) == 3
-        assert "line 3: the transaction contains the number 1234567890123456790, and an almost identical transaction is already stored with the number 1234567890123456789" in result.stderr
-    assert alone.pool(1)[1:] == [{}, {"id": 1234567890123456789}]
+        assert "line 3: the transaction contains the number 0.10000000000000000001, and an almost identical transaction is already stored with the number 0.1" in result.stderr
+    assert alone.pool(1)[1:] == [{}, {"x": 0.1}]
 
 
 def test_status_says_that_a_rewrite_has_left_such_a_number_out(alone):
     alone.do("stop", 1)
-    (alone.folder(1) / "transactions.json").write_text(json.dumps([{"id": 2**53}, {"id": 2**53 + 1}]))
+    (alone.folder(1) / "transactions.json").write_text('[{"x":0.1},{"x":0.10000000000000000001}]')
     alone.do("start", 1)
     assert "left out 1 " in alone.node(1)["problems"][0]

@@ -79,9 +79,12 @@ def test_the_route_keeps_the_pool_of_the_last_node(mesh):
 
 def test_a_pool_is_kept_if_it_differs_from_the_heirs_only_beyond_a_double(cluster):
     cluster.do("up", 2)
-    fill(cluster, {1: [{"id": 2**53}], 2: [{"id": 2**53 + 1}]})
-    assert "9007199254740993, and an almost identical transaction is already stored with the number 9007199254740992" in cluster.run("remove", 2).stderr
-    assert [json.loads(file.read_text()) for file in kept_pools(cluster)] == [[{"id": 2**53 + 1}]]
+    cluster.do("stop", "all")
+    for number, text in enumerate(["0.1", "0.10000000000000000001"], 1):
+        (cluster.folder(number) / "transactions.json").write_text(f'[{{"x":{text}}}]')
+    cluster.do("start", "all")
+    assert "0.10000000000000000001, and an almost identical transaction is already stored" in cluster.run("remove", 2).stderr
+    assert [json.loads(file.read_text(), parse_float=str) for file in kept_pools(cluster)] == [[{"x": "0.10000000000000000001"}]]
 
 
 def test_pool_files_that_the_node_had_set_aside_are_kept(mesh):

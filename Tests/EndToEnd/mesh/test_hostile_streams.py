@@ -92,6 +92,8 @@ def test_ten_thousand_hostile_streams_leave_no_trace(mesh: Cluster) -> None:
     seed = int(os.environ.get("HOSTILE_SEED", random.randrange(1 << 32)))
     print(f"seed {seed}, {STREAMS} streams")
     pid, port = mesh.node(1)["pid"], mesh.port(1)
+    # The first transaction starts the thread that syncs, which has descriptors of its own.
+    mesh.do("send", "--node", 1)
     before = open_descriptors(pid)
     Attack(port, seed).run(min(WARM_UP, STREAMS))
     warm = anonymous_kib(pid)

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import http.client
 import json
 import os
+import re
 import resource
 import shutil
 import signal
@@ -17,71 +17,13 @@ from pathlib import Path
 import pytest
 from websockets.exceptions import ConnectionClosed
 
-from cluster import SUPERVISOR, Cluster
+from cluster import Cluster
 from eventually import eventually
-from http_node import post
 from peers import dial
-from processes import free_base_port
-from transactions import message, transaction
+from transactions import message, pool_text, transaction
+from worker import WORKER, Worker
 
 pytestmark = pytest.mark.guards_data
-
-WORKER = SUPERVISOR.with_name("node-worker")
-
-
-class Worker:
-    """A node-worker without a supervisor, in a folder of its own."""
-
-    def __init__(self, folder: Path) -> None:
-        self.folder = folder
-        self.port = free_base_port(1) + 1
-        self.address = f"ws://localhost:{self.port}"
-        self.file = folder / "transactions.json"
-        self.process: subprocess.Popen | None = None
-
-    def start(self, **settings: str) -> None:
-        """Starts it, and returns once it answers."""
-        self._spawn(settings)
-        eventually(self._answers, "it answers", 30)
-
-    def refuse(self) -> tuple[int, str]:
-        """Starts it where it must not start; returns the exit code and what it says."""
-        self._spawn({})
-        _, error = self.process.communicate(timeout=30)
-        return self.process.returncode, error
-
-    def _spawn(self, settings: dict[str, str]) -> None:
-        environment = {"PORT": str(self.port), "LOG_LEVEL": "warn"} | settings
-        self.process = subprocess.Popen(
-            [WORKER, self.folder], env=environment, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True
-        )
-
-    def _answers(self) -> bool:
-        assert self.process.poll() is None, f"it exited with {self.process.returncode}: {self.process.stderr.read()}"
-        try:
-            dial(self.address).close()
-        except OSError:
-            return False
-        return True
-
-    def submit(self, data: dict) -> tuple[int, dict]:
-        return post(self.address, "/broadcast", {"type": "TRANSACTION", "data": data})
-
-    def is_healthy(self) -> bool:
-        connection = http.client.HTTPConnection("localhost", self.port, timeout=10)
-        try:
-            connection.request("GET", "/healthz")
-            return connection.getresponse().status == 200
-        finally:
-            connection.close()
-
-    def pool(self) -> list[dict]:
-        return json.loads(self.file.read_text())
-
-    def kill(self) -> None:
-        if self.process is not None:
-            self.process.send_signal(signal.SIGKILL)
-            self.process.communicate()
 
 
 @pytest.fixture
@@ -186,7 +128,7 @@ def test_what_a_failed_synchronisation_may_have_lost_is_written_again(worker: Wo
     worker.start()
     log = worker.folder / "strace.log"
     with first_synchronisation_failing(worker, log):
-        assert worker.submit(stored := transaction())[0] == 200
+        assert worker.submit(stored := transaction())[0] == 503
         eventually(lambda: "EIO" in log.read_text(), "the synchronisation fails")
 
         def is_written_again() -> bool:
@@ -208,6 +150,27 @@ def test_what_could_not_be_synchronised_is_refused_if_the_durability_is_strict(w
         assert worker.pool() == [stored]
         eventually(lambda: worker.submit(refused)[0] == 200, "the node stores again")
     assert worker.pool() == [stored, refused]
+
+
+@pytest.mark.skipif(shutil.which("strace") is None, reason="strace is not installed")
+@pytest.mark.parametrize("is_stored", [False, True], ids=["new", "left by a killed process"])
+def test_the_first_success_follows_a_sync_of_the_pool_and_its_folder(worker: Worker, is_stored: bool) -> None:
+    data = transaction()
+    worker.file.write_text(pool_text([data]) if is_stored else "[]\n")
+    (worker.folder / ".env").write_text("LOG_LEVEL=warn\n")
+    worker.start()
+    log = worker.folder / "strace.log"
+    command = ["strace", "-fy", "-s", "999", "-p", str(worker.process.pid), "-o", str(log)]
+    with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as strace:
+        try:
+            if "attached" not in (first := strace.stderr.readline()):
+                pytest.skip(f"this machine does not let strace trace: {first.strip()}")
+            assert worker.submit(data)[0] == 200
+            eventually(lambda: "SUCCESS" in log.read_text(), "strace has seen the answer")
+        finally:
+            strace.terminate()
+    synced = set(re.findall(r"f(?:data)?sync\(\d+<(.*?)>", log.read_text().partition("SUCCESS")[0]))
+    assert synced >= {str(path) for path in (worker.file, worker.folder / ".env", worker.folder, worker.folder.parent)}
 
 
 def test_what_a_full_disk_refuses_is_not_counted(cluster: Cluster) -> None:

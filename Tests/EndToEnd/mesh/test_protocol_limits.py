@@ -222,6 +222,8 @@ class TestReadersOfNothing:
 
     def test_a_hundred_peers_that_never_read_cost_little_and_others_go_on(self, node: Cluster) -> None:
         pid = node.node(1)["pid"]
+        # The first transaction starts the thread that syncs, which has descriptors of its own.
+        node.do("send")
         before = open_descriptors(pid)
         with LazyListeners(node, 100), RawConnection(node.port(1)).upgrade() as client:
             warm = anonymous_kib(pid)

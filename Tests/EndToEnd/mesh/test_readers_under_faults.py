@@ -95,8 +95,9 @@ class WebSocketReader(ResumingReader):
                 received = client.answer()
                 if received["type"] == "ERROR":
                     raise UnknownCursor
-                self.take(received)
-                count -= 1
+                if received["type"] == "TRANSACTION":
+                    self.take(received)
+                    count -= 1
 
 
 def take_random_step(cluster, members, chance):

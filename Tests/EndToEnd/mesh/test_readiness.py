@@ -89,11 +89,12 @@ class TestANodeThatDoesNotRun:
         resting.do("send", '{"text":"another"}')
         assert "node-1" in resting.run("wait", "--converged").stderr
 
-    def test_it_is_not_named_if_the_others_have_its_transactions(self, mesh):
+    def test_it_is_only_named_as_not_compared_if_the_others_have_its_transactions(self, mesh):
         mesh.do("send")
         mesh.wait_until_converged()
         mesh.do("stop", 1)
-        assert mesh.run("wait", "--converged").stderr == ""
+        [note] = mesh.run("wait", "--converged").stderr.splitlines()
+        assert "not compared: node-1" in note
         assert "other_pools" not in mesh.status()
 
 

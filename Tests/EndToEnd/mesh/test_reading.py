@@ -119,7 +119,8 @@ class TestFollowing:
         with routes.open("/feed", EVENTS | {"Last-Event-ID": first["id"]}, since="now") as stream:
             assert next_event(stream) == {"id": first["id"]}
             send(mesh, orders(3, 4))
-            assert [json.loads(next_event(stream)["data"])["data"] for _ in range(3)] == orders(1, 4)
+            messages = [event for event in (next_event(stream) for _ in range(4)) if "event" not in event]
+            assert [json.loads(event["data"])["data"] for event in messages] == orders(1, 4)
 
     @pytest.mark.parametrize("verb", ["stop", "kill"])
     def test_a_feed_does_not_look_complete_when_its_node_goes_away(self, mesh, routes, verb):

@@ -17,7 +17,12 @@ def subscribe(client, **data):
 
 
 def receive(client, count=1):
-    return [json.loads(client.recv(20)) for _ in range(count)]
+    """Leaves out the notice that the client has caught up."""
+    received = []
+    while len(received) < count:
+        if (parsed := json.loads(client.recv(20)))["type"] != "CAUGHT_UP":
+            received.append(parsed)
+    return received
 
 
 def next_transaction(client):
@@ -49,7 +54,7 @@ class TestSubscribers:
             client.send(message({"before": 1}))
             subscribe(client, since="now")
             client.send(message({"after": 1}))
-            received = receive(client, 3)
+            received = sorted(receive(client, 3), key=lambda answer: answer["type"])
         assert [answer["type"] for answer in received] == ["SUCCESS", "SUCCESS", "TRANSACTION"]
         assert (received[2]["id"], received[2]["data"]) == (id_of({"after": 1}), {"after": 1})
 

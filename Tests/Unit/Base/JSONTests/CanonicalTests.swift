@@ -94,6 +94,17 @@ struct CanonicalTests {
         }
     }
 
+    @Test(arguments: [
+        ("1234567890123456789", "1234567890123456789"), ("-1.23456789012345678900e18", "-1234567890123456789"),
+        ("9007199254740993", "9007199254740993"), ("9007199254740992.0", "9007199254740992"),
+        ("1152921504606846976", "1152921504606846976"), ("1152921504606847000", "1152921504606847000"),
+        ("1000000000000000000000", "1e+21"), ("1000000000000000000001e2", "100000000000000000000100"),
+        ("9007199254740992.5", "9007199254740992"),
+    ])
+    func aWholeNumberKeepsItsValue(text: String, expected: String) throws {
+        #expect(try canonical(text) == expected)
+    }
+
     @Test func aNumberBeyondTheDoublesHasNoCanonicalForm() {
         #expect(throws: JSONError.numberOutOfRange(offset: 5)) { try canonical(#"{"a":1e400}"#) }
         #expect(throws: JSONError.numberOutOfRange(offset: 1)) { try canonical("[-1e309]") }

@@ -16,6 +16,21 @@ struct FeedCursorTests {
         return pool
     }
 
+    @Test func aCursorFromIdentitiesWithRoundedNumbersStaysValid() throws {
+        var node = try startedNode(1)
+        var former = PoolIndex()
+        let location = TextLocation(offset: 0, count: 1)
+        for (text, rounded) in [(#"{"a":1}"#, #"{"a":1}"#), (#"{"n":9007199254740993}"#, #"{"n":9007199254740992}"#)] {
+            _ = try Array(text.utf8).withUnsafeBytes { try node.restore($0, at: location) }
+            _ = former.insert(SHA256.hash(Array(rounded.utf8)), at: location)
+        }
+        #expect(node.formerIDs.current(for: former[1].id) == node.pool[1].id)
+        #expect(cursor(at: 2, in: former) != cursor(at: 2, in: node.pool))
+        var cursors = FeedCursors(of: "node-1")
+        let saved = FeedStart.after(cursor(at: 2, in: former))
+        #expect(try cursors.position(of: saved, in: node.pool, storedCount: 2, formerIDs: node.formerIDs) == 2)
+    }
+
     /// Asks a node that has just started.
     private func position(of text: String, at node: String = "node-1", in pool: PoolIndex) throws(UnknownCursor) -> Int
     {

@@ -34,9 +34,10 @@ def test_a_client_in_compose_gets_the_members_and_only_the_token(application):
 
 
 def test_a_client_in_kubernetes_gets_the_members_and_only_the_token(application):
-    documents = yaml.safe_load_all(application.do("export", "kubernetes", *IMAGE))
+    documents = list(yaml.safe_load_all(application.do("export", "kubernetes", *IMAGE)))
     pod = next(item for item in documents if item["kind"] == "StatefulSet")["spec"]["template"]["spec"]
-    variables = {entry["name"]: entry.get("value") for entry in pod["containers"][0]["env"]}
+    common = next(item for item in documents if item["kind"] == "ConfigMap")["data"]
+    variables = common | {entry["name"]: entry.get("value") for entry in pod["containers"][0]["env"]}
     assert variables["MESH_NODES"] == "http://peer-1.mesh:4000,http://peer-2.mesh:4000"
     assert variables["CLIENT_TOKEN_FILE"] == pod["containers"][0]["volumeMounts"][1]["mountPath"] + "/client-token"
     assert pod["volumes"][0]["secret"]["items"] == [{"key": "client-token", "path": "client-token"}]

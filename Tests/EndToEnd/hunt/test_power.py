@@ -493,12 +493,11 @@ def test_the_built_in_node_survives_with_strict_durability(store):
     assert report["faults"]["power"]
 
 
-def test_the_built_in_node_loses_only_its_latest_writes(store):
+def test_the_built_in_node_acknowledges_no_write_that_a_slow_disk_has_not_synced(store):
     built_in(store, "normal")
     slow = [f"2000ms disk node-{number} by 10s for 100ms" for number in (1, 2, 3)]
     store.story("0ms write v1 at node-1 and wait", *slow, "2010ms write v2 at node-2 and wait", "2020ms power for 10ms")
-    store.report(*AGAIN, code=BROKEN)
-    assert store.history()["breach"]["values"] == ["v2"]
+    assert store.report(*AGAIN)["verdict"] == "not_broken"
 
 
 @pytest.mark.skipif(not shutil.which("redis-server"), reason="needs redis-server")

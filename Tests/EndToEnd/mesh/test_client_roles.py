@@ -85,6 +85,12 @@ def test_a_trace_leaves_out_a_client_that_subscribes(new_cluster):
     assert (cluster.node(4)["client"], cluster.node(1)["peers"]) == (True, ["node-2", "node-3"])
 
 
+def test_a_script_may_use_the_variables_of_a_client(new_cluster):
+    cluster = new_cluster("roles:\n" + PEERS + "  site: {command: 'echo ${MESH_NODES} ${CLIENT_TOKEN_FILE}; sleep 1000'}\n")
+    result = cluster.run("config")
+    assert (result.returncode, result.stderr) == (0, "")
+
+
 def test_send_leaves_the_clients_out(application):
     assert "is a client of the mesh" in application.run("send", "{}", "--node", "site").stderr
     application.do("stop", "peer")

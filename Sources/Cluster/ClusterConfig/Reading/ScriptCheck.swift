@@ -8,13 +8,11 @@ import YAML
 struct ScriptCheck {
     /// The variables that the supervisor, its default template or a shell sets.
     private static let providedNames: Set<Substring> = [
-        "ADVERTISE", "ALLOWED_ORIGINS", "DEGREE", "DURABILITY", "HOST", "MESH_NODES", "MY_PUBLIC_KEY", "NODE_ID",
-        "PORT",
-        "PUBLIC", "TOPOLOGY", "WEBSOCKET",
+        "ADVERTISE", "ALLOWED_ORIGINS", "CLIENT_TOKEN_FILE", "DEGREE", "DURABILITY", "HOST", "MESH_NODES",
+        "MY_PUBLIC_KEY", "NODE_ID", "PORT", "PUBLIC", "TOPOLOGY", "WEBSOCKET",
         "_", "EPOCHREALTIME", "EPOCHSECONDS", "EUID", "FUNCNAME", "HOSTNAME", "HOSTTYPE", "IFS", "LINENO", "MACHTYPE",
         "OLDPWD", "OPTARG", "OPTIND", "OSTYPE", "PATH", "PIPESTATUS", "PPID", "PWD", "RANDOM", "REPLY", "SECONDS",
-        "SHLVL",
-        "SRANDOM", "UID",
+        "SHLVL", "SRANDOM", "UID",
     ]
     private static let providedPrefixes = ["PORT_", "SUPERVISOR_", "BASH"]
     /// The commands that set variables which the script does not name.

@@ -1,5 +1,3 @@
-import Glibc
-
 /// The characters U+0085, U+2028 and U+2029. JSON allows them in strings, but some programs that read one value per line
 /// end a line at them. An example is Python's `splitlines`.
 package enum LineBreaks {
@@ -11,8 +9,15 @@ package enum LineBreaks {
 
     /// Returns false if a text certainly has none of the characters. This looks only for their first bytes, and is fast.
     package static func mayOccur(in text: UnsafeRawBufferPointer) -> Bool {
-        guard let start = text.baseAddress else { return false }
-        return memchr(start, 0xC2, text.count) != nil || memchr(start, 0xE2, text.count) != nil
+        // The loop has no early exit, so that the compiler turns it into vector instructions.
+        var found: UInt8 = 0
+        for byte in text { found |= isFirstByte(byte) ? 1 : 0 }
+        return found != 0
+    }
+
+    private static func isFirstByte(_ byte: UInt8) -> Bool {
+        // The first bytes are 0xC2 and 0xE2.
+        byte | 0x20 == 0xE2
     }
 
     /// Returns a JSON text with escapes in place of the characters; nil if it has none of them.
@@ -20,7 +25,7 @@ package enum LineBreaks {
         guard mayOccur(in: text) else { return nil }
         var result: [UInt8] = []
         var copiedCount = 0
-        for index in text.indices where text[index] == 0xC2 || text[index] == 0xE2 {
+        for index in text.indices where isFirstByte(text[index]) {
             guard let found = escapes.first(where: { text[index...].starts(with: $0.character) }) else { continue }
             result += text[copiedCount..<index]
             result += found.escape

@@ -71,7 +71,7 @@ package struct GossipNode: Sendable {
     /// The transactions that arrived in the current turn of the loop.
     package internal(set) var batch = TransactionBatch()
     var reader: MessageReader
-    var checker: TransactionChecker
+    var inspector: TransactionInspector
     /// Nil if the node has no validator.
     package internal(set) var validation: ValidationQueue?
     var antiEntropy: AntiEntropy
@@ -98,7 +98,7 @@ package struct GossipNode: Sendable {
         links = LinkTable(own: settings.identity)
         pool = PoolIndex(seed: seed)
         reader = MessageReader(limits: settings.limits)
-        checker = TransactionChecker(limits: settings.limits)
+        inspector = TransactionInspector(limits: settings.limits)
         if settings.validatedMesh != nil { validation = ValidationQueue(limits: settings.limits) }
         antiEntropy = AntiEntropy(limits: settings.limits)
         relays = Relays(own: settings.identity, limits: settings.limits)
@@ -122,14 +122,14 @@ package struct GossipNode: Sendable {
 
     /// Checks a transaction from the pool file, except for its hash.
     package mutating func beginRestoring(_ text: UnsafeRawBufferPointer) throws(Rejection) {
-        if let plain = PlainTransaction(text), checker.admit(plain) { return }
+        if let plain = PlainTransaction(text), inspector.admit(plain) { return }
         let data: JSONEntry
         do {
             data = try reader.readValue(text)
         } catch {
             throw .malformedMessage("\(error)")
         }
-        let hasLongWholeNumber = try checker.admit(data, on: reader.tape)
+        let hasLongWholeNumber = try inspector.admit(data, on: reader.tape)
         if hasLongWholeNumber { formerIDs.add(data, on: reader.tape) }
     }
 

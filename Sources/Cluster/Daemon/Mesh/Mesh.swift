@@ -125,7 +125,7 @@ struct Mesh {
         let wasClient = isClient(node.name)
         clients.add(node)
         let isMember = !node.isJob && !isClient(node.name)
-        if isMember, !node.isBuiltIn { programs.insert(node.name) } else { programs.remove(node.name) }
+        if isMember, !node.traits.carriesMesh { programs.insert(node.name) } else { programs.remove(node.name) }
         if node.isJob {
             hasHadJob = true
             reaches[node.name] = nil

@@ -12,6 +12,8 @@ struct ProgramTraits {
     var isSilentOnlyIfHung = false
     /// It tells its peers its address, and learns of other members from them.
     var discoversPeers = false
+    /// It links as `mesh.topology` says, and serves the clients of the mesh.
+    var carriesMesh = false
     /// It stands still from ``Signal/stopIsComing`` until the next signal.
     var canBeHeld = false
     /// It never switches to another user.
@@ -23,6 +25,7 @@ struct ProgramTraits {
         keepsOwnLog: true,
         isSilentOnlyIfHung: true,
         discoversPeers: true,
+        carriesMesh: true,
         canBeHeld: true,
         keepsUser: true
     )

@@ -120,7 +120,7 @@ final class Handovers {
     private func heir(of node: Node, _ progress: Progress) -> Heir {
         guard Self.activeStates.contains(progress.state) else { return .missing(reason: "it was not running") }
         // A node stores a handed-over pool without asking its validator.
-        guard node.settings.isBuiltIn || node.settings.mesh.validator == nil else {
+        guard node.settings.validator == node.settings.mesh.validator else {
             return .missing(reason: "the validator has not checked them")
         }
         let ready = nodes.all.filter { $0 !== node && $0.state == .ready }

@@ -182,7 +182,7 @@ final class Launcher {
     private func completed(_ additions: NodeEnvironment.Additions, of node: Node) -> NodeEnvironment.Additions {
         var result = withoutCopiedVariables(additions, of: node)
         guard node.settings.isBesideMesh else { return result }
-        let members = nodes.all.filter { $0.wanted.isBuiltIn && $0.wanted.place.canBeDialled }
+        let members = nodes.all.filter { $0.wanted.traits.carriesMesh && $0.wanted.place.canBeDialled }
         // A node whose variables cannot be read does not start, and reports that itself.
         let tokenPath = members.first.flatMap { try? surroundings(of: $0) }?.tokenPath
         let variables = ClientVariables.values(

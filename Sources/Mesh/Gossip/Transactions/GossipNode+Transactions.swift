@@ -7,7 +7,7 @@ import JSON
 /// Handled one by one, each transaction would cost a write to the file and another for every peer. The transactions of
 /// one turn share these writes, and no timer holds any of them back.
 ///
-/// ``received(_:on:now:)`` reads the message (``MessageReader``), checks the transaction (``TransactionChecker``) and
+/// ``received(_:on:now:)`` reads the message (``MessageReader``), checks the transaction (``TransactionInspector``) and
 /// adds it to the turn's ``TransactionBatch``. ``identifyArrivals(now:)`` hashes the transactions that have gathered and
 /// looks them up in the pool (``PoolIndex``). At the end of the turn, ``BatchShell/finishBatch(now:)`` stores the batch
 /// and pushes it to the links that ``pushPlan()`` returns.
@@ -17,11 +17,11 @@ extension GossipNode {
     /// - Parameter bytes: one whole text message, which is not used after the call.
     package mutating func received(_ bytes: UnsafeRawBufferPointer, on link: LinkID, now: Instant) -> [GossipAction] {
         guard let source = links.source(of: link) else { return [] }
-        if let plain = PlainTransaction(message: bytes), checker.admit(plain) {
+        if let plain = PlainTransaction(message: bytes), inspector.admit(plain) {
             batch.add(line: plain.text, from: source)
             return []
         }
-        if case .native = source, let plain = PlainTransaction(missed: bytes), checker.admit(plain) {
+        if case .native = source, let plain = PlainTransaction(missed: bytes), inspector.admit(plain) {
             batch.add(line: plain.text, from: .reconciled(link))
             return []
         }
@@ -138,7 +138,7 @@ extension GossipNode {
         of bytes: UnsafeRawBufferPointer,
         from source: TransactionBatch.Source
     ) throws(Rejection) {
-        try checker.admit(data, on: reader.tape)
+        try inspector.admit(data, on: reader.tape)
         batch.add(UnsafeRawBufferPointer(rebasing: bytes[data.range]), from: source)
     }
 
@@ -184,9 +184,9 @@ extension GossipNode {
         return []
     }
 
-    /// Hashes the transactions that ``checker`` has admitted, and prepares the pool to look them up.
+    /// Hashes the transactions that ``inspector`` has admitted, and prepares the pool to look them up.
     mutating func identifyAdmitted() -> [Result<TransactionID, Rejection>] {
-        let results = checker.identifyAdmitted()
+        let results = inspector.identifyAdmitted()
         pool.prepareToInsert(results.lazy.compactMap { try? $0.get() })
         return results
     }

@@ -82,7 +82,7 @@ extension GossipNode {
     package mutating func receivedVerdict(_ line: UnsafeRawBufferPointer, now: Instant) throws(BadVerdict)
         -> [GossipAction]
     {
-        let verdict = try Verdict(line, using: &reader)
+        let verdict = try TransactionVerdict(line, using: &reader)
         guard let entry = validation?.first, case .unchecked(verdict.id, let text) = entry.content else {
             throw .outOfTurn
         }

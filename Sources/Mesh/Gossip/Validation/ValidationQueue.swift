@@ -4,7 +4,7 @@ import JSON
 // With `mesh.validate`, a program of the user's decides which transactions get in.
 //
 //     ValidationQueue         holds transactions until their verdicts arrive
-//     Verdict                 reads one line of the validator's output
+//     TransactionVerdict      reads one line of the validator's output
 //     GossipNode+Validation   decides which transactions need a verdict, and applies the verdicts
 //
 // The worker runs the program; see BuiltInNode/Validator.

@@ -15,14 +15,14 @@ import Testing
     /// Returns the verdict on a message, or nil if it is not plain.
     private func verdict(on message: [UInt8]) throws -> Result<TransactionID, Rejection>? {
         try message.withUnsafeBytes { bytes in
-            var validator = TransactionChecker(limits: GossipLimits())
-            guard let plain = PlainTransaction(message: bytes), validator.admit(plain) else { return nil }
+            var inspector = TransactionInspector(limits: GossipLimits())
+            guard let plain = PlainTransaction(message: bytes), inspector.admit(plain) else { return nil }
             var reader = MessageReader(limits: GossipLimits())
             guard case .transaction(let data, isMissed: false) = try reader.read(bytes) else {
                 throw Rejection.notAnObject
             }
-            try validator.admit(data, on: reader.tape)
-            let results = validator.identifyAdmitted()
+            try inspector.admit(data, on: reader.tape)
+            let results = inspector.identifyAdmitted()
             #expect(results[0] == results[1] && Array(plain.text) == Array(bytes[data.range]), "\(message)")
             return results[0]
         }

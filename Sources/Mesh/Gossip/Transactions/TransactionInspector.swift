@@ -6,7 +6,7 @@ import JSON
 /// The identity is the SHA-256 of the canonical form (RFC 8785) of `data`, so that the same transaction in another
 /// notation has the same identity. Hashing takes most of the time, and several messages are hashed faster together than
 /// one after the other. So ``admit(_:on:)`` checks everything else, and ``identifyAdmitted()`` computes all hashes.
-struct TransactionChecker {
+struct TransactionInspector {
     /// The member `hash` of a transaction, which has to be that of its fields.
     private enum WrittenHash {
         case digest(Digest256)

@@ -4,14 +4,14 @@ import Testing
 
 @testable import Gossip
 
-@Suite("Transaction validator")
-struct TransactionCheckerTests {
+@Suite("Transaction inspector")
+struct TransactionInspectorTests {
     private func validate(_ text: String, limits: GossipLimits = GossipLimits()) throws -> Digest256 {
         var tape = JSONTape()
         let data = try tape.parse(text)
-        var validator = TransactionChecker(limits: limits)
-        try validator.admit(data, on: tape)
-        return try validator.identifyAdmitted()[0].get()
+        var inspector = TransactionInspector(limits: limits)
+        try inspector.admit(data, on: tape)
+        return try inspector.identifyAdmitted()[0].get()
     }
 
     /// Hashes as `node` computes them, of the four values concatenated.

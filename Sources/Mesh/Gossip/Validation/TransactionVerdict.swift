@@ -4,7 +4,7 @@ import JSON
 /// The validator's answer to one transaction: `{"id":"…","accept":false,"reason":"…"}`.
 ///
 /// It repeats the id, so that a missing or a surplus line cannot shift the verdicts to other transactions.
-struct Verdict: Equatable {
+struct TransactionVerdict: Equatable {
     private static let maxReasonCharacters = 500
 
     let id: TransactionID

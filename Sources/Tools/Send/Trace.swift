@@ -23,12 +23,15 @@ enum Trace {
     ) throws(Failure) {
         // Every node reports its messages once the stream has begun.
         let stream = try EventStream<MessageEvent>(client.layout, client.waiter)
+        // The node forwards the transaction before it answers, and a peer may be replaced in between.
+        let before = try client.status()
         let receipt = try client.submit(transaction, to: node)
         let (id, origin) = (receipt.id, receipt.node)
         if !invocation.wantsJSON { try invocation.console.print(id) }
         if receipt.isDuplicate { invocation.console.note(Send.duplicateNote) }
         var spread = TransactionSpread(of: transaction, id: id, from: origin)
-        let reach = try follow(&spread, stream, client, until: invocation.deadlineForNodes())
+        spread.clients = Set(before.nodes.filter(\.isClient).map(\.name))
+        let reach = try follow(&spread, stream, client, since: before, until: invocation.deadlineForNodes())
         if spread.missed > 0 {
             let messages = ReadableText.count(spread.missed, "message")
             invocation.console.note("\(messages) could not be read one by one; some ways may be missing")
@@ -49,16 +52,18 @@ enum Trace {
     }
 
     /// Reads messages until every node that can be reached has the transaction, or until the deadline.
+    ///
+    /// - Parameter before: the status before the transaction was submitted.
     private static func follow(
         _ spread: inout TransactionSpread,
         _ stream: EventStream<MessageEvent>,
         _ client: ControlClient,
+        since before: ClusterStatus,
         until deadline: Instant
     ) throws(Failure) -> Reach {
         var checkedAt = microsecondsNow
-        var status = try client.status()
-        spread.clients = Set(status.nodes.filter(\.isClient).map(\.name))
-        var reach = Reach(status, from: spread.origin)
+        var status = before
+        var reach = Reach(try client.status(), from: spread.origin)
         var pause = firstPollInterval
         var nextPoll = MonotonicClock.now() + pause
         while true {
@@ -89,6 +94,8 @@ enum Trace {
             }
         }
         for event in try stream.drain(until: MonotonicClock.now() + reorderWindow) ?? [] { spread.add(event) }
+        // Nobody has waited for a message to a node that cannot be reached.
+        for step in spread.steps(underWayAt: checkedAt) where !reach.nodes.contains(step.node) { spread.doubt(step) }
         return reach
     }
 

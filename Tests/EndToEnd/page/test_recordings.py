@@ -223,6 +223,23 @@ class TestTrace:
             mesh.do("kill", 2)
             assert "have it after 4.0" not in trace.stdout.read()
 
+    def test_a_node_that_is_killed_before_the_answer_gives_no_time(self, mesh: Cluster) -> None:
+        mesh.do("link", 1, 2, "--delay", "4s")
+        mesh.do("link", 3, 2, "--delay", "4s")
+        pool = mesh.folder(1) / "transactions.json"
+        size = pool.stat().st_size
+        with subprocess.Popen(mesh.command("send", "--trace", "--node", 1), stdout=subprocess.PIPE, text=True) as trace:
+            # Only a sync lies between the write and the answer, so `eventually` would look too late.
+            while pool.stat().st_size == size:
+                assert trace.poll() is None
+            trace.send_signal(signal.SIGSTOP)
+            try:
+                mesh.do("kill", 2)
+            finally:
+                trace.send_signal(signal.SIGCONT)
+            output = trace.stdout.read()
+        assert "have it after" in output and "have it after 4.0" not in output
+
     def test_an_old_transaction_does_not_spread_again(self, mesh: Cluster) -> None:
         text = json.dumps(transaction())
         mesh.do("send", text)

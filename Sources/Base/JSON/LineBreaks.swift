@@ -16,7 +16,7 @@ package enum LineBreaks {
     }
 
     private static func isFirstByte(_ byte: UInt8) -> Bool {
-        // The first bytes are 0xC2 and 0xE2.
+        // In UTF-8, the three characters start with 0xC2 or 0xE2. These two bytes differ only in the bit 0x20.
         byte | 0x20 == 0xE2
     }
 

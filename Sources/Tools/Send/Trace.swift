@@ -23,7 +23,7 @@ enum Trace {
     ) throws(Failure) {
         // Every node reports its messages once the stream has begun.
         let stream = try EventStream<MessageEvent>(client.layout, client.waiter)
-        // The node forwards the transaction before it answers, and a peer may be replaced in between.
+        // Record the pids first. A peer may crash between the node's forwarding of the transaction and its answer.
         let before = try client.status()
         let receipt = try client.submit(transaction, to: node)
         let (id, origin) = (receipt.id, receipt.node)
@@ -52,17 +52,15 @@ enum Trace {
     }
 
     /// Reads messages until every node that can be reached has the transaction, or until the deadline.
-    ///
-    /// - Parameter before: the status before the transaction was submitted.
     private static func follow(
         _ spread: inout TransactionSpread,
         _ stream: EventStream<MessageEvent>,
         _ client: ControlClient,
-        since before: ClusterStatus,
+        since statusBeforeSubmission: ClusterStatus,
         until deadline: Instant
     ) throws(Failure) -> Reach {
         var checkedAt = microsecondsNow
-        var status = before
+        var status = statusBeforeSubmission
         var reach = Reach(try client.status(), from: spread.origin)
         var pause = firstPollInterval
         var nextPoll = MonotonicClock.now() + pause
@@ -94,7 +92,7 @@ enum Trace {
             }
         }
         for event in try stream.drain(until: MonotonicClock.now() + reorderWindow) ?? [] { spread.add(event) }
-        // Nobody has waited for a message to a node that cannot be reached.
+        // The loop does not wait for unreachable nodes, so a delayed message to such a node may never arrive.
         for step in spread.steps(underWayAt: checkedAt) where !reach.nodes.contains(step.node) { spread.doubt(step) }
         return reach
     }

@@ -16,10 +16,13 @@ enum GitListing {
     /// Lists a repository's files. A submodule or nested repository appears as one entry, without its files.
     /// Returns nil if git is not installed, exits with an error, or times out.
     static func entries(in top: String, until deadline: Instant) -> [(path: String, isTracked: Bool)]? {
-        (try? output(of: arguments, in: top, until: deadline))?.split(separator: 0).map { line in
+        (try? output(of: arguments, in: top, until: deadline))?.split(separator: 0).compactMap { line in
             // A line is `TAG PATH`. The tag of an untracked file is `?`, and the path of a repository may end in a slash.
             let name = line.dropFirst(2).dropLast(line.last == UInt8(ascii: "/") ? 1 : 0)
-            return (Directory.path(of: String(decoding: name, as: UTF8.self), in: top), line.first != UInt8(ascii: "?"))
+            let path = Directory.path(of: String(decoding: name, as: UTF8.self), in: top)
+            // Nobody has deleted a file that a sparse checkout leaves out.
+            if line.first == UInt8(ascii: "S"), (try? FileInfo(at: path)) == nil { return nil }
+            return (path, line.first != UInt8(ascii: "?"))
         }
     }
 

@@ -37,7 +37,7 @@ package final class DataSearch {
             NameHint.isDatabase(path) || (try? FileInfo(at: path))?.kind == .folder
         }
         for place in directory(of: node) + places(named) + mentioned {
-            let result = results[place] ?? search(place, of: node)
+            let result = results[place] ?? firstFile(in: place, of: node)
             results[place] = .some(result)
             if let result { return result }
         }
@@ -56,7 +56,8 @@ package final class DataSearch {
         }
     }
 
-    private func search(_ place: String, of node: NodeSettings) -> String? {
+    /// Returns a file at or below a path that may hold a node's data; nil if there is none.
+    package func firstFile(in place: String, of node: NodeSettings) -> String? {
         // These files and folders of the project are meant for the supervisor.
         let ignored = [layout.configFile, "hunt", node.template.folder].compactMap(\.self).map(layout.path).map(
             File.normalised

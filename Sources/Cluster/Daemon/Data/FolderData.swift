@@ -45,31 +45,61 @@ struct FolderData {
                 )
             )
         }
-        let hasDirectories = latest.plan.allRoles.contains { $0.worker.directory != nil }
-        for node in covered where hasDirectories || node.lastStart.settings.worker.directory != nil {
+        for node in covered {
             if let obstacle = obstacle(toMoving: node, to: latest.settings(for: node)) {
                 throw APIError(.conflict, obstacle)
             }
         }
     }
 
-    /// Returns why a node must not start in another `directory`; nil if it leaves no data behind.
+    /// Returns why a node must not start with other settings; nil if it leaves no data behind.
     func obstacle(toMoving node: Node, to wanted: NodeSettings) -> Sentence? {
+        if wanted.isJob { return nil }
         let earlier = node.lastStart.settings
-        guard !wanted.isJob, earlier.workingDirectory != wanted.workingDirectory else { return nil }
+        return dataInOldDirectory(of: node, from: earlier, to: wanted) ?? dataBehindOldLink(of: node, from: earlier, to: wanted)
+    }
+
+    /// A link may lead to code as well as to data, so only `keep_data` makes the loss of one an obstacle.
+    private func dataBehindOldLink(of node: Node, from earlier: NodeSettings, to wanted: NodeSettings) -> Sentence? {
+        guard node.isMarked, earlier.template != wanted.template else { return nil }
+        let links = wanted.links(in: layout)
+        let search = DataSearch(in: layout)
+        for (place, source) in earlier.links(in: layout) where !links.contains(where: { source.isWithin($0.source) }) {
+            guard earlier.linkedFolders(in: layout).contains(source), let file = search.firstFile(in: source, of: earlier)
+            else { continue }
+            // The user may have copied the data to the folder that the link leads to now.
+            let successor = links.first { $0.place == place }?.source
+            if let successor, search.firstFile(in: successor, of: wanted) != nil { continue }
+            return refusal(
+                "\(wanted.mention) no longer has a link to \(source), which holds data such as "
+                    + "\(ReadableText.harmless(layout.name(of: file)))",
+                "Undo the change of `template`, or move the files out of that folder",
+                for: node
+            )
+        }
+        return nil
+    }
+
+    private func dataInOldDirectory(of node: Node, from earlier: NodeSettings, to wanted: NodeSettings) -> Sentence? {
+        guard earlier.workingDirectory != wanted.workingDirectory else { return nil }
         let (from, to) = (earlier.workingPath(in: layout), wanted.workingPath(in: layout))
         let (old, new) = (entries(of: earlier), Set(entries(of: wanted)))
         let data = old.filter { !NameHint($0).isProgramOrSettings && !to.isWithin("\(from)/\($0)") }
         // The project's own folder holds much besides data, so there only a move into an empty folder is suspect.
         let isProject = layout.directory.isWithin(from)
         guard !data.isEmpty, isProject ? new.isEmpty : new.isDisjoint(with: old) else { return nil }
-        let files =
-            isProject
-            ? "any data that it has written" : "its data (\(ReadableText.few(data.map(ReadableText.harmless))))"
-        let way: Sentence = "Undo the change of `directory`, or move the files to the new directory"
+        let names = ReadableText.few(data.map(ReadableText.harmless))
+        let files = isProject ? "any data that it has written" : "its data (\(names))"
+        return refusal(
+            "\(wanted.mention) has a new working directory, \(to), but \(files) is still in \(from)",
+            "Undo the change of `directory`, or move the files to the new directory",
+            for: node
+        )
+    }
+
+    private func refusal(_ problem: Sentence, _ way: Sentence, for node: Node) -> Sentence {
         let lines: [Sentence] = [
-            "\(wanted.mention) has a new working directory, \(to), but \(files) is still in \(from). "
-                + "The node would start without that data",
+            "\(problem). The node would start without that data",
             node.hasProcess ? Advice.stop([node]).instruction("\(way). Before you move them, stop the node") : way,
             Advice.remove([node]).offered("To start without that data, first remove the node"),
         ]

@@ -166,6 +166,20 @@ def test_data_that_is_written_only_at_the_stop_is_not_left_behind(project):
     project.say("up")
 
 
+@pytest.mark.parametrize("entries", [["none:data"], ["other:data:link"], ["none:logs"]], ids=str)
+def test_data_behind_a_link_is_not_left_behind(project, entries):
+    project.configure(worker={}, roles={"db": SERVER | {"keep_data": True, "template": ["store:data:link", "lib:lib:link"]}})
+    project.write("lib/words.py", "WORD = 1\n")
+    project.say("up")
+    project.write("node-1/data/rows", "mine")
+    pids = project.cluster.pids()
+    change(project, "db", template=entries)
+    assert "store/rows" in project.say("up", "--update", code=1)
+    assert project.cluster.pids() == pids
+    project.path("store").rename(project.path("other"))
+    project.say("up", "--update")
+
+
 def test_a_server_gets_the_code_that_a_job_has_generated(project):
     project.write("words.in", "WORD = 1\n")
     generate = {"job": "always", "command": "sleep 0.5; cp ../words.in ../words.py", "sources": ["words.in"]}

@@ -136,14 +136,17 @@ extension File {
     /// - Parameters:
     ///   - mode: the permissions of the new file, whatever the umask.
     ///   - isDurable: whether to synchronise; without that a power cut may lose both contents.
+    ///   - temporaryName: another name for the temporary file, by which the caller can find one that was left behind.
     package static func replace(
         _ path: String,
         with bytes: [UInt8],
         mode: UInt32 = 0o644,
-        isDurable: Bool = true
+        isDurable: Bool = true,
+        through temporaryName: String? = nil
     ) throws(SystemCallError) {
         let (folder, name) = split(path)
-        let temporary = "\(folder)/.\(name).\(String(UInt64.random(in: .min ... .max), radix: 36)).tmp"
+        let temporary =
+            "\(folder)/" + (temporaryName ?? ".\(name).\(String(UInt64.random(in: 0 ... .max), radix: 36)).tmp")
         do {
             try write(bytes, to: temporary, mode: mode, isDurable: isDurable)
             try rename(temporary, to: path)

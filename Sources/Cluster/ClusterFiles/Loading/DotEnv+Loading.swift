@@ -12,15 +12,13 @@ extension DotEnv {
         return DotEnv(info == nil || info?.kind == .folder ? [] : try File.read(path, limitInBytes: limitInBytes))
     }
 
-    /// Changes `PORT` in the `.env` of a node's folder, unless the user has written another there.
-    ///
-    /// - Returns: the new contents; nil if the file stays as it is.
-    package static func movePort(from old: Int, to new: Int, in folder: String) throws(SystemCallError) -> [UInt8]? {
+    /// Returns the `.env` of a node's folder with a new `PORT`; nil if the user has written another port there.
+    package static func file(in folder: String, withPortMovedFrom old: Int, to new: Int) throws(SystemCallError)
+        -> NodeFile?
+    {
         guard try load(from: folder)["PORT"] == String(old) else { return nil }
-        let path = "\(folder)/.env"
-        let contents = setting("PORT", to: String(new), in: try File.read(path, limitInBytes: limitInBytes))
-        try File.replace(path, with: contents, mode: try FileInfo(at: path, followingLinks: true).mode)
-        return contents
+        let contents = try File.read("\(folder)/.env", limitInBytes: limitInBytes)
+        return NodeFile(path: ".env", contents: setting("PORT", to: String(new), in: contents))
     }
 
     /// Returns what the user should know about the `.env` of these nodes. A line that several nodes have from their

@@ -1,5 +1,6 @@
 import Basics
 import ClusterConfig
+import Glibc
 import Hashing
 import Posix
 
@@ -8,9 +9,14 @@ import Posix
 /// So a later start knows which files have changed in the template, and which of the node's copies somebody has edited.
 package struct InstalledFiles: Equatable, Sendable {
     /// Each node's folder stores the record in this file. It has a line `SOURCE CONTENT PATH` for each file, and a line for
-    /// the roster. Earlier releases skip the roster's line, because it contains no space.
+    /// the roster. During a copy, it also has such a line with ``plannedMark`` for each file that is about to change.
     static let fileName = NodeTemplate.filesRecord
     private static let rosterMark = "among\t"
+    private static let plannedMark = "next\t"
+    /// The name under which a file is written before it replaces the old one, in the same folder.
+    private static let temporaryName = ".supervisor.tmp"
+    /// The planned version of a file that is about to be deleted.
+    private static let absent = File(source: Fingerprint(text: "-"), content: Fingerprint(text: "-"))
     private static let limitInBytes = 64 << 20
 
     package struct File: Equatable, Sendable {
@@ -29,6 +35,11 @@ package struct InstalledFiles: Equatable, Sendable {
     package var files: [String: File] = [:]
     /// The cluster had these nodes when the placeholders were filled. Records of earlier releases lack the roster.
     package var roster: NodeRoster?
+    /// The versions that a copy has set out to write, by path. The record has them until that copy is complete.
+    private var planned: [String: File] = [:]
+
+    /// Whether a kill or an error has interrupted the latest copy. The folder may then have files of two versions.
+    package var isUnfinished: Bool { !planned.isEmpty }
 
     package init() {}
 
@@ -48,9 +59,19 @@ package struct InstalledFiles: Equatable, Sendable {
             if line.hasPrefix(Self.rosterMark) {
                 roster = NodeRoster(text: String(line.dropFirst(Self.rosterMark.count)))
             }
-            let parts = line.split(separator: " ", maxSplits: 2).map(String.init)
+            let parts = line.trimmingPrefix(Self.plannedMark).split(separator: " ", maxSplits: 2).map(String.init)
             guard parts.count == 3 else { continue }
-            files[parts[2]] = File(source: Fingerprint(text: parts[0]), content: Fingerprint(text: parts[1]))
+            let file = File(source: Fingerprint(text: parts[0]), content: Fingerprint(text: parts[1]))
+            if line.hasPrefix(Self.plannedMark) { planned[parts[2]] = file } else { files[parts[2]] = file }
+        }
+        // Only the disk knows how far an interrupted copy has come.
+        for (path, file) in planned {
+            switch try? Self.occupant(of: path, in: folder) {
+            case .nothing: files[path] = nil
+            case .content(file.content): files[path] = file
+            case .other where file == Self.absent: files[path] = nil
+            case .content, .other, nil: break
+            }
         }
     }
 
@@ -62,10 +83,55 @@ package struct InstalledFiles: Equatable, Sendable {
     /// Writes the record into a node's folder. It may be lost in a power cut; then the files stay as they are.
     package func write(in folder: String) throws(SystemCallError) {
         var text = roster.map { "\(Self.rosterMark)\($0.text)\n" } ?? ""
-        for (path, file) in files.sorted(on: \.key) where !path.contains("\n") {
-            text += "\(file.source.text) \(file.content.text) \(path)\n"
+        for (mark, entries) in [("", files), (Self.plannedMark, planned)] {
+            for (path, file) in entries.sorted(on: \.key) where !path.contains("\n") {
+                text += "\(mark)\(file.source.text) \(file.content.text) \(path)\n"
+            }
         }
-        try Posix.File.replace("\(folder)/\(Self.fileName)", with: Array(text.utf8), isDurable: false)
+        let path = "\(folder)/\(Self.fileName)"
+        try Posix.File.replace(path, with: Array(text.utf8), isDurable: false, through: Self.temporaryName)
+    }
+
+    // MARK: Changing a folder
+
+    /// Deletes some files of a node's folder, writes others, and records both. The node must have no process.
+    ///
+    /// The record lists the new versions before the first file changes. So wherever a kill or a full disk interrupts
+    /// this, the files that it has written still count as ours, and not as the node's own work.
+    ///
+    /// - Parameter spared: the paths that stay, but no longer count as the template's.
+    package static func install(
+        _ files: [NodeFile],
+        deleting deleted: [String] = [],
+        sparing spared: [String] = [],
+        in folder: String
+    ) throws(SystemCallError) {
+        var record = InstalledFiles(in: folder)
+        try record.removeTemporaryFiles(in: folder)
+        record.planned = [:]
+        for path in spared { record.files[path] = nil }
+        for path in deleted { record.planned[path] = absent }
+        for file in files { record.planned[file.path] = file.record }
+        try record.write(in: folder)
+
+        for path in deleted {
+            try Posix.File.remove("\(folder)/\(path)")
+            record.files[path] = nil
+        }
+        for file in files {
+            try file.replace(in: folder, through: temporaryName)
+            record.insert(file)
+        }
+        record.planned = [:]
+        try record.write(in: folder)
+    }
+
+    /// Removes what a kill has left half written.
+    package func removeTemporaryFiles(in folder: String) throws(SystemCallError) {
+        for place in Set(["."] + planned.keys.map { Posix.File.split($0).folder }) {
+            let path = "\(place)/\(Self.temporaryName)"
+            if case .content = try Self.occupant(of: path, in: folder) { try Posix.File.remove("\(folder)/\(path)") }
+        }
     }
 
     /// Whether the supervisor may replace the file: it is missing, or still as the supervisor has written it.
@@ -74,23 +140,48 @@ package struct InstalledFiles: Equatable, Sendable {
     package func mayReplace(_ path: String, in folder: String, by new: Fingerprint? = nil) throws(SystemCallError)
         -> Bool
     {
-        // Never replace a file behind a symbolic link, which may lie outside the node's folder.
+        switch try Self.occupant(of: path, in: folder) {
+        case .nothing: true
+        case .content(let present): present == files[path]?.content || present == new
+        case .other: false
+        }
+    }
+
+    private enum Occupant {
+        case nothing
+        case content(Fingerprint)
+        /// A folder, a huge or special file, or a path behind a symbolic link, which may lead out of the node's folder.
+        case other
+    }
+
+    private static func occupant(of path: String, in folder: String) throws(SystemCallError) -> Occupant {
         var place = folder
         for part in path.split(separator: "/").dropLast() {
             place += "/\(part)"
-            guard let info = try FileInfo.ifExists(at: place) else { return true }
-            guard info.kind == .folder else { return false }
+            guard let info = try FileInfo.ifExists(at: place) else { return .nothing }
+            guard info.kind == .folder else { return .other }
         }
-        guard let info = try FileInfo.ifExists(at: "\(folder)/\(path)") else { return true }
-        let present: Fingerprint
-        if info.kind == .symbolicLink {
-            present = Fingerprint(ofLinkTo: try Directory.linkTarget("\(folder)/\(path)"))
-        } else if info.kind == .regular, info.sizeInBytes <= TemplateWalk.maxBytes {
-            present = Fingerprint(of: try Posix.File.read("\(folder)/\(path)", limitInBytes: .max - 1))
-        } else {
-            return false
+        place = "\(folder)/\(path)"
+        guard let info = try FileInfo.ifExists(at: place) else { return .nothing }
+        if info.kind == .symbolicLink { return .content(Fingerprint(ofLinkTo: try Directory.linkTarget(place))) }
+        guard info.kind == .regular, info.sizeInBytes <= TemplateWalk.maxBytes else { return .other }
+        return .content(Fingerprint(of: try Posix.File.read(place, limitInBytes: .max - 1)))
+    }
+}
+
+extension NodeFile {
+    /// Puts the file in the place of whatever has its name. A regular file appears whole or not at all.
+    fileprivate func replace(in folder: String, through temporaryName: String) throws(SystemCallError) {
+        let place = "\(folder)/\(path)"
+        // A file or a link may take the place of a folder that is empty now.
+        if kind != .folder { _ = rmdir(place) }
+        guard kind == .regular else {
+            try File.remove(place)
+            return try create(in: folder)
         }
-        return present == files[path]?.content || present == new
+        try Directory.createParents(of: place)
+        try PythonCache.removeStaleCode(of: place)
+        try File.replace(place, with: contents, mode: installedMode, isDurable: false, through: temporaryName)
     }
 }
 

@@ -56,7 +56,8 @@ struct FolderData {
     func obstacle(toMoving node: Node, to wanted: NodeSettings) -> Sentence? {
         if wanted.isJob { return nil }
         let earlier = node.lastStart.settings
-        return dataInOldDirectory(of: node, from: earlier, to: wanted) ?? dataBehindOldLink(of: node, from: earlier, to: wanted)
+        return dataInOldDirectory(of: node, from: earlier, to: wanted)
+            ?? dataBehindOldLink(of: node, from: earlier, to: wanted)
     }
 
     /// A link may lead to code as well as to data, so only `keep_data` makes the loss of one an obstacle.
@@ -65,7 +66,8 @@ struct FolderData {
         let links = wanted.links(in: layout)
         let search = DataSearch(in: layout)
         for (place, source) in earlier.links(in: layout) where !links.contains(where: { source.isWithin($0.source) }) {
-            guard earlier.linkedFolders(in: layout).contains(source), let file = search.firstFile(in: source, of: earlier)
+            guard earlier.linkedFolders(in: layout).contains(source),
+                let file = search.firstFile(in: source, of: earlier)
             else { continue }
             // The user may have copied the data to the folder that the link leads to now.
             let successor = links.first { $0.place == place }?.source

@@ -31,7 +31,7 @@ struct Restoration {
         }
         disposal.nodes.isCreated = record.isCreated || found.contains(where: \.node.runsUsersCode)
         faults.restore(record.faults)
-        if mayStart { store.recordInstalledFiles(of: disposal.nodes.all.map(\.stored)) }
+        if mayStart { _ = store.repairRecords(of: disposal.nodes.all.map(\.stored)) }
         for problem in store.clearLeftovers() { events.record(.warning, message: "not deleted: \(problem)") }
         try disposal.platform.killRemains(of: record, withoutFolder: homeless)
         for (node, recorded) in found { try restore(node, recorded) }

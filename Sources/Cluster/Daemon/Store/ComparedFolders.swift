@@ -37,7 +37,9 @@ struct ComparedFolders {
     /// Drops all entries except those of up-to-date folders, which stay valid when members or copies change.
     mutating func forgetDetails() {
         entries = entries.compactMapValues { entry in
-            guard entry.changes.paths.isEmpty, entry.changes.kept.isEmpty, entry.changes.spared.isEmpty else {
+            guard entry.changes.paths.isEmpty, entry.changes.kept.isEmpty, entry.changes.spared.isEmpty,
+                !entry.changes.isUnfinished
+            else {
                 return nil
             }
             return Entry(revision: entry.revision, plan: entry.plan, changes: FileChanges(), isDetailed: false)

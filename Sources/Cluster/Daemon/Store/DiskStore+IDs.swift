@@ -98,7 +98,8 @@ extension DiskStore: IDStore {
                 try onDisk(node, initRecord(of: node.name).restoreFiles())
             }
             if stage != .complete {
-                try onDisk(node, folders.install(templates.withIDs(files, of: all[index], among: all), in: node.name))
+                let withIDs = templates.withIDs(files, of: all[index], among: all)
+                try onDisk(node, InstalledFiles.install(withIDs, in: layout.nodePath(node.name)))
             }
             try onDisk(node, initRecord(of: node.name).move(to: .complete))
         }

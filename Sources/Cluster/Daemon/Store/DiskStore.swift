@@ -90,7 +90,11 @@ final class DiskStore: NodeStore {
         return .clone
     }
 
-    func createFolders(for plan: UpPlan, by cluster: ClusterPlan, record: ([NewFolder]) throws(SystemCallError) -> Void)
+    func createFolders(
+        for plan: UpPlan,
+        by cluster: ClusterPlan,
+        record: ([NewFolder]) throws(SystemCallError) -> Void
+    )
         throws(APIError)
     {
         compared.forgetDetails()
@@ -163,10 +167,15 @@ final class DiskStore: NodeStore {
     func forgetComparison(of node: StoredNode) { compared.forget(node.settings.number) }
 
     func install(_ changes: FileChanges, in node: StoredNode) throws(APIError) {
-        if changes.written.isEmpty, changes.deleted.isEmpty, changes.spared.isEmpty { return }
+        if changes.written.isEmpty, changes.deleted.isEmpty, changes.spared.isEmpty, !changes.isUnfinished { return }
         compared.forget(node.settings.number)
         try withAPIError(.internalError, "cannot copy the template's changes to \(node: node.name)") {
-            try folders.install(changes.written, deleting: changes.deleted, sparing: changes.spared, in: node.name)
+            try InstalledFiles.install(
+                changes.written,
+                deleting: changes.deleted,
+                sparing: changes.spared,
+                in: layout.nodePath(node.name)
+            )
         }
         bringToDisk([node.name])
     }
@@ -211,7 +220,10 @@ final class DiskStore: NodeStore {
             try maker.refill(node.name, with: files) { NodeTemplate.isLog($0) || $0 == NodeTemplate.initRecord }
             try initRecord(of: node.name).restoreFiles()
             guard case .known = node.settings.id else { return }
-            try folders.install(templates.withIDs(files, of: node.settings, among: all), in: node.name)
+            try InstalledFiles.install(
+                templates.withIDs(files, of: node.settings, among: all),
+                in: layout.nodePath(node.name)
+            )
         }
     }
 
@@ -238,20 +250,23 @@ final class DiskStore: NodeStore {
     func movePort(of node: StoredNode, from old: Int, to new: Int) throws(SystemCallError) {
         guard old != new, node.folder != .original else { return }
         let (folder, name) = (layout.nodePath(node.name), NodeTemplate.settingsFile)
-        var installed = InstalledFiles(in: folder)
-        let isAsInstalled = try installed.mayReplace(name, in: folder)
-        guard let contents = try DotEnv.movePort(from: old, to: new, in: folder), isAsInstalled else { return }
-        // The file must not count as changed by the user.
-        installed.files[name]?.content = Fingerprint(of: contents)
-        try installed.write(in: folder)
+        guard var file = try DotEnv.file(in: folder, withPortMovedFrom: old, to: new) else { return }
+        let installed = InstalledFiles(in: folder)
+        file.record = installed.files[name]
+        // The new port must not count as a change by the user.
+        if try installed.mayReplace(name, in: folder) { file.record?.content = Fingerprint(of: file.contents) }
+        try InstalledFiles.install([file], in: folder)
         compared.forget(node.settings.number)
     }
 
-    func recordInstalledFiles(of nodes: [StoredNode]) {
+    func repairRecords(of nodes: [StoredNode]) -> Set<Int> {
         let all = nodes.map(\.settings)
+        var unfinished: Set<Int> = []
         for node in nodes where node.settings.number != original {
             let folder = layout.nodePath(node.name)
             var installed = InstalledFiles(in: folder)
+            DaemonLog.noting { try installed.removeTemporaryFiles(in: folder) }
+            if installed.isUnfinished { unfinished.insert(node.settings.number) }
             if installed.roster != nil { continue }
             DaemonLog.noting {
                 let files = try templates.files(of: node.settings, among: all)
@@ -266,6 +281,7 @@ final class DiskStore: NodeStore {
                 try installed.write(in: folder)
             }
         }
+        return unfinished
     }
 
     func isLost(_ node: StoredNode, inUseBy pid: Int32?) throws(SystemCallError) -> Bool {

@@ -20,20 +20,20 @@ struct FileChanges {
     var spared: [String] = []
     /// Whether the folder was made for another port than the node has now.
     var hasOtherPort = false
+    /// Whether the latest copy into the folder was interrupted.
+    var isUnfinished = false
 
     var paths: [String] { edited.map(\.path) + deleted }
     var written: [NodeFile] { incidental + edited }
 
-    /// Returns a part of the changes.
+    /// Returns the changes that a node gets. That may be more than the selection, if the node cannot run without them.
     func only(_ selection: Selection) -> FileChanges {
-        switch selection {
-        case .all:
-            self
-        case .withPlaceholders:
-            FileChanges(edited: edited.filter { $0.roster != nil }, incidental: incidental.filter { $0.roster != nil })
-        case .nothing:
-            FileChanges()
-        }
+        if selection == .all || isUnfinished { return self }
+        if selection == .nothing, !hasOtherPort { return FileChanges() }
+        return FileChanges(
+            edited: edited.filter { $0.roster != nil },
+            incidental: incidental.filter { $0.roster != nil }
+        )
     }
 }
 
@@ -72,6 +72,7 @@ extension FileChanges {
         render: (NodeRoster) throws -> [NodeFile]
     ) throws {
         let installed = InstalledFiles(in: folder)
+        isUnfinished = installed.isUnfinished
         var journals = Journals(in: folder, installed)
         var earlier: [String: Fingerprint]?
         if let roster = installed.roster, files.contains(where: { $0.roster ?? roster != roster }) {

@@ -3,7 +3,7 @@ import ClusterFiles
 import Glibc
 import Posix
 
-/// Recognises, changes and deletes the folders that ``NodeFolderMaker`` has made. It never deletes a foreign folder.
+/// Recognises and deletes the folders that ``NodeFolderMaker`` has made. It never deletes a foreign folder.
 ///
 /// A folder is moved under `.supervisor/` before it is deleted, so a half-deleted folder never has a node's name.
 /// Whatever a crash leaves is under `.supervisor/`, where ``clearLeftovers()`` finds it.
@@ -116,38 +116,5 @@ struct NodeFolders {
     static func isLeftover(_ name: String) -> Bool {
         let parts = name.split(separator: ".", omittingEmptySubsequences: false)
         return parts.count == 2 && NodeName.number(in: String(parts[0])) != nil && ["new", "old"].contains(parts[1])
-    }
-
-    // MARK: Changes of the template
-
-    /// Writes files into a node's folder, after deleting others.
-    ///
-    /// - Parameter spared: the paths that stay, but no longer count as the template's.
-    func install(_ files: [NodeFile], deleting paths: [String] = [], sparing spared: [String] = [], in name: String)
-        throws(SystemCallError)
-    {
-        for path in paths { try File.remove("\(layout.nodePath(name))/\(path)") }
-        for file in files {
-            let path = "\(layout.nodePath(name))/\(file.path)"
-            // A file or a link may take the place of a folder that is empty now.
-            if file.kind != .folder { _ = rmdir(path) }
-            guard file.kind == .regular else {
-                try File.remove(path)
-                try file.create(in: layout.nodePath(name))
-                continue
-            }
-            try Directory.createParents(of: path)
-            try File.replace(path, with: file.contents, mode: file.installedMode, isDurable: false)
-            try PythonCache.removeStaleCode(of: path)
-        }
-        try record(files, forgetting: paths + spared, in: name)
-    }
-
-    /// Records that the node got these files. One whose content differs later counts as edited, and is never replaced.
-    func record(_ files: [NodeFile], forgetting paths: [String] = [], in name: String) throws(SystemCallError) {
-        var installed = InstalledFiles(in: layout.nodePath(name))
-        for path in paths { installed.files[path] = nil }
-        for file in files { installed.insert(file) }
-        try installed.write(in: layout.nodePath(name))
     }
 }

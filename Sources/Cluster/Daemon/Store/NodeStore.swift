@@ -8,7 +8,7 @@ import Posix
 //     DiskStore        is the store; tests put one in memory in its place
 //     Templates        loads the template, and renders it for a node
 //     NodeFolderMaker  makes a node's folder from the template; FolderSync brings new folders to the disk
-//     NodeFolders      recognises our folders, copies changed files into them, and deletes them safely
+//     NodeFolders      recognises our folders, and deletes them safely
 //     FileChanges      compares a folder with the template; ComparedFolders caches the results
 //     Journals         finds the unchanged files that a node's database depends on
 //     SavedSetups      keeps the files of the hook `setup` through a `down` that deletes only some nodes
@@ -31,7 +31,11 @@ protocol NodeStore: AnyObject {
     ///
     /// - Parameter record: has to write the nodes into the state file. It is called before the folders get their names,
     ///   so that a crash never leaves a folder of unknown origin.
-    func createFolders(for plan: UpPlan, by cluster: ClusterPlan, record: ([NewFolder]) throws(SystemCallError) -> Void)
+    func createFolders(
+        for plan: UpPlan,
+        by cluster: ClusterPlan,
+        record: ([NewFolder]) throws(SystemCallError) -> Void
+    )
         throws(APIError)
 
     /// - Parameter interest: nil to read it even if no file seems to have changed.
@@ -63,8 +67,9 @@ protocol NodeStore: AnyObject {
     func recover(_ node: StoredNode) throws(SystemCallError) -> Bool
     /// Changes the port in a node's `.env`, unless the user has set another one there.
     func movePort(of node: StoredNode, from old: Int, to new: Int) throws(SystemCallError)
-    /// Completes the records of installed files that earlier releases have left. An update needs them.
-    func recordInstalledFiles(of nodes: [StoredNode])
+    /// Completes the records of installed files that earlier releases have left, and clears up after a killed daemon.
+    /// Returns the nodes into whose folders that daemon was copying files.
+    func repairRecords(of nodes: [StoredNode]) -> Set<Int>
     /// Returns whether a node's folder was deleted. One that was only moved may come back.
     func isLost(_ node: StoredNode, inUseBy pid: Int32?) throws(SystemCallError) -> Bool
 

@@ -168,7 +168,7 @@ extension NodeFolders {
     /// Installs what has changed, and returns the paths.
     fileprivate func update(_ name: String, to files: [NodeFile]) throws -> [String] {
         let changes = try FileChanges(in: layout.nodePath(name), to: files) { _ in files }.edited
-        try install(changes, in: name)
+        try InstalledFiles.install(changes, in: layout.nodePath(name))
         return changes.map(\.path)
     }
 }

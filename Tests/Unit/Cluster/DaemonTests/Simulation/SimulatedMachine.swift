@@ -163,7 +163,11 @@ extension SimulatedMachine: NodeStore {
         return survey
     }
 
-    func createFolders(for plan: UpPlan, by cluster: ClusterPlan, record: ([NewFolder]) throws(SystemCallError) -> Void)
+    func createFolders(
+        for plan: UpPlan,
+        by cluster: ClusterPlan,
+        record: ([NewFolder]) throws(SystemCallError) -> Void
+    )
         throws(APIError)
     {
         let new = plan.create.map { node, folder in
@@ -239,7 +243,7 @@ extension SimulatedMachine: NodeStore {
     func requireOwnFolders(of nodes: [StoredNode]) {}
     func wipe(_ node: StoredNode, among all: [NodeSettings]) {}
     func reclaimFolders(upTo size: Int, besides known: Set<Int>) -> [Int: FolderIdentity] { [:] }
-    func recordInstalledFiles(of nodes: [StoredNode]) {}
+    func repairRecords(of nodes: [StoredNode]) -> Set<Int> { [] }
     func isLost(_ node: StoredNode, inUseBy pid: Int32?) -> Bool { false }
     func clearLeftovers() -> [String] { [] }
     func foreignFolders(besides named: [String]) -> [String] { [] }

@@ -52,7 +52,7 @@ final class Cluster {
     private(set) lazy var faults = ClusterFaults(nodes, parts.events, saver) { [unowned self] in handle($0) }
     private(set) lazy var changeReporter = ChangeReporter(parts, reader, finder)
     private(set) lazy var deletedNodes = DeletedNodes(parts, store)
-    private(set) lazy var up = UpOperation(parts, updater, hooks, executor, deletedNodes)
+    private(set) lazy var up = UpOperation(changes)
     private(set) lazy var shutdown = Shutdown(disposal, marks, executor, parts.waiters) { [unowned self] in handle($0) }
     private var nodes: NodeRegistry { parts.nodes }
     private(set) lazy var disposal = Disposal(parts, store, platform, saver)
@@ -97,36 +97,23 @@ final class Cluster {
         ChangeFinder(layout: parts.layout, nodes: nodes, store: store, platform: platform)
     }
 
-    private var updater: NodeUpdater {
-        NodeUpdater(
-            applied: parts.applied,
-            nodes: nodes,
-            reader: reader,
-            finder: finder,
-            store: store,
+    private var copier: TemplateCopier { TemplateCopier(nodes: nodes, store: store, events: parts.events) }
+
+    private var changes: ChangeExecutor {
+        ChangeExecutor(
+            parts: parts,
+            facts: FactFinder(applied: parts.applied, reader: reader, finder: finder, deleted: deletedNodes),
+            copier: copier,
             platform: platform,
             gate: gate,
-            saver: saver,
-            events: parts.events,
-            data: FolderData(layout: parts.layout)
+            hooks: hooks,
+            steps: executor,
+            saver: saver
         )
     }
 
     var marks: DataMarks { DataMarks(nodes: nodes, reader: reader) }
-
-    var requests: NodeRequests {
-        NodeRequests(
-            nodes: nodes,
-            activity: parts.activity,
-            waiters: parts.waiters,
-            hooks: hooks,
-            isCopy: parts.copy != nil,
-            saver: saver,
-            updater: updater,
-            executor: executor,
-            disposal: disposal
-        )
-    }
+    private(set) lazy var requests = NodeRequests(changes: changes, disposal: disposal)
 
     func reset(_ request: Reset.Request, done: @escaping (Result<ResetResult, APIError>) -> Void) throws(APIError) {
         try Reset(
@@ -156,6 +143,7 @@ final class Cluster {
             mayStart: gate.isOpen,
             disposal: disposal,
             executor: executor,
+            copier: copier,
             faults: faults
         )
         .perform(at: parts.loop.now)
@@ -261,7 +249,7 @@ final class Cluster {
             nodes.hasRunNodes = true
             nodes.pendingSteps.launched(node.number)
             parts.mesh.change { $0.launched(node.name, at: parts.loop.now) }
-        case .vacated: updater.finishDelayedCopy(to: node)
+        case .vacated: copier.finishDelayedCopy(to: node)
         case .settingsChanged(let old):
             DaemonLog.noting { try store.movePort(of: node.stored, from: old.port, to: node.settings.port) }
             if old.role != node.settings.role { recordNewRole(of: node) }

@@ -127,9 +127,20 @@ struct NodeAction: Sendable {
         if operation == .start {
             let running = before.nodes.filter { $0.pid != nil && [.starting, .ready, .unready].contains($0.state) }
             report.alreadyRunning = Set(running.map(\.name))
+            report.add(earlier: try earlierNodes(startedWith: names, after: before, client))
         }
         if !report.done.isEmpty { try wait(for: &report, Self.byName(before), watch, until: deadline) }
         return report
+    }
+
+    /// Returns the nodes that the daemon has started because the named ones come after them.
+    private func earlierNodes(startedWith names: [String], after before: ClusterStatus, _ client: ControlClient)
+        throws(Failure) -> [String]
+    {
+        let isAtRest = { (node: NodeStatus) in [.created, .stopped, .failed].contains(node.state) }
+        let resting = before.nodes.filter { $0.role != nil && isAtRest($0) && !names.contains($0.name) }.map(\.name)
+        return resting.isEmpty
+            ? [] : try client.status().nodes.filter { !isAtRest($0) }.map(\.name).filter(resting.contains)
     }
 
     /// Returns when the daemon has carried out the requests. A restarted node, for instance, has a new process then, but need
@@ -142,7 +153,7 @@ struct NodeAction: Sendable {
     ) throws(Failure) -> NodeReport {
         var report = NodeReport([], participle)
         var names = names
-        if startsNodes || operation == .stop, let ordered = status.nodesNeedingOrder(among: names) {
+        if startsNodes || operation == .stop, let ordered = status.nodesNeedingOrder(among: names, for: operation) {
             let patient = try ControlClient(client.layout, client.waiter.until(deadline))
             try report.note(ordered, patient, ignoringTimeout: true) {
                 APICall(operation, on: $0, parameters, body: body)
@@ -237,11 +248,13 @@ extension NodeAction.Outcome {
 }
 
 extension ClusterStatus {
-    /// Returns those of these nodes that exist, if they have several roles. They belong into one request, so that the daemon
-    /// can follow `after`. Returns nil otherwise.
-    func nodesNeedingOrder(among names: [String]) -> [String]? {
+    /// Returns the nodes that belong into one request, so that the daemon can follow `after`; nil if there is no need.
+    ///
+    /// That is the case for nodes of several roles. A start may include earlier roles, so there one role is enough.
+    fileprivate func nodesNeedingOrder(among names: [String], for operation: Route.Operation) -> [String]? {
         let roles = Dictionary(uniqueKeysWithValues: nodes.compactMap { node in node.role.map { (node.name, $0) } })
-        guard Set(names.compactMap { roles[$0] }).count > 1 else { return nil }
-        return names.filter { roles[$0] != nil }.distinct
+        let named = names.filter { roles[$0] != nil }.distinct
+        let count = operation == .start ? named.count : Set(named.compactMap { roles[$0] }).count
+        return count > 1 ? named : nil
     }
 }

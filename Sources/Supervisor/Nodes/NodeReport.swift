@@ -64,6 +64,9 @@ struct NodeReport {
         }
     }
 
+    /// Adds the nodes that the daemon has started before the named ones.
+    mutating func add(earlier nodes: [String]) { done = nodes + done }
+
     /// Replaces a node's success by a failure.
     mutating func fail(_ node: String, _ failure: Failure) {
         done.removeAll { $0 == node }

@@ -11,8 +11,8 @@ extension Verb {
         operandCount: 1...1_000,
         options: [ChangeNotes.option],
         details: """
-            Starts the nodes, and returns when they are ready. This also starts a node that has failed after too many
-            crashes, and resets its count of crashes.
+            Starts the nodes and the roles that they come after, and returns when they are ready. This also starts a
+            node that has failed after too many crashes, and resets its count of crashes.
             """,
         examples: [("start node-2", "start node-2 again"), ("start all", "start all nodes that are not running")],
         run: NodeAction.start.run

@@ -15,8 +15,8 @@ extension Verb {
     static let up = Verb(
         name: "up",
         summary: "start the cluster, or add nodes until it has N",
-        operands: "[N]",
-        operandCount: 0...1,
+        operands: "[N] [ROLE…]",
+        operandCount: 0...1_000,
         options: [Up.nodes, Up.foreground, Up.watch, Up.noWait, ChangeNotes.option, TakeBack.option],
         details: """
             Creates a folder for each node, starts the nodes, and returns when they are ready and connected to each
@@ -24,10 +24,12 @@ extension Verb {
 
             A background process, the daemon, keeps the nodes running. `up` starts the daemon if necessary.
 
-            A role is a kind of node, such as `db` or `web`, that you define in cluster.yaml. Suppose that one role has
-            several nodes, and every other role has just one. Then N is the number of nodes in that one role, not the
-            total. For example, if cluster.yaml has one `db` node and three `web` nodes, `up 5` gives you one `db` node
-            and five `web` nodes.
+            A role is a kind of node, such as `db` or `web`, that you define in cluster.yaml. If you name roles, `up`
+            starts only those, and the roles that they come after. The other nodes get their folders, and stay stopped.
+
+            Suppose that one role has several nodes, and every other role has just one. Then N is the number of nodes
+            in that one role, not the total. For example, if cluster.yaml has one `db` node and three `web` nodes,
+            `up 5` gives you one `db` node and five `web` nodes.
 
             Suppose that cluster.yaml has a role `peer` with several nodes, and a separate role `peer1` with one node.
             Then `up 5` starts five nodes in total: one of `peer1` and four of `peer`. The two roles are counted
@@ -39,6 +41,7 @@ extension Verb {
         examples: [
             ("up 3", "start three nodes that are connected to each other"),
             ("up 5 --timeout 1m", "grow to five nodes, and wait for at most a minute"),
+            ("up db web", "start two roles, and all roles that they come after"),
             ("up --update", "restart the nodes whose settings, files or program have changed"),
             ("up --foreground", "start the cluster, and show its logs until Ctrl-C"),
             ("up 3 --watch", "show the logs, and apply each change when you save it"),
@@ -90,6 +93,8 @@ struct Up {
     let invocation: Invocation
     /// How many nodes there should be; nil for as many as cluster.yaml says.
     let count: Int?
+    /// The roles to start; none for the whole cluster.
+    let roles: [String]
     var layout: Layout
     let interruption: SignalReceiver
     /// Nil without `--watch`.
@@ -101,7 +106,9 @@ struct Up {
     }
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
-        var up = try Up(invocation, count: count(invocation.arguments, of: invocation.verb))
+        var arguments = invocation.arguments
+        let roles = try takeRoles(from: &arguments, of: invocation)
+        var up = try Up(invocation, count: count(arguments, of: invocation.verb), roles: roles)
         if invocation.arguments.has(foreground) || invocation.arguments.has(watch) { return try up.runInForeground() }
 
         try up.recoverFoldersIfAsked()
@@ -132,9 +139,10 @@ struct Up {
         }
     }
 
-    init(_ invocation: Invocation, count: Int?) throws(Failure) {
+    init(_ invocation: Invocation, count: Int?, roles: [String] = []) throws(Failure) {
         self.invocation = invocation
         self.count = count
+        self.roles = roles
         layout = try invocation.announcedLayout()
         try layout.refuseNodeFolder()
         interruption = try reporting(SignalReceiver([.interrupt, .terminate, .hangUp]))
@@ -251,7 +259,9 @@ struct Up {
         let formation = try Formation(daemon.client, console)
         // A new daemon has inherited this command's variables already.
         let shell = daemon.isNew ? nil : CurrentProcess.environment()
-        let answer = try daemon.client.addNodes(AddNodes(amount, environment: shell), mode)
+        var request = AddNodes(amount, environment: shell)
+        request.roles = roles
+        let answer = try daemon.client.addNodes(request, mode)
         for name in answer.takenBack {
             let label = console.labels.label(of: name)
             console.note(
@@ -279,7 +289,8 @@ struct Up {
         return cluster
     }
 
-    /// Returns what to wait for. Paused nodes never get ready, and neither do stopped nodes whose role is gone.
+    /// Returns what to wait for. Paused nodes never get ready, and neither do the stopped nodes that the
+    /// request has left alone.
     private func initialProgress(of starting: StartingNodes, _ daemon: Daemon) throws(Failure) -> FormationProgress {
         let names = Set(starting.answer.names)
         // `up 3` in a new cluster knows its nodes without asking.
@@ -289,7 +300,7 @@ struct Up {
             node.state != .paused && (node.state != .stopped || names.contains(node.name))
         }
         var progress = FormationProgress(wanted: awaited.count)
-        progress.excused = Set(status.nodes.filter(\.isJob).map(\.name)).subtracting(names)
+        progress.excused = Set(status.nodes.filter { $0.isJob || !roles.isEmpty }.map(\.name)).subtracting(names)
         // No further event may come: perhaps no node had to be started, or the started ones fail again.
         progress.take(status)
         return progress
@@ -297,8 +308,26 @@ struct Up {
 
     // MARK: The command line
 
+    /// Removes the names of roles from the operands, and returns them.
+    private static func takeRoles(from arguments: inout ParsedArguments, of invocation: Invocation) throws(Failure)
+        -> [String]
+    {
+        let words = arguments.operands.filter(RoleName.isValid)
+        if words.isEmpty { return [] }
+        // If cluster.yaml is invalid, the daemon checks the names.
+        if let known = (try? invocation.layout().loadPlan())?.roleNames {
+            if known.isEmpty { return [] }
+            if let name = words.first(where: { !known.contains($0) }) {
+                throw .usage("there is no role \(name)\(NearestName.advice(name, in: known))", of: invocation.verb)
+            }
+        }
+        arguments.operands.removeAll(where: words.contains)
+        return words
+    }
+
     /// Returns how many nodes there should be; nil for as many as cluster.yaml says.
     static func count(_ arguments: ParsedArguments, of verb: Verb) throws(Failure) -> Int? {
+        if arguments.operands.count > 1 { throw .usage("up takes one number, and the names of roles", of: verb) }
         let operand = try arguments.count(in: 1...AddNodes.maxCount, of: verb)
         let option = try arguments.number(nodes, in: 1...AddNodes.maxCount, of: verb)
         if let operand, let option, operand != option {

@@ -16,6 +16,8 @@ CHANGING = (
     "write writev pwrite64 sendto sendmsg rename renameat renameat2 unlink unlinkat mkdir mkdirat rmdir symlink "
     "fsync fdatasync ftruncate fchmod flock bind listen clone clone3 vfork kill pidfd_send_signal waitid epoll_pwait2"
 ).split()
+#: What strace does in place of a step.
+KILL, FULL_DISK = "signal=KILL", "error=ENOSPC"
 
 
 @dataclass(frozen=True)
@@ -47,9 +49,9 @@ def missing() -> str | None:
 class Trace:
     """strace on one process, none of its children: counts its steps, or kills it before one of them."""
 
-    def __init__(self, log: Path, target: list[str], kill_before: Step | None = None) -> None:
+    def __init__(self, log: Path, target: list[str], kill_before: Step | None = None, fault: str = KILL) -> None:
         self._log = log
-        inject = ["-e", f"inject={kill_before.call}:signal=KILL:when={kill_before.count}"] if kill_before else []
+        inject = ["-e", f"inject={kill_before.call}:{fault}:when={kill_before.count}"] if kill_before else []
         # Calls that this architecture lacks are passed over because of the question mark.
         calls = ",".join(f"?{call}" for call in {*CHANGING, *([kill_before.call] if kill_before else [])})
         self.process = subprocess.Popen(
@@ -63,9 +65,9 @@ class Trace:
         return Trace(log, ["--", *command], kill_before)
 
     @staticmethod
-    def attach(pid: int, log: Path, kill_before: Step | None = None) -> Trace:
+    def attach(pid: int, log: Path, kill_before: Step | None = None, fault: str = KILL) -> Trace:
         """Traces a process that runs; returns when strace has hold of it."""
-        trace = Trace(log, ["-p", str(pid)], kill_before)
+        trace = Trace(log, ["-p", str(pid)], kill_before, fault)
         for line in trace.process.stderr:
             if "attached" in line:
                 return trace

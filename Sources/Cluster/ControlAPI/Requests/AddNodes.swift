@@ -21,9 +21,8 @@ package struct AddNodes: Equatable, Sendable {
     package var isPublic: Bool
     /// The variables of the user's shell; nil for those that the cluster has.
     package var environment: [String: String]?
-    /// The numbers of the nodes that start although the amount is ``Amount/present``. Only `undelete` sets this, inside
-    /// the daemon.
-    package var stoppedNodesToStart: Set<Int> = []
+    /// The roles that `up` starts, together with all roles that they come after. None means the whole cluster.
+    package var roles: [String] = []
 
     package init(_ amount: Amount, role: String? = nil, isPublic: Bool = true, environment: [String: String]? = nil) {
         self.role = role
@@ -40,6 +39,7 @@ extension AddNodes: APIDocument {
     package mutating func declareFields(_ fields: inout FieldCoder) {
         declareAmount(&fields)
         fields.optional("role", &role, .text)
+        fields.optional("roles", &roles, .texts, default: [])
         fields.defaulted("public", &isPublic, .flag, default: true)
         fields.optional("environment", &environment, .environment)
     }
@@ -48,6 +48,9 @@ extension AddNodes: APIDocument {
     private mutating func declareAmount(_ fields: inout FieldCoder) {
         if fields.has("up_to"), let other = ["count", "role"].first(where: fields.has) {
             fields.refuse(.senseless(path: "up_to", problem: "cannot be combined with \(other)"))
+        }
+        if fields.has("roles"), !fields.has("up_to") {
+            fields.refuse(.senseless(path: "roles", problem: "needs up_to"))
         }
         var count: Int?
         var total: Amount?

@@ -14,7 +14,9 @@ extension ControlServer {
 
     func addNodes(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
         parts.nodes.forgetLabelsOfRemovedNodes()
-        cluster.up.begin(try request.addNodes(), try request.startMode()) { [self] in answerStart($0, reply) }
+        cluster.up.begin(ChangeRequest(try request.addNodes(), updating: try request.flag("update"))) { [self] in
+            answerStart($0, reply)
+        }
     }
 
     func undelete(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
@@ -51,13 +53,13 @@ extension ControlServer {
         let (nodes, answer) = try select(name, reply)
         let (downtime, timeToReady) = (try request.seconds("for"), try request.seconds("ready"))
         let spawning = nodes.filter { operation == .restart || operation == .start && !$0.hasProcess }
-        let mode = spawning.isEmpty ? .plain : try request.startMode()
+        let updates = try request.flag("update") && [.start, .restart].contains(operation)
         for port in spawning.flatMap(\.wanted.listeningPorts) { BorrowedPort.claim(port) }
         try cluster.requests.change(
             nodes,
             operation,
-            startMode: mode,
-            shell: mode == .update ? try request.shell() : nil,
+            updating: updates,
+            shell: updates ? try request.shell() : nil,
             downtime: downtime,
             timeToReady: timeToReady,
             done: answer
@@ -109,8 +111,6 @@ extension ControlServer {
 }
 
 extension ControlRequest {
-    fileprivate func startMode() throws(APIError) -> StartMode { try flag("update") ? .update : .plain }
-
     fileprivate func comparisonScope() throws(APIError) -> ComparisonScope {
         let hasNodes = try flag("nodes", default: true)
         let hasLists = try flag("lists")

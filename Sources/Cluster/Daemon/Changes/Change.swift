@@ -1,15 +1,5 @@
 import ClusterFiles
 
-// This folder finds out which nodes are out of date, and brings them up to date. It works in three steps.
-//
-// 1. Gather the facts. `ConfigurationReader` reads cluster.yaml into a `LoadedConfiguration`. `ChangeFinder` looks at
-//    the disk, and fills one `NodeFacts` for each node: what the node was started with, and what is wanted now.
-// 2. Compute the changes. `NodeDiff` turns those facts into a list of `Change`. It is a pure function of the facts.
-// 3. Act or report. `NodeUpdater` gives nodes their new settings and files. `ChangeReporter` answers `status` and the
-//    other commands that only ask. Both leave their results in the node's `ChangeLedger`.
-//
-// `UpPlanner`, in Operations/Up, decides which nodes restart. The folder Programs guesses which files a program uses.
-
 /// One difference between what a node was started with and what the user's files say now.
 enum Change: Hashable {
     /// A key of cluster.yaml has another value.

@@ -163,9 +163,9 @@ final class ChangeReporter {
     private func unappliedKeys(of latest: LoadedConfiguration) -> [String] {
         let described = nodes.all.filter { latest.plan.hasRole(of: $0.wanted) }
         let groups = Dictionary(grouping: described) { ObjectIdentifier(configurationInUse(by: $0)) }.values
-        var keys = Set(latest.keys(differingFrom: applied.current).filter { affects($0, anyOf: []) })
+        var keys = Set(latest.plan.settings(differingFrom: applied.current.plan).filter { affects($0, anyOf: []) })
         for group in groups {
-            let differing = latest.keys(differingFrom: configurationInUse(by: group[0]))
+            let differing = latest.plan.settings(differingFrom: configurationInUse(by: group[0]).plan)
             keys.formUnion(differing.filter { affects($0, anyOf: group) })
         }
         return keys.sorted()

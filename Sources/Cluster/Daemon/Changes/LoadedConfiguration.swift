@@ -35,24 +35,6 @@ final class LoadedConfiguration {
         }
         return variables
     }
-
-    /// Returns the keys that have other values in another configuration, except those that only say which nodes there are.
-    func keys(differingFrom other: LoadedConfiguration) -> [String] {
-        if plan == other.plan { return [] }
-        // Nobody has edited a `ui.port` that only follows `base_port`.
-        let isPageAtBase = [plan, other.plan].allSatisfy { $0.pagePort == $0.basePort }
-        return plan.keys(differingFrom: other.plan).filter { key in
-            if key == "ui.port" { return !isPageAtBase }
-            return !Self.saysWhichNodesExist(key)
-        }
-    }
-
-    /// Returns true for `nodes`, `roles.NAME` and `roles.NAME.nodes`.
-    private static func saysWhichNodesExist(_ key: String) -> Bool {
-        let parts = key.split(separator: ".")
-        guard parts[0] == "roles" else { return key == "nodes" }
-        return parts.count == 2 || parts.dropFirst(2) == ["nodes"]
-    }
 }
 
 /// Holds the configuration that is in force for the cluster as a whole.

@@ -2,11 +2,11 @@ import Basics
 import ClusterFiles
 import ControlAPI
 
-/// Tells the user which jobs an `up` or an `add` runs or holds back, and why.
+/// Tells the user which jobs a request runs or holds back, and why.
 struct JobNotes {
     let nodes: NodeRegistry
     let events: EventLog
-    let plan: UpPlan
+    let plan: ChangePlan
 
     /// Records an event for each job that runs or is skipped, and returns the messages that the command prints.
     func announce() -> [Sentence] {

@@ -13,14 +13,6 @@ import ClusterFiles
 
 /// Decides which jobs a request runs.
 struct JobRules {
-    enum Request {
-        /// `up`, which also starts the nodes that the user has stopped.
-        case up
-        /// A save under `--watch`.
-        case save
-        case add
-    }
-
     enum Decision: Equatable {
         case run(JobReason)
         /// The request does not run this `job: once`, and prints the reason.
@@ -28,47 +20,57 @@ struct JobRules {
         case leaveAlone
     }
 
-    var request: Request
-    /// Whether the request is the `up` that creates the cluster.
-    let createsCluster: Bool
-    /// The nodes of the cluster after the request.
-    let all: [NodeSettings]
+    private let request: ChangeRequest
+    private let facts: ClusterFacts
     /// The roles that get their first nodes.
-    let newRoles: Set<String>
-    /// What the search has found for each role with `job: once`.
-    let oldData: [String: OldData]
+    private let newRoles: Set<String>
+
+    init(_ request: ChangeRequest, _ facts: ClusterFacts) {
+        self.request = request
+        self.facts = facts
+        let fresh = facts.new.nodes.filter { $0.folder == .fromTemplate }.compactMap(\.settings.role?.name)
+        newRoles = Set(fresh).subtracting(facts.nodes.compactMap(\.role))
+    }
+
+    private var isAdd: Bool { request.additions?.isAdd == true }
 
     /// Decides on a job whose node the request creates.
     func decision(onNew job: NodeSettings) -> Decision {
-        if request == .add { return .run(.requested) }
+        if isAdd { return .run(.requested) }
         if job.job == .always { return .run(.always) }
-        guard createsCluster else { return .holdBack(.existingCluster) }
-        return oldData[job.role?.name ?? ""].map { .holdBack(.oldData($0)) } ?? .run(.newCluster)
+        guard facts.new.createsCluster else { return .holdBack(.existingCluster) }
+        return facts.oldData[job.role?.name ?? ""].map { .holdBack(.oldData($0)) } ?? .run(.newCluster)
     }
 
+    /// Decides on an existing job that the user has not named.
+    ///
     /// - Parameter starting: the nodes that the request is known to start or restart.
-    func decision(on job: UpPlanner.ExistingNode, starting: [NodeSettings]) -> Decision {
+    func decision(on job: ExistingNode, with changes: [Change], starting: [NodeSettings]) -> Decision {
+        // `start web` needs only the jobs that `web` would otherwise wait for.
+        if !request.named.isEmpty, job.isDone || job.hasProcess { return .leaveAlone }
         if job.settings.runsOnRequest || job.state == .paused { return .leaveAlone }
-        if job.settings.job == .always { return reason(toRunAlways: job, starting).map(Decision.run) ?? .leaveAlone }
+        if job.settings.job == .always {
+            return reason(toRunAlways: job, changes, starting).map(Decision.run) ?? .leaveAlone
+        }
         guard [.created, .stopped, .failed].contains(job.state) else { return .leaveAlone }
         if job.hasSucceeded {
-            let keepsResults = job.settings.rolesWithResults(among: all).isDisjoint(with: newRoles)
+            let keepsResults = job.settings.rolesWithResults(among: facts.new.all).isDisjoint(with: newRoles)
             return keepsResults ? .leaveAlone : .holdBack(.existingCluster)
         }
-        guard request == .up else { return .leaveAlone }
+        guard request.startsStoppedNodes else { return .leaveAlone }
         return .holdBack(job.hasFailed ? .failure : .existingCluster)
     }
 
-    private func reason(toRunAlways job: UpPlanner.ExistingNode, _ starting: [NodeSettings]) -> JobReason? {
+    private func reason(toRunAlways job: ExistingNode, _ changes: [Change], _ starting: [NodeSettings]) -> JobReason? {
         let isAboutToRun = job.activity == .restarting || job.state == .starting && job.activity == .idle
         if isAboutToRun { return nil }
-        if request == .up { return .always }
+        if request.startsStoppedNodes { return .always }
         let wasStopped = job.state == .stopped && !job.isDone
         if wasStopped { return nil }
         if let role = job.settings.prerequisites.intersection(newRoles).min() { return .newRole(role) }
-        if request == .add { return nil }
+        if isAdd { return nil }
         if starting.contains(where: { $0.comesAfter(job.settings) }) { return .always }
-        return job.changes.isEmpty ? nil : .changed(job.changes.names)
+        return changes.isEmpty ? nil : .changed(changes.names)
     }
 }
 

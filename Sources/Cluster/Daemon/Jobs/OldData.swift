@@ -24,16 +24,16 @@ struct OldData: Equatable {
     }
 
     /// Returns whether a hook `ready` might find data in the nodes that a request creates.
-    static func existsForHooks(in plan: UpPlan, _ layout: Layout) -> Bool {
-        let hasHook = plan.all.contains { $0.hooks.commands[.ready] ?? $0.hooks.commands[.readyOfRole] != nil }
+    static func existsForHooks(in new: NewNodes, _ layout: Layout) -> Bool {
+        let hasHook = new.all.contains { $0.hooks.commands[.ready] ?? $0.hooks.commands[.readyOfRole] != nil }
         guard hasHook else { return false }
         // Many programs need their hook after each `down`, so the search is limited to a `directory` of their own.
-        let servers = plan.create.map(\.settings).filter { node in
+        let servers = new.settings.filter { node in
             let hasDirectory =
                 node.worksOutsideItsFolder(in: layout) && !layout.directory.isWithin(node.workingPath(in: layout))
-            return hasDirectory && !node.isJob && (node.keepsData == true || !plan.createsCluster)
+            return hasDirectory && !node.isJob && (node.keepsData == true || !new.createsCluster)
         }
-        return !plan.takenBack.isEmpty || first(of: servers, among: plan.all, DataSearch(in: layout)) != nil
+        return !new.takenBack.isEmpty || first(of: servers, among: new.all, DataSearch(in: layout)) != nil
     }
 
     private static func first(of servers: [NodeSettings], among all: [NodeSettings], _ search: DataSearch) -> OldData? {

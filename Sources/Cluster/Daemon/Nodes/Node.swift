@@ -273,7 +273,7 @@ final class Node {
     func recordMappedFiles(_ mapped: MappedFiles) { ledger.mapped = mapped }
     func delayCopy(_ copy: DelayedCopy) { ledger.delayedCopy = copy }
     func takeDelayedCopy() -> DelayedCopy? { ledger.delayedCopy.take() }
-    func failNextStart(because reason: Sentence) { ledger.copyFailure = reason }
+    func failNextStart(because reason: Sentence?) { ledger.copyFailure = reason }
     func takeReasonToFailStart() -> Sentence? { ledger.copyFailure.take() }
 
     // MARK: Settings
@@ -421,7 +421,7 @@ final class Node {
             handle { $0.groupNotEmpty(id, at: loop.now) }
             return
         }
-        // An update that has been waiting takes effect here. `Cluster` passes `.vacated` to `NodeUpdater`, which copies
+        // An update that has been waiting takes effect here. `Cluster` passes `.vacated` to `TemplateCopier`, which copies
         // the new files. Then the node switches to its new settings.
         report(.vacated)
         switchSettings(to: wanted)

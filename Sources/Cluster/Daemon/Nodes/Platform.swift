@@ -20,7 +20,7 @@ protocol Platform: AnyObject {
     /// Checks that the selected nodes have programs, ports and enough open files.
     ///
     /// - Parameter isInUse: whether this daemon has run nodes, so that it stays if the check fails.
-    func check(_ changes: UpPlan, in configuration: LoadedConfiguration, isInUse: Bool) throws(APIError)
+    func check(_ needs: MachineNeeds, in configuration: LoadedConfiguration, isInUse: Bool) throws(APIError)
     /// Checks that a program exists which is to run in place of the configured one.
     func check(_ program: NodeProgram, in node: NodeSettings) throws(APIError)
     /// Returns what a process with these settings would be made of now.

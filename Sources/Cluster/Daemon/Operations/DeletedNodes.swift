@@ -7,7 +7,7 @@ final class DeletedNodes {
     private let store: any NodeStore
     private let events: EventLog
     /// The number and the role of each such node.
-    private(set) var seats: [UpPlanner.Seat] = []
+    private(set) var seats: [ClusterFacts.Seat] = []
 
     init(_ parts: SharedParts, _ store: any NodeStore) {
         nodes = parts.nodes

@@ -10,15 +10,14 @@ struct NodeRequests {
     /// Takes the result for one of several nodes.
     typealias Answers = (Node, Result<JSONValue, APIError>) -> Void
 
-    let nodes: NodeRegistry
-    let activity: ClusterActivity
-    let waiters: Waiters
-    let hooks: Hooks
-    let isCopy: Bool
-    let saver: StateSaver
-    let updater: NodeUpdater
-    let executor: StepExecutor
+    let changes: ChangeExecutor
     let disposal: Disposal
+
+    private var nodes: NodeRegistry { changes.parts.nodes }
+    private var activity: ClusterActivity { changes.parts.activity }
+    private var waiters: Waiters { changes.parts.waiters }
+    private var hooks: Hooks { changes.hooks }
+    private var executor: StepExecutor { changes.steps }
 
     /// - Parameters:
     ///   - downtime: how long a killed node stays dead; nil to let the restart policy decide.
@@ -27,43 +26,49 @@ struct NodeRequests {
     func change(
         _ chosen: [Node],
         _ operation: Route.Operation,
-        startMode: StartMode = .plain,
+        updating: Bool = false,
         shell: [String: String]? = nil,
         downtime: Duration? = nil,
         timeToReady: Duration? = nil,
         done: @escaping Answers
     ) throws(APIError) {
-        if operation == .start || operation == .restart {
-            hooks.retry()
-            for node in chosen { node.clearAppliedChanges() }
-            // `start` does nothing to a running program.
-            let spawning = chosen.filter { operation == .restart || !$0.hasProcess }
-            try updater.prepareStart(of: spawning, startMode, in: shell)
-            if !isCopy { nodes.endCreation() }
-        }
-        var accepted: [Node] = []
-        for node in chosen {
-            if let refusal = refusal(of: operation, by: node, downtime: downtime) {
-                done(node, .failure(refusal.error(node.name, operation)))
-            } else {
-                accepted.append(node)
-                if node.isJob, operation == .restart || operation == .start && !node.hasProcess {
-                    node.setPermit(.request)
-                    updater.events.record(
-                        .nodeState,
-                        node: node.name,
-                        message: "\(node: node.name): \(JobReason.requested.announcement(of: node))"
-                    )
-                }
-                awaitEffect(of: operation, on: node, timeToReady: timeToReady) { done(node, $0) }
-            }
-        }
+        let refusals = chosen.map { refusal(of: operation, by: $0, downtime: downtime) }
+        let accepted = zip(chosen, refusals).filter { $1 == nil }.map(\.0)
+        let processes = accepted.map(\.process?.spawn)
         switch operation {
-        case .start: executor.begin(.start, for: accepted)
-        case .restart: executor.begin(.restart, for: accepted)
+        case .start: try start(.start, accepted, updating: updating, shell: shell)
+        case .restart: try start(.restart, accepted, updating: updating, shell: shell)
         case .stop: executor.begin(.stop(.request), for: accepted)
         case .kill: for node in accepted { node.kill(until: downtime.map { node.loop.now + $0 }) }
         default: for node in accepted { node.handle { $0.requested(operation, downtime: downtime, at: node.loop.now) } }
+        }
+        for case (let node, let refusal?) in zip(chosen, refusals) {
+            done(node, .failure(refusal.error(node.name, operation)))
+        }
+        for (node, process) in zip(accepted, processes) {
+            awaitEffect(of: operation, on: node, after: process, timeToReady: timeToReady) { done(node, $0) }
+        }
+    }
+
+    private func start(_ action: NodeStep.Action, _ chosen: [Node], updating: Bool, shell: [String: String]?)
+        throws(APIError)
+    {
+        if chosen.isEmpty { return }
+        // In a hunt, only the story says which nodes run.
+        let withEarlierRoles = action == .start && !changes.parts.isHuntCopy
+        var request = ChangeRequest(
+            action,
+            chosen.map(\.wanted),
+            updating: updating,
+            withEarlierRoles: withEarlierRoles
+        )
+        request.shell = shell
+        let (plan, configuration) = try changes.plan(request)
+        try changes.carryOut(plan, from: configuration)
+        // The answer is a node's status, which has no room for notes.
+        for job in nodes.all {
+            guard let obstacle = plan.heldJobs[job.number] else { continue }
+            changes.parts.events.record(.warning, node: job.name, message: obstacle.announcement(of: job))
         }
     }
 
@@ -76,13 +81,14 @@ struct NodeRequests {
         return nil
     }
 
+    /// - Parameter before: the node's process before the request.
     private func awaitEffect(
         of operation: Route.Operation,
         on node: Node,
+        after before: SpawnID?,
         timeToReady: Duration?,
         done: @escaping Answer
     ) {
-        let before = node.process?.spawn
         let awaitsTurn = {
             [.start, .restart, .stop].contains(operation) && nodes.pendingSteps.action(for: node.number) != nil
         }
@@ -189,7 +195,7 @@ struct NodeRequests {
     /// Answers once there is an outcome. Saves the state first, so that a daemon killed right afterwards does not undo it.
     private func answer(_ done: @escaping Answer, with outcome: @escaping () -> Result<JSONValue, APIError>?) {
         waiters.once({ outcome() != nil }) {
-            saver.saveChanges()
+            changes.saver.saveChanges()
             if let result = outcome() { done(result) }
         }
     }

@@ -14,6 +14,7 @@ struct Restoration {
     let mayStart: Bool
     let disposal: Disposal
     let executor: StepExecutor
+    let copier: TemplateCopier
     let faults: ClusterFaults
 
     private var plan: ClusterPlan { configuration.plan }
@@ -31,7 +32,10 @@ struct Restoration {
         }
         disposal.nodes.isCreated = record.isCreated || found.contains(where: \.node.runsUsersCode)
         faults.restore(record.faults)
-        if mayStart { _ = store.repairRecords(of: disposal.nodes.all.map(\.stored)) }
+        let halfCopied = mayStart ? store.repairRecords(of: disposal.nodes.all.map(\.stored)) : []
+        for (node, recorded) in found where halfCopied.contains(node.number) {
+            if !record.isAlive(recorded, in: node.services.layout) { copier.finishInterruptedCopy(to: node) }
+        }
         for problem in store.clearLeftovers() { events.record(.warning, message: "not deleted: \(problem)") }
         try disposal.platform.killRemains(of: record, withoutFolder: homeless)
         for (node, recorded) in found { try restore(node, recorded) }

@@ -59,6 +59,11 @@ extension NodeStep {
         }
     }
 
+    /// Returns the steps of a request that names its nodes. A single node waits for no other.
+    static func plan(named requested: [Int: Action], among nodes: [Subject]) -> [NodeStep] {
+        plan(requested, among: requested.count == 1 ? nodes.filter { requested[$0.number] != nil } : nodes)
+    }
+
     /// Returns the steps of a request, with the earlier roles first. Nodes stop before the roles that they come after, and
     /// start after them.
     ///

@@ -14,7 +14,7 @@ final class StepExecutor {
         self.loop = loop
     }
 
-    /// Plans and begins the same action for several nodes. A single node waits for no other.
+    /// Plans and begins the same action for several nodes.
     func begin(_ action: NodeStep.Action, for chosen: [Node]) { begin(plan(action, for: chosen)) }
 
     func plan(_ action: NodeStep.Action, for chosen: [Node]) -> [NodeStep] {
@@ -27,7 +27,7 @@ final class StepExecutor {
                 isReturning: $0.returnDeadline != nil
             )
         }
-        return NodeStep.plan(actions, among: subjects)
+        return NodeStep.plan(named: actions, among: subjects)
     }
 
     /// Queues the steps of a request. The ``Cluster`` calls ``carryOutDueSteps()`` as soon as no event is being handled,

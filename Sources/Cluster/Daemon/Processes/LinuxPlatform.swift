@@ -65,14 +65,14 @@ final class LinuxPlatform: Platform {
 
     func forgetLog(of node: Node) { logRotator.forget(node.logPath, isToBeDeleted: true) }
 
-    func check(_ changes: UpPlan, in configuration: LoadedConfiguration, isInUse: Bool) throws(APIError) {
+    func check(_ needs: MachineNeeds, in configuration: LoadedConfiguration, isInUse: Bool) throws(APIError) {
         try Preflight(plan: configuration.plan, layout: layout, loopback: launcher.network.book.loopback)
-            .check(changes, launcher.templates, environment: configuration.environment, isInUse: isInUse)
+            .check(needs, launcher.templates, environment: configuration.environment, isInUse: isInUse)
         let network = launcher.network
         guard configuration.plan.publishesPorts, network.opensPublishedPorts else { return }
         try network.requireForPublishing()
-        try PortCheck(layout: layout, vacated: changes.vacated).checkPublished(
-            of: changes.all,
+        try PortCheck(layout: layout, vacated: needs.vacated).checkPublished(
+            of: needs.all,
             besides: network.publisher
         )
     }

@@ -20,15 +20,14 @@ struct Preflight {
     var loopback = Loopback()
 
     /// Checks the nodes that a request covers.
-    func check(_ request: UpPlan, _ templates: Templates, environment: [String: String], isInUse: Bool)
+    func check(_ needs: MachineNeeds, _ templates: Templates, environment: [String: String], isInUse: Bool)
         throws(APIError)
     {
-        let new = request.create.map(\.settings)
-        if !new.isEmpty { try DescriptorNeed(request.all.count, of: plan).check(isInUse: isInUse) }
-        let selected = (request.existing + new).sorted(on: \.number)
+        if needs.hasNewNodes { try DescriptorNeed(needs.all.count, of: plan).check(isInUse: isInUse) }
+        let selected = needs.programs
         try requireDirectories(of: selected)
         try WorkerProgram.require(
-            filled(selected, among: request.all, environment),
+            filled(selected, among: needs.all, environment),
             in: templates,
             environment: environment
         )
@@ -36,21 +35,21 @@ struct Preflight {
         for role in plan.allRoles {
             guard var node = selected.first(where: { $0.role?.name == role.name }) else { continue }
             let ready =
-                role.name != nil && node.number == request.all.first(where: { !$0.isJob })?.number
+                role.name != nil && node.number == needs.all.first(where: { !$0.isJob })?.number
                 ? plan.hooks.commands[.ready] : nil
             let others = [ready.map { ("hooks.ready", $0) }, node.validator.map { (MeshPolicy.validatorKey, $0) }]
             for (key, command) in role.commands + others.compactMap(\.self) {
                 node.program = NodeProgram(command: command, key: key + (role.name.map { " of the role \($0)" } ?? ""))
                 try WorkerProgram.require(
-                    filled([node], among: request.all, environment),
+                    filled([node], among: needs.all, environment),
                     in: templates,
                     environment: environment
                 )
             }
         }
-        try PortCheck(layout: layout, loopback: loopback, vacated: request.vacated).check(
-            request.idle,
-            new: new + request.moving
+        try PortCheck(layout: layout, loopback: loopback, vacated: needs.vacated).check(
+            needs.idle,
+            new: needs.withNewPorts
         )
     }
 

@@ -91,7 +91,7 @@ final class DiskStore: NodeStore {
     }
 
     func createFolders(
-        for plan: UpPlan,
+        for plan: NewNodes,
         by cluster: ClusterPlan,
         record: ([NewFolder]) throws(SystemCallError) -> Void
     )

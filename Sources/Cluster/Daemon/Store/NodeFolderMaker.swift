@@ -15,14 +15,14 @@ struct NodeFolderMaker {
 
     private var folders: NodeFolders { NodeFolders(layout: layout) }
 
-    /// Makes the folders of all new nodes of a plan, or none of them.
+    /// Makes the folders of all new nodes, or none of them.
     ///
     /// - Parameters:
     ///   - clones: the folders that the user has copied from their own node-1, by node number.
     ///   - rotatedLogs: how many rotated logs the cluster may keep beside each `node.log`.
     ///   - record: has to write the nodes into the state file.
     func makeFolders(
-        for plan: UpPlan,
+        for plan: NewNodes,
         by cluster: ClusterPlan,
         clones: [Int: HandMadeClone],
         rotatedLogs: Int,
@@ -30,7 +30,7 @@ struct NodeFolderMaker {
     ) throws(APIError) -> [NewFolder] {
         // Placeholders are filled in first, so that a mistake in the template writes nothing.
         var files: [Int: [NodeFile]] = [:]
-        for (node, folder) in plan.create {
+        for (node, folder) in plan.nodes {
             switch folder {
             case .fromTemplate: files[node.number] = try render(node, among: plan.all)
             case .kept: try checkPort(ofKept: node)
@@ -40,7 +40,7 @@ struct NodeFolderMaker {
 
         var new: [NewFolder] = []
         do throws(SystemCallError) {
-            for (node, folder) in plan.create {
+            for (node, folder) in plan.nodes {
                 let identity = try prepare(node, folder, with: files[node.number] ?? [], in: cluster)
                 let stored = StoredNode(settings: node, folder: identity)
                 let added = try clones[node.number]?.complete() ?? []
@@ -69,7 +69,12 @@ struct NodeFolderMaker {
         return files
     }
 
-    private func prepare(_ node: NodeSettings, _ folder: UpPlan.Folder, with files: [NodeFile], in cluster: ClusterPlan)
+    private func prepare(
+        _ node: NodeSettings,
+        _ folder: NewNodes.Folder,
+        with files: [NodeFile],
+        in cluster: ClusterPlan
+    )
         throws(SystemCallError) -> FolderIdentity
     {
         switch folder {
@@ -145,7 +150,8 @@ struct NodeFolderMaker {
 
     /// Gives the prepared folders the files of the hook `setup` that `down` has saved.
     /// Returns the saved folders that are no longer needed then.
-    private func restoreSetups(of made: [NodeSettings], _ plan: UpPlan, _ cluster: ClusterPlan) throws(SystemCallError)
+    private func restoreSetups(of made: [NodeSettings], _ plan: NewNodes, _ cluster: ClusterPlan)
+        throws(SystemCallError)
         -> [String]
     {
         if cluster.roles.isEmpty { return [] }

@@ -32,7 +32,7 @@ protocol NodeStore: AnyObject {
     /// - Parameter record: has to write the nodes into the state file. It is called before the folders get their names,
     ///   so that a crash never leaves a folder of unknown origin.
     func createFolders(
-        for plan: UpPlan,
+        for plan: NewNodes,
         by cluster: ClusterPlan,
         record: ([NewFolder]) throws(SystemCallError) -> Void
     )

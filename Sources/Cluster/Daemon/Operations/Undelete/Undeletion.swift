@@ -155,10 +155,8 @@ struct Undeletion {
     ) {
         let returned = choice.plan.returning.map(\.name)
         let withOtherPool = choice.affected.filter { nodes[$0.name] === $0 }.map(\.name)
-        var request = AddNodes(.present, environment: shell)
-        request.stoppedNodesToStart = Set(
-            (all ? nodes.all : (returned + withOtherPool).compactMap { nodes[$0] }).map(\.number)
-        )
+        var request = ChangeRequest(changes: .settings, shell: shell)
+        if !all { request.scope = ChangeRequest.scope(of: (returned + withOtherPool).compactMap { nodes[$0]?.wanted }) }
 
         var notes: [Sentence] = ["brought back \(choice.items.text(naming: returned))"]
         if !choice.affected.isEmpty {
@@ -167,7 +165,7 @@ struct Undeletion {
             let displaced = roles.isEmpty ? "the data in their place" : "the present data of \(roles)"
             notes.append("moved \(displaced) into the bin. To reverse this: supervisor undelete")
         }
-        up.begin(request, .plain) { result in
+        up.begin(request) { result in
             switch result {
             case .success(var answer):
                 answer.takenBack = returned

@@ -33,6 +33,16 @@ struct UpNotes {
         return GrowthNotes.onOrder(in: configuration.plan, after: earlier, kept: kept)
     }
 
+    /// Returns a sentence for each group of a partition that some of the new nodes have joined.
+    func onSides(of faults: Faults) -> [Sentence] {
+        let names = new.map(\.name)
+        return faults.partition.filter { $0.contains(where: names.contains) }.map { group in
+            let (joined, others) = (group.filter(names.contains), group.filter { !names.contains($0) })
+            let verb = joined.count == 1 ? "joins" : "join"
+            return "\(nodes: joined) \(verb) the partition on the side of \(nodes: others)"
+        }
+    }
+
     private func haveSameFiles(_ one: NodeSettings, _ other: NodeSettings) -> Bool {
         let ownFiles = InstalledFiles(in: layout.nodePath(one.name)).files
         let otherFiles = InstalledFiles(in: layout.nodePath(other.name)).files

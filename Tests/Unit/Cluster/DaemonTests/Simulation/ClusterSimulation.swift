@@ -193,7 +193,7 @@ final class ClusterSimulation {
         }
         let role = machine.plan.roleNames.randomElement(using: &random)
         let before = undisturbed
-        cluster?.up.begin(AddNodes(amount, role: amount.isMore ? role : nil), updates ? .update : .plain) {
+        cluster?.up.begin(ChangeRequest(AddNodes(amount, role: amount.isMore ? role : nil), updating: updates)) {
             [unowned self] result in
             answer(result.isSuccess)
             expectOrder(among: before, named: (try? result.get().restarted) ?? [], restarting: true)
@@ -243,7 +243,7 @@ final class ClusterSimulation {
         for node in chosen where operation == .start || operation == .restart { stopped[node.number] = nil }
         let before = operation == .stop || operation == .restart ? undisturbed : []
         do {
-            try cluster?.requests.change(chosen, operation, startMode: updates ? .update : .plain) {
+            try cluster?.requests.change(chosen, operation, updating: updates) {
                 [unowned self] node, result in
                 answers[node.number]?(result.isSuccess)
                 guard result.isSuccess, operation == .stop else { return }

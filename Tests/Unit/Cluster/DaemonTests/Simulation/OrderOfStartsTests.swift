@@ -22,7 +22,7 @@ import Testing
     }
 
     private func add(_ amount: AddNodes.Amount, to cluster: Cluster) {
-        cluster.up.begin(AddNodes(amount), .plain) { #expect((try? $0.get()) != nil) }
+        cluster.up.begin(ChangeRequest(AddNodes(amount), updating: false)) { #expect((try? $0.get()) != nil) }
         settle(cluster)
     }
 

@@ -164,13 +164,13 @@ extension SimulatedMachine: NodeStore {
     }
 
     func createFolders(
-        for plan: UpPlan,
+        for plan: NewNodes,
         by cluster: ClusterPlan,
         record: ([NewFolder]) throws(SystemCallError) -> Void
     )
         throws(APIError)
     {
-        let new = plan.create.map { node, folder in
+        let new = plan.nodes.map { node, folder in
             let isFree = folders[node.number] == nil && !foreign.contains(node.number)
             require(isFree || folder != .fromTemplate, "the folder of \(node.name) is overwritten")
             return StoredNode(settings: node, folder: folders[node.number]?.identity ?? .id("\(nextSerial())"))

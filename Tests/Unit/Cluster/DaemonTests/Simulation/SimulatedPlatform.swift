@@ -35,7 +35,7 @@ final class SimulatedPlatform: Platform {
     func release(_ node: Node) {}
     func forget(_ node: Node) {}
     func forgetLog(of node: Node) {}
-    func check(_ changes: UpPlan, in configuration: LoadedConfiguration, isInUse: Bool) {}
+    func check(_ needs: MachineNeeds, in configuration: LoadedConfiguration, isInUse: Bool) {}
     func observeFiles(of nodes: [Node]) {}
     func follow(_ plan: ClusterPlan) {}
     func check(_ program: NodeProgram, in node: NodeSettings) {}

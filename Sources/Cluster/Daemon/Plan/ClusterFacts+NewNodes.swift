@@ -4,52 +4,41 @@ import ClusterFiles
 import ControlAPI
 import Supervision
 
-/// Decides which nodes `up`, `add` and an update create, start and restart. It works on values, and reads no file.
-struct UpPlanner {
-    /// A node that exists before the request.
-    struct ExistingNode {
-        /// The settings that the node is to run with.
-        let settings: NodeSettings
-        /// The settings that it has run with so far.
-        let earlier: NodeSettings
-        let state: NodeState
-        let activity: NodeStep.Subject.Activity
-        let membership: Membership
-        /// Whether its program has finished by itself, so that no request has stopped it.
-        var hasFinished = false
-        /// Whether it is a job that has succeeded.
-        var isDone = false
-        /// Whether it is a job whose latest run has failed or was interrupted.
-        var hasFailed = false
-        /// Whether it is a job that has succeeded on the present nodes.
-        var hasSucceeded = false
-        /// The changes that the request acts on. Without --update, there are none.
-        var changes: [Change] = []
+/// The nodes that a request creates.
+struct NewNodes {
+    /// Where the folder of a new node comes from.
+    enum Folder: Equatable {
+        case fromTemplate
+        /// A folder that `remove --keep` has left.
+        case kept(FolderIdentity)
+        /// The user's node-1, or a clone of it that they have made.
+        case madeByUser
     }
 
-    typealias Seat = (number: Int, role: NodeRole?)
+    var nodes: [(settings: NodeSettings, folder: Folder)] = []
+    /// The existing nodes together with the new ones, by number.
+    var all: [NodeSettings] = []
+    /// Numbers that are skipped because a foreign file or folder has the node's name.
+    var skipped: [Int] = []
+    /// Whether this is the first `up` in the directory, or the first after `down --volumes`.
+    var createsCluster = false
 
-    /// What cluster.yaml says.
-    let cluster: ClusterPlan
-    /// For the paths in messages.
-    let layout: Layout
-    /// Ordered by number.
-    var nodes: [ExistingNode]
-    let folders: FolderSurvey
-    /// The nodes whose folders were deleted, and that a bare `up` makes again.
-    var deleted: [Seat] = []
-    /// The plan that the daemon has applied last, to tell which roles have grown since.
-    var applied: ClusterPlan?
-    /// Whether an earlier request has created the cluster, even if `down` has deleted its nodes since.
-    var isCreated = false
-    /// What the search has found for each role with `job: once`.
-    var oldData: [String: OldData] = [:]
+    var settings: [NodeSettings] { nodes.map(\.settings) }
 
-    /// Returns the nodes that a request creates. Whether the others are out of date may depend on them.
+    /// The new nodes that get a kept folder back.
+    var takenBack: [NodeSettings] {
+        nodes.filter { if case .kept = $0.folder { true } else { false } }.map(\.settings)
+    }
+}
+
+extension ClusterFacts {
+    /// Returns the nodes that a request creates, with their numbers and roles.
     ///
     /// - Throws: if the request has to be refused.
-    func additions(for request: AddNodes) throws(APIError) -> UpPlan {
-        var plan = UpPlan()
+    func newNodes(for request: AddNodes?) throws(APIError) -> NewNodes {
+        var result = NewNodes(all: nodes.map(\.settings))
+        guard let request else { return result }
+        for name in request.roles { _ = try role(named: name) }
         var seats: [Seat] = []
         if case .more(let count) = request.amount {
             let role = try role(named: request.role)
@@ -57,59 +46,25 @@ struct UpPlanner {
             // `add` always creates empty nodes, so it takes no kept folder back.
             let taken = Set(folders.entries.keys).subtracting(clones)
             seat(free(count, besides: seats, skipping: taken), in: role, among: &seats)
-            plan.skipped = taken.filter { number in seats.contains { $0.number > number } }.sorted()
+            result.skipped = taken.filter { number in seats.contains { $0.number > number } }.sorted()
         } else {
             seats = try missing(for: request.amount).sorted(on: \.number)
             try checkWay(for: seats.map(\.number))
         }
         let new = seats.map(\.number)
         try checkRange(of: new)
-        plan.create = seats.map { (cluster.node($0, as: $1, isPrivate: !request.isPublic), folder(of: $0)) }
-        plan.all = (nodes.map(\.settings) + plan.create.map(\.settings)).sorted(on: \.number)
-        if let clash = plan.all.lazy.compactMap({ [all = plan.all] in cluster.portClash(of: $0, among: all) }).first
-            ?? cluster.publishingClash(among: plan.all)?.message
+        result.nodes = seats.map { (cluster.node($0, as: $1, isPrivate: !request.isPublic), folder(of: $0)) }
+        result.all = (result.all + result.settings).sorted(on: \.number)
+        if let clash = result.all.lazy.compactMap({ [all = result.all] in cluster.portClash(of: $0, among: all) }).first
+            ?? cluster.publishingClash(among: result.all)?.message
         {
             throw APIError(.configuration, "\(layout.configFile): \(clash)")
         }
-        if !request.isPublic { try checkPrivacy(of: plan.create.map(\.settings)) }
-        if !new.isEmpty { try checkReach(of: plan.all) }
-        plan.createsCluster = !isCreated && nodes.isEmpty && plan.takenBack.isEmpty
-        return plan
+        if !request.isPublic { try checkPrivacy(of: result.settings) }
+        if !new.isEmpty { try checkReach(of: result.all) }
+        result.createsCluster = !isCreated && nodes.isEmpty && result.takenBack.isEmpty
+        return result
     }
-
-    /// - Parameter changes: the changes that the request acts on, by node number.
-    mutating func noteChanges(_ changes: [Int: [Change]]) {
-        for index in nodes.indices { nodes[index].changes = changes[nodes[index].settings.number] ?? [] }
-    }
-
-    /// Returns the whole plan of a request.
-    func plan(for request: AddNodes, with additions: UpPlan) -> UpPlan {
-        var plan = additions
-        switch request.amount {
-        case .more:
-            chooseJobs(&plan, for: .add)
-        case .present:
-            // `up --watch` asks for the present nodes when the user saves a file.
-            chooseServers(&plan, startingStopped: request.stoppedNodesToStart.contains)
-            chooseJobs(&plan, for: .save, asForUp: request.stoppedNodesToStart)
-        case .configured, .upTo:
-            chooseServers(&plan) { _ in true }
-            chooseJobs(&plan, for: .up)
-        }
-        let new = plan.startingNewNodes
-        var actions: [Int: NodeStep.Action] = [:]
-        for number in plan.start + new.map(\.number) { actions[number] = .start }
-        for number in plan.restart { actions[number] = .restart }
-        let existing = nodes.map { NodeStep.Subject(present: $0.earlier, next: $0.settings, activity: $0.activity) }
-        plan.steps = NodeStep.plan(
-            actions,
-            among: existing + new.map { .init(present: $0, next: $0, activity: .idle) },
-            sparingJobs: true
-        )
-        return plan
-    }
-
-    // MARK: New nodes
 
     private var clones: Set<Int> { numbers { if case .clone = $0 { true } else { false } } }
 
@@ -132,7 +87,7 @@ struct UpPlanner {
         var refusals: [Sentence] = []
         for role in [cluster.largestRole] + cluster.memberRoles.reversed() {
             do {
-                _ = try additions(for: AddNodes(.more(1), role: role.name))
+                _ = try newNodes(for: AddNodes(.more(1), role: role.name))
                 let advice = Advice.add(role).offered("For example")
                 return APIError(.badRequest, "\(roles); \(problem)\n\(advice)\(other)")
             } catch {
@@ -146,7 +101,7 @@ struct UpPlanner {
     /// Returns the nodes that the roles lack.
     private func missing(for amount: AddNodes.Amount) throws(APIError) -> [Seat] {
         var totals = cluster.allRoles.map { role in
-            amount == .configured || role.nodes > applied?.role(named: role.name)?.nodes ?? 0 ? role.nodes : nil
+            amount == .configured || role.nodes > applied.role(named: role.name)?.nodes ?? 0 ? role.nodes : nil
         }
         var seats: [Seat] = []
         if case .upTo(let wanted) = amount {
@@ -199,63 +154,11 @@ struct UpPlanner {
         }
     }
 
-    // MARK: Existing nodes
-
-    /// Chooses the existing servers to start and to restart.
-    private func chooseServers(_ plan: inout UpPlan, startingStopped: (_ number: Int) -> Bool) {
-        plan.existing = nodes.map(\.settings).filter(cluster.hasRole(of:))
-        for node in nodes where cluster.hasRole(of: node.settings) && !node.settings.isJob {
-            let number = node.settings.number
-            let isOutOfDate = !node.changes.isEmpty
-            let startsStopped = startingStopped(number)
-            switch node.state {
-            case .starting, .ready, .unready:
-                // A node that has not spawned yet will start with the new settings anyway.
-                if isOutOfDate, node.activity != .idle { plan.replace([(old: node.earlier, new: node.settings)]) }
-            case .stopping:
-                if startsStopped { plan.start.insert(number) }
-                if isOutOfDate { plan.vacated.formUnion(node.earlier.listeningPorts) }
-            case .created, .stopped, .failed, .backoff:
-                // A save gives a crashed node another chance, but leaves a node alone that the user has stopped.
-                let wasStoppedByUser = node.state == .stopped && !node.hasFinished
-                guard startsStopped || (isOutOfDate && !wasStoppedByUser) else { continue }
-                plan.idle.append(node.settings)
-                plan.start.insert(number)
-            case .paused: continue
-            }
-        }
-    }
-
-    /// - Parameter asForUp: the numbers of the jobs that follow the rules of `up`, whatever the request.
-    private func chooseJobs(_ plan: inout UpPlan, for request: JobRules.Request, asForUp: Set<Int> = []) {
-        guard cluster.roles.contains(where: \.isJob) else { return }
-        let newRoles = plan.create.filter { $0.folder == .fromTemplate }.compactMap(\.settings.role?.name)
-        var rules = JobRules(
-            request: request,
-            createsCluster: plan.createsCluster,
-            all: plan.all,
-            newRoles: Set(newRoles).subtracting(nodes.compactMap(\.settings.role?.name)),
-            oldData: oldData
-        )
-        for (job, _) in plan.create where job.isJob { plan.note(rules.decision(onNew: job), on: job.number) }
-        // The later jobs come first, because a job with `job: always` runs if one of them does.
-        let jobs = nodes.filter { $0.settings.isJob && cluster.hasRole(of: $0.settings) }
-        for job in jobs.sorted(on: { -$0.settings.prerequisites.count }) {
-            let number = job.settings.number
-            rules.request = asForUp.contains(number) ? .up : request
-            plan.note(rules.decision(on: job, starting: plan.startingNodes), on: number)
-            // The process of a role that was a server until now has to stop. The `StartGate` then skips the job.
-            let wasServer = job.activity == .running && job.changes.contains(.setting(.job))
-            guard plan.jobs[number] != nil || wasServer else { continue }
-            if job.activity == .running { plan.restart.insert(number) } else { plan.start.insert(number) }
-        }
-    }
-
     private func numbers(where matches: (FolderSurvey.Entry) -> Bool) -> Set<Int> {
         Set(folders.entries.filter { matches($0.value) }.keys)
     }
 
-    private func folder(of number: Int) -> UpPlan.Folder {
+    private func folder(of number: Int) -> NewNodes.Folder {
         switch folders.entries[number] {
         case .kept(let folder): .kept(folder)
         case .clone: .madeByUser

@@ -1,0 +1,81 @@
+"""`up` with roles and `start` run a part of the cluster, and `kill --signal` only sends a signal.
+
+Which nodes each command chooses is tested in Tests/Unit/Cluster/PlanningTests.
+"""
+
+import json
+
+import pytest
+from control import Control
+from eventually import eventually
+
+
+def server(name, **keys):
+    return {"command": f"echo {name} >> ../starts; touch open; exec sleep 600", "health": {"ready": "test -e open"}} | keys
+
+
+@pytest.fixture
+def parts(project):
+    roles = {"db": server("db"), "web": server("web", after="db", nodes=2), "mail": server("mail")}
+    project.configure(worker={}, template="none", roles=roles)
+    return project
+
+
+def states(project):
+    return [node["state"] for node in project.cluster.status()["nodes"]]
+
+
+def test_up_starts_the_named_roles_and_the_rest_stays_stopped(parts):
+    parts.configure(roles=parts.settings["roles"] | {"mail": {"command": ["not-installed"]}})
+    parts.say("up", "web")
+    parts.say("wait")
+    assert states(parts) == ["ready", "ready", "ready", "stopped"]
+    parts.kill_daemon()
+    parts.say("up", "db")
+    assert states(parts) == ["ready", "ready", "ready", "stopped"]
+    parts.configure(roles=parts.settings["roles"] | {"mail": server("mail")})
+    parts.say("up")
+    assert parts.path("starts").read_text().split() == ["db", "web", "web", "mail"]
+
+
+@pytest.mark.parametrize("words", [["wbe"], ["2", "3"]])
+def test_up_refuses_other_words_before_it_makes_anything(parts, words):
+    parts.say("up", *words, code=2)
+    assert not parts.path(".supervisor").exists()
+
+
+def test_start_brings_up_what_a_role_comes_after(parts):
+    parts.say("up")
+    parts.say("stop", "all")
+    for number in range(1, 5):
+        parts.path(f"node-{number}/open").unlink()
+    parts.write("starts", "")
+    assert json.loads(parts.cluster.do("start", "web", "--json"))["nodes"] == ["node-1", "node-2", "node-3"]
+    assert states(parts) == ["ready", "ready", "ready", "stopped"]
+    assert parts.path("starts").read_text().split() == ["db", "web", "web"]
+
+
+def test_the_control_api_starts_roles(parts):
+    parts.say("up", "db")
+    with Control(parts.cluster.directory) as control:
+        assert control.ask("POST", "/v1/nodes", '{"roles":["mail"]}')[0] == 400
+        assert control.ask("POST", "/v1/nodes", '{"up_to":"configured","roles":["male"]}')[0] == 400
+        assert control.ask("POST", "/v1/nodes", '{"up_to":"configured","roles":["mail"]}')[1]["nodes"] == ["node-4"]
+
+
+def test_a_signal_reaches_only_the_main_process_and_is_no_fault(parts):
+    command = "sleep 600 & trap 'echo $! >> signals' HUP; touch open; while :; do wait; done"
+    parts.configure(roles={"web": server("web", command=command)})
+    parts.say("up")
+    signals = parts.path("node-1/signals")
+    for count, name in enumerate(["HUP", "sighup", "1"], start=1):
+        parts.say("kill", "--signal", name, "web")
+        eventually(lambda count=count: signals.exists() and len(signals.read_text().split()) == count, "the signal has come")
+    assert int(signals.read_text().split()[0]) in parts.cluster.processes(), "the child still runs"
+    node = parts.cluster.node(1)
+    assert (node["state"], node["restarts"], node["last_exit"]) == ("ready", 0, None)
+
+    for words in ["NOPE"], ["0"], ["STOP"], ["HUP", "--for", "1s"], ["HUP", "--power"]:
+        parts.say("kill", "web", "--signal", *words, code=2)
+    parts.say("stop", "web")
+    parts.say("kill", "--signal", "HUP", "web", code=1)

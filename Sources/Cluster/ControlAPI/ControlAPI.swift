@@ -4,6 +4,7 @@
 //     Fields/         how a document's reader, writer and schema follow from its declarations
 //     Route           the operations, each with its method and path; APIDescription describes them for other programs
 //     APICall         a request to one of these operations, as a caller names it
+//     APIQuery        the query parameters of each operation
 //     Status/         the status of the cluster and of its nodes, and the events that change it
 //     Requests/       the bodies and responses of the other operations
 //     Faults/         the faults of links, and each worker's share of them

@@ -7,12 +7,14 @@ package enum DocumentError: Error, Equatable, Sendable, CustomStringConvertible 
     case badField(path: String, expected: String)
     /// A field has the right type but makes no sense.
     case senseless(path: String, problem: String)
+    case badParameter(name: String, text: String, expected: String)
 
     package var description: String {
         switch self {
         case .notJSON(let problem): "not JSON: \(problem)"
         case .badField(let path, let expected): "\(path): expected \(expected)"
         case .senseless(let path, let problem): "\(path): \(problem)"
+        case .badParameter(let name, let text, let expected): "\(name) is \"\(text)\"; expected \(expected)"
         }
     }
 }

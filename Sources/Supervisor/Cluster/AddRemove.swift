@@ -146,7 +146,7 @@ enum Remove {
         if names.count > 1, case let known = try client.status().nodes.map(\.name),
             case let listed = names.filter(known.contains).distinct, listed.count > 1
         {
-            try report.note(listed, client) { APICall(.removeNode, on: $0, ["keep": keeps, "force": isForced]) }
+            try report.note(listed, client) { .removal(of: $0, keepsFolder: keeps, isForced: isForced) }
             names.removeAll(where: listed.contains)
         }
         for node in names {

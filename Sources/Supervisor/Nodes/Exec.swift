@@ -96,7 +96,7 @@ enum Exec {
         guard File.split(request.command).name == "sudo" else {
             return { thread in
                 do throws(Failure) {
-                    try ControlClient(invocation).request(APICall(.releaseGuard, ["thread": Int(thread)]))
+                    try ControlClient(invocation).request(APICall(.releaseGuard) { $0.thread = thread })
                 } catch {
                     invocation.console.note(
                         sentence: "cannot end the signal guard for the debugger: \(error.message)"
@@ -104,16 +104,16 @@ enum Exec {
                 }
             }
         }
-        let named = request.arguments.compactMap { Int32($0) }.filter(GuardThread.traces).map(Int.init)
-        for thread in named.isEmpty ? [pid] : named {
-            try ControlClient(invocation).request(APICall(.releaseGuard, ["thread": thread]))
+        let named = request.arguments.compactMap { Int32($0) }.filter(GuardThread.traces)
+        for thread in named.isEmpty ? [Int32(pid)] : named {
+            try ControlClient(invocation).request(APICall(.releaseGuard) { $0.thread = thread })
         }
         return nil
     }
 
     /// Returns nil if the cluster has no power cuts. Reporting a sync of the folder tests that, and changes nothing.
     private static func syncObserver(_ invocation: Invocation, in folder: String) -> CommandCalls.SyncObserver? {
-        let tell = { (path: String?) in try? ControlClient(invocation).request(APICall(.writeBack, ["file": path])) }
+        let tell = { (path: String?) in try? ControlClient(invocation).request(APICall(.writeBack) { $0.file = path }) }
         guard tell(folder) != nil else { return nil }
         return { path, done in
             // If the daemon has exited, its successor takes nothing from the files that are open now.

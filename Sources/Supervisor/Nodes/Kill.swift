@@ -27,7 +27,7 @@ enum Kill {
             .run(invocation)
         }
         // A node that had no process has none now either.
-        try NodeAction(operation: .kill, parameters: ["for": time.seconds], participle: "killed") { before, now in
+        try NodeAction(operation: .kill, parameters: { $0.downtime = time }, participle: "killed") { before, now in
             .when(now.pid == nil || now.pid != before?.pid)
         }.run(invocation)
     }
@@ -37,7 +37,11 @@ enum Kill {
         let selection = try NodeSelection(invocation)
         let client = try ControlClient(invocation)
         let names = selection.names(outOf: try client.status().servers.map(\.name)).joined(separator: ",")
-        let call = APICall(.cutPower, ["nodes": names, "for": time?.seconds, "torn": share])
+        let call = APICall(.cutPower) {
+            $0.nodeList = names
+            $0.downtime = time
+            $0.tornShare = share
+        }
         let answer = try client.request(call, lacking: "the nodes have not exited")
         let result = try ControlClient.read(PowerCutResult(parsing: answer))
         if invocation.wantsJSON { return try invocation.console.print(result.json.adding("failed", [])) }

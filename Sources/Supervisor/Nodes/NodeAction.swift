@@ -21,7 +21,7 @@ struct NodeAction: Sendable {
     private static let batchSize = 64
 
     let operation: Route.Operation
-    var parameters: APICall.Parameters = [:]
+    var parameters: @Sendable (inout APIQuery) -> Void = { _ in }
     var body: [UInt8] = []
     /// The past participle for reports, such as `stopped`.
     let participle: String
@@ -98,7 +98,7 @@ struct NodeAction: Sendable {
         let comparison = try client.compare(.settings, for: updates ? .update : .plain)
         try Build(comparison)?.run(in: client.layout, invocation.console, until: invocation.deadline)
         var action = self
-        action.parameters = ["update": updates]
+        action.parameters = { $0.updates = updates }
         if updates {
             action.body = ShellVariables(environment: CurrentProcess.environment()).json.bytes()
             if let plan = try? client.layout.loadPlan(),
@@ -156,7 +156,7 @@ struct NodeAction: Sendable {
         if startsNodes || operation == .stop, let ordered = status.nodesNeedingOrder(among: names, for: operation) {
             let patient = try ControlClient(client.layout, client.waiter.until(deadline))
             try report.note(ordered, patient, ignoringTimeout: true) {
-                APICall(operation, on: $0, parameters, body: body)
+                APICall(operation, on: $0, body: body, query: parameters)
             }
             names.removeAll(where: ordered.contains)
         }
@@ -176,7 +176,7 @@ struct NodeAction: Sendable {
     ) throws(Failure) {
         let requests = try names.map { name throws(Failure) in
             let client = try ControlClient(layout, waiter)
-            try client.send(APICall(operation, on: name, parameters, body: body))
+            try client.send(APICall(operation, on: name, body: body, query: parameters))
             return (name, client)
         }
         for (name, client) in requests {

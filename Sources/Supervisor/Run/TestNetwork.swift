@@ -164,7 +164,7 @@ final class TestNetwork {
             let console = Console(environment: [:], arguments: ParsedArguments())
             let waiter = DaemonWaiter(layout, console, until: MonotonicClock.now() + answerTimeout)
             do throws(Failure) {
-                try ControlClient(layout, waiter).request(APICall(.releaseGuard, ["thread": Int(thread)]))
+                try ControlClient(layout, waiter).request(APICall(.releaseGuard) { $0.thread = thread })
                 return nil
             } catch {
                 return error.message.plain

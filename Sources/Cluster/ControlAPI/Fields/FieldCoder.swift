@@ -113,6 +113,29 @@ package struct FieldCoder {
         }
     }
 
+    /// Declares a query parameter without a default.
+    mutating func parameter<Value>(
+        _ name: String,
+        _ value: inout Value?,
+        _ format: ParameterFormat<Value>,
+        summary: () -> String
+    ) {
+        guard case .describe = job else { return optional(name, &value, format.field) }
+        described.append(DeclaredField(name, isRequired: false, summary: summary(), schema: format.field.schema()))
+    }
+
+    /// Declares a query parameter whose default is the value that its property has.
+    mutating func parameter<Value>(
+        _ name: String,
+        _ value: inout Value,
+        _ format: ParameterFormat<Value>,
+        summary: () -> String
+    ) {
+        guard case .describe = job else { return defaulted(name, &value, format.field, default: value) }
+        let schema = format.field.schema().adding("default", format.field.write(value))
+        described.append(DeclaredField(name, isRequired: false, summary: summary(), schema: schema))
+    }
+
     // MARK: Rules beyond a single field's format
 
     /// The object that is being read; nil while writing or describing.

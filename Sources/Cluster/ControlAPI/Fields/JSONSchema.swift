@@ -4,12 +4,20 @@ import JSON
 package struct DeclaredField {
     package let name: String
     package let isRequired: Bool
+    /// Explains a query parameter; empty for other fields.
+    package let summary: String
     /// A function, because the check for unknown fields in a request needs only the names.
     package let schema: () -> JSONValue
 
-    package init(_ name: String, isRequired: Bool = true, schema: @escaping @autoclosure () -> JSONValue) {
+    package init(
+        _ name: String,
+        isRequired: Bool = true,
+        summary: String = "",
+        schema: @escaping @autoclosure () -> JSONValue
+    ) {
         self.name = name
         self.isRequired = isRequired
+        self.summary = summary
         self.schema = schema
     }
 }

@@ -3,9 +3,10 @@ import ControlAPI
 import HTTP1
 import Transport
 
-/// A request to the control API, with its query and body parsed on demand.
+/// A request to the control API, with its body parsed on demand.
 struct ControlRequest {
     let head: HTTPRequestHead
+    let query: APIQuery
     let body: [UInt8]
     /// Whether parts that the operation does not know are refused instead of ignored.
     private let isStrict: Bool
@@ -14,24 +15,35 @@ struct ControlRequest {
     /// The unknown parts of a request that is not strict. Reading the body adds to them.
     let ignored = IgnoredFields()
 
-    /// - Throws: if the operation destroys something, and the request has a part that the operation does not take.
+    /// - Throws: if a query parameter is invalid, or if the operation destroys something and does not take a part of
+    ///   the request.
     init(_ request: IncomingRequest, for operation: Route.Operation) throws(APIError) {
         head = request.head
         body = request.body
+        query = try Self.query(of: operation, head.queryItems ?? [])
         // With `update`, a start replaces the nodes' files.
-        let updates = [.start, .addNodes].contains(operation) && !["false", "0", nil].contains(head.query("update"))
-        isStrict = operation.destroys || updates
+        isStrict = operation.destroys || query.updates
         guard isStrict else {
             noteIgnoredParts(for: operation)
             return
         }
-        try checkQuery(allowing: operation.queryNames)
-        if !operation.takesDocument { try checkEmptyBody(of: operation) }
+        try checkQuery(allowing: parameterNames)
+        if !operation.takesDocument { try checkEmptyBody() }
         if [.start, .restart].contains(operation) { _ = try shell() }
     }
 
+    private static func query(of operation: Route.Operation, _ items: [APIQuery.Item]) throws(APIError) -> APIQuery {
+        do {
+            return try APIQuery(operation, items: items)
+        } catch {
+            throw APIError(.badRequest, Sentence(error.description))
+        }
+    }
+
+    private var parameterNames: [String] { query.parameters.map(\.name) }
+
     private func noteIgnoredParts(for operation: Route.Operation) {
-        if head.target.utf8.contains(UInt8(ascii: "?")) { ignored.add(head.queryNames(besides: operation.queryNames)) }
+        if head.target.utf8.contains(UInt8(ascii: "?")) { ignored.add(head.queryNames(besides: parameterNames)) }
         switch operation {
         case .submit, .submitBatch, .addNodes, .compare, .reportWave:
             break
@@ -61,9 +73,9 @@ struct ControlRequest {
         return ["", "{}", "null"].contains { $0.utf8.elementsEqual(text) }
     }
 
-    private func checkEmptyBody(of operation: Route.Operation) throws(APIError) {
+    private func checkEmptyBody() throws(APIError) {
         if isBodyEmpty { return }
-        let names = operation.queryNames
+        let names = parameterNames
         let place = names.isEmpty ? "and no parameters" : "only \(names.joined(separator: ", ")) in the query"
         throw Self.refusal("this route takes no body, \(place)")
     }
@@ -95,7 +107,9 @@ struct ControlRequest {
 
     /// Whether the query or the body asks to keep the folders. If the values disagree, true wins.
     func keeps() throws(APIError) -> Bool {
-        var answers = try (head.queryItems ?? []).filter { $0.name == "keep" }.map(Self.flag)
+        var answers = try (head.queryItems ?? []).map { item throws(APIError) in
+            try Self.query(of: query.operation, [item]).keepsFolders
+        }
         if !body.isEmpty {
             answers.append(try document { try DownRequest(parsing: body) }.keep)
         }
@@ -121,66 +135,16 @@ struct ControlRequest {
         return fields
     }
 
-    /// Returns a boolean query parameter.
-    func flag(_ name: String, default fallback: Bool = false) throws(APIError) -> Bool {
-        guard let text = head.query(name) else { return fallback }
-        return try Self.flag((name, text))
-    }
-
-    private static func flag(_ item: (name: String, value: String)) throws(APIError) -> Bool {
-        switch item.value {
-        case "true", "1", "": return true
-        case "false", "0": return false
-        default: throw APIError(.badRequest, "\(item.name) is \"\(item.value)\"; expected true or false")
-        }
-    }
-
     /// Returns the cursor after which the client wants to resume, from the header or the query.
     func cursor() throws(APIError) -> Int? {
-        try cursor(head.fields["Last-Event-ID"] ?? head.query("since"))
-    }
-
-    /// Returns the cursor after which the client wants messages among its events; nil if it wants none.
-    func messageCursor() throws(APIError) -> Int? {
-        guard let text = head.query("messages") else { return nil }
-        guard head.fields["Last-Event-ID"] == nil else {
+        guard let text = head.fields["Last-Event-ID"] else { return query.cursor }
+        guard query.messageCursor == nil else {
             throw APIError(.badRequest, "events and messages have separate ids; resume with since, not Last-Event-ID")
         }
-        return try cursor(text)
-    }
-
-    private func cursor(_ text: String?) throws(APIError) -> Int? {
-        guard let text else { return nil }
         guard let cursor = Int(text), cursor >= 0 else {
             throw APIError(.badRequest, "the cursor is \"\(text)\"; expected the id of an event")
         }
         return cursor
-    }
-
-    /// Returns a count from the query, `Int.max` for `all`, or nil if it is missing.
-    func count(_ name: String) throws(APIError) -> Int? {
-        guard let text = head.query(name) else { return nil }
-        if text == "all" { return .max }
-        guard let count = Int(text), count >= 0 else {
-            throw APIError(.badRequest, "\(name) is \"\(text)\"; expected a count, or all")
-        }
-        return count
-    }
-
-    /// Returns a whole number from the query, or nil if it is missing.
-    func number(_ name: String) throws(APIError) -> Int? {
-        guard let text = head.query(name) else { return nil }
-        guard let number = Int(text) else { throw APIError(.badRequest, "\(name) is \"\(text)\"; expected a number") }
-        return number
-    }
-
-    /// Returns seconds from the query, at most a day, or nil if they are missing.
-    func seconds(_ name: String) throws(APIError) -> Duration? {
-        guard let text = head.query(name) else { return nil }
-        guard let seconds = Double(text), (0...Double(APICall.maxSeconds)).contains(seconds) else {
-            throw APIError(.badRequest, "\(name) is \"\(text)\"; expected seconds, from 0 to \(APICall.maxSeconds)")
-        }
-        return .seconds(seconds)
     }
 
     private func fields() throws(DocumentError) -> FieldReader {

@@ -1,6 +1,5 @@
 import ClusterConfig
 import ControlAPI
-import HTTP1
 import JSON
 import Transport
 import WireModel
@@ -69,30 +68,23 @@ extension ControlServer {
     /// Has the wire hold a message, and answers when it does.
     func setTrap(_ name: String, _ request: ControlRequest, on connection: Connection, _ reply: Reply) throws(APIError)
     {
-        let nth = try ordinal(request.head.query("nth") ?? "1")
-        if let call = request.head.query("call") {
-            return try network.traps.set(try fileTrap(for: call, nth: nth, request), named: name, for: connection.id) {
+        let query = request.query
+        if let operation = query.fileOperation {
+            return try network.traps.set(try fileTrap(for: operation, query), named: name, for: connection.id) {
                 reply($0)
             }
         }
         let trap = Trap(
             id: network.traps.makeID(),
-            type: request.head.query("type"),
-            from: try request.head.query("from").map(findNode)?.name,
-            to: try request.head.query("to").map(findNode)?.name,
-            nth: nth,
-            deliversHalf: try request.flag("half"),
-            holdsAll: try request.flag("all")
+            type: query.messageType,
+            from: try query.sender.map(findNode)?.name,
+            to: try query.receiver.map(findNode)?.name,
+            nth: query.nth,
+            deliversHalf: query.deliversHalf,
+            holdsAll: query.holdsAll
         )
         if let from = trap.from, from == trap.to { throw APIError(.badRequest, "\(FaultError.linkToItself(from))") }
         try network.requireWire(for: "traps")
         try network.traps.set(trap, named: name, for: connection.id) { reply($0) }
-    }
-
-    private func ordinal(_ text: String) throws(APIError) -> Int {
-        guard let nth = Int(text), MessageDrop.counts.contains(nth) else {
-            throw APIError(.badRequest, "nth is \"\(text)\"; expected 1 to \(MessageDrop.counts.upperBound)")
-        }
-        return nth
     }
 }

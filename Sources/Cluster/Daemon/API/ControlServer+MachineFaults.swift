@@ -2,7 +2,6 @@ import ClusterConfig
 import ClusterFiles
 import ControlAPI
 import DaemonNetwork
-import HTTP1
 import JSON
 import Posix
 import Supervision
@@ -10,10 +9,7 @@ import Supervision
 /// Requests about the faults of a node's machine: its clock, its disk and its power.
 extension ControlServer {
     func setClock(of node: Node, _ request: ControlRequest, _ reply: Reply) throws(APIError) {
-        let (text, limit) = (request.head.query("seconds") ?? "0", Route.maxClockOffsetSeconds)
-        guard let seconds = Int(text), (-limit...limit).contains(seconds) else {
-            throw APIError(.badRequest, "seconds is \"\(text)\"; expected a whole number from \(-limit) to \(limit)")
-        }
+        let seconds = request.query.clockOffsetSeconds
         if seconds != 0 { try requireMember(node) }
         // The next process begins with the right time.
         if seconds == 0, node.lifecycle.process == nil { return reply(.success(node.statusJSON)) }
@@ -70,8 +66,9 @@ extension ControlServer {
     }
 
     func setDisk(of node: Node, _ request: ControlRequest, _ reply: Reply) throws(APIError) {
-        let (delay, disk) = (try request.seconds("delay"), network.disk(of: node.name))
-        let fails = request.head.query("fail") == nil ? nil : try request.flag("fail")
+        let delay = request.query.delay
+        let fails = request.query.failsDisk
+        let disk = network.disk(of: node.name)
         if delay ?? .zero > .zero || fails == true { try requireMember(node) }
         if delay ?? .zero > .zero { try network.requireSlowDisks() }
         if fails == true { try network.requireDiskErrors() }
@@ -84,34 +81,29 @@ extension ControlServer {
     }
 
     /// Builds a file trap from the query parameters of a request.
-    func fileTrap(for call: String, nth: Int, _ request: ControlRequest) throws(APIError) -> FileTrap {
-        guard let operation = FileCall.Operation(rawValue: call) else {
-            let names = FileCall.Operation.allCases.map(\.rawValue).joined(separator: ", ")
-            throw APIError(.badRequest, "call is \"\(call)\"; expected one of \(names)")
-        }
-        let newFile = request.head.query("new_file")
-        if newFile != nil, operation != .rename {
+    func fileTrap(for operation: FileCall.Operation, _ query: APIQuery) throws(APIError) -> FileTrap {
+        if query.newFile != nil, operation != .rename {
             throw APIError(.badRequest, "new_file works only with call=rename; for other calls, use file")
         }
         try network.requireFileTraps()
-        let isAfter = try request.flag("after")
-        if isAfter, !InterceptedCalls.outlastSignals {
+        if query.isAfterCall, !InterceptedCalls.outlastSignals {
             throw APIError(.conflict, "a trap after a call needs Linux 5.19")
         }
         var trap = FileTrap(
             id: network.traps.makeID(),
-            FileCall(operation, of: request.head.query("file") ?? "*", to: newFile),
-            of: try request.head.query("from").map(findNode)?.name,
-            nth: nth,
-            isAfter: isAfter,
-            delay: try request.seconds("delay") ?? .zero
+            FileCall(operation, of: query.file ?? "*", to: query.newFile),
+            of: try query.sender.map(findNode)?.name,
+            nth: query.nth,
+            isAfter: query.isAfterCall,
+            delay: query.delay ?? .zero
         )
-        if try request.flag("sectors") { trap.condition = try pageCache().hasAppendAcrossSectors }
+        if query.isAtSectors { trap.condition = try pageCache().hasAppendAcrossSectors }
         return trap
     }
 
     func cutPower(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
-        guard let list = request.head.query("nodes"), !list.isEmpty else {
+        let query = request.query
+        guard let list = query.nodeList, !list.isEmpty else {
             throw APIError(.badRequest, "name the nodes, as in nodes=1,2 or nodes=all; nothing was changed")
         }
         let names =
@@ -119,15 +111,6 @@ extension ControlServer {
             ? parts.nodes.all.filter { !$0.wanted.isJob }.map(\.name)
             : list.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
         let named = try names.map(findNodes).joined()
-        let text = request.head.query("torn") ?? "0"
-        guard let share = Double(text), (0..<1).contains(share) else {
-            throw APIError(.badRequest, "torn is \"\(text)\"; expected a share from 0 to below 1")
-        }
-        let digits = request.head.query("pattern")
-        let pattern = digits.flatMap { SectorPattern($0) }
-        if let digits, pattern == nil {
-            throw APIError(.badRequest, "pattern is \"\(digits)\"; expected \(SectorPattern.expectation)")
-        }
         let nodes = parts.nodes.all.filter { node in named.contains { $0 === node } }
         for node in nodes { try requireMember(node) }
         // A copy contains the working directories, and all of it is followed.
@@ -135,7 +118,6 @@ extension ControlServer {
             .map {
                 "the `directory` of \(node: $0.name) lies outside the cluster's directory, where files keep everything"
             }
-        let downtime = try request.seconds("for")
         let cut = PowerCut(
             layout: parts.layout,
             events: parts.events,
@@ -143,8 +125,8 @@ extension ControlServer {
             gate: cluster.gate,
             cache: try pageCache(),
             nodes: nodes,
-            downtime: downtime,
-            tear: FileTear(keeping: share, isAtSectors: try request.flag("sectors"), pattern: pattern)
+            downtime: query.downtime,
+            tear: FileTear(keeping: query.tornShare, isAtSectors: query.isAtSectors, pattern: query.sectorPattern)
         )
         cut.begin { [self] outcome in
             for node in nodes {
@@ -163,7 +145,7 @@ extension ControlServer {
 
     func writeBack(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
         let (cache, names) = (try pageCache(), parts.nodes.all.map(\.name))
-        let path = request.head.query("file").map { $0.hasPrefix("/") ? $0 : "\(parts.layout.directory)/\($0)" }
+        let path = request.query.file.map { $0.hasPrefix("/") ? $0 : "\(parts.layout.directory)/\($0)" }
         cache.synchronised(path, among: names)
         for job in parts.nodes.all where job.isDone && path == nil { cache.release(job: job.name) }
         reply(.success(cache.use.labelled(with: parts.nodes.labels).json(addedTo: NodeNames(names).json)))

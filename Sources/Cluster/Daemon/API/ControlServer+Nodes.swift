@@ -5,22 +5,20 @@ import JSON
 /// Reads the requests that change nodes, and passes them to their operations.
 extension ControlServer {
     func releaseGuard(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
-        let text = request.head.query("thread") ?? ""
-        guard let thread = Int32(text), thread > 0 else {
-            throw APIError(.badRequest, "thread is \"\(text)\"; expected the id of a process or thread")
+        guard let thread = request.query.thread else {
+            throw APIError(.badRequest, "thread is missing; expected the id of a process or thread")
         }
         reply(.success(NodeNames([network.makeWay(forDebuggerOf: thread)].compactMap(\.self)).json))
     }
 
     func addNodes(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
         parts.nodes.forgetLabelsOfRemovedNodes()
-        cluster.up.begin(ChangeRequest(try request.addNodes(), updating: try request.flag("update"))) { [self] in
-            answerStart($0, reply)
-        }
+        let change = ChangeRequest(try request.addNodes(), updating: request.query.updates)
+        cluster.up.begin(change) { [self] in answerStart($0, reply) }
     }
 
     func undelete(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
-        let (entry, shell) = (try request.number("entry"), try request.shell())
+        let (entry, shell) = (request.query.binEntry, try request.shell())
         parts.nodes.forgetLabelsOfRemovedNodes()
         do {
             try cluster.undeletion.begin(entry, shell: shell) { [self] in answerStart($0, reply) }
@@ -42,8 +40,8 @@ extension ControlServer {
 
     func compare(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
         let shell = try request.shell()
-        let mode: StartMode = try request.flag("exact") ? .update : .plain
-        let comparison = cluster.changeReporter.compareAll(try request.comparisonScope(), in: shell, for: mode)
+        let mode: StartMode = request.query.isExact ? .update : .plain
+        let comparison = cluster.changeReporter.compareAll(request.query.comparisonScope, in: shell, for: mode)
         reply(comparison)
     }
 
@@ -51,17 +49,15 @@ extension ControlServer {
         throws(APIError)
     {
         let (nodes, answer) = try select(name, reply)
-        let (downtime, timeToReady) = (try request.seconds("for"), try request.seconds("ready"))
         let spawning = nodes.filter { operation == .restart || operation == .start && !$0.hasProcess }
-        let updates = try request.flag("update") && [.start, .restart].contains(operation)
         for port in spawning.flatMap(\.wanted.listeningPorts) { BorrowedPort.claim(port) }
         try cluster.requests.change(
             nodes,
             operation,
-            updating: updates,
-            shell: updates ? try request.shell() : nil,
-            downtime: downtime,
-            timeToReady: timeToReady,
+            updating: request.query.updates,
+            shell: request.query.updates ? try request.shell() : nil,
+            downtime: request.query.downtime,
+            timeToReady: request.query.timeToReady,
             done: answer
         )
     }
@@ -69,7 +65,7 @@ extension ControlServer {
     func remove(_ name: String, _ request: ControlRequest, _ reply: Reply) throws(APIError) {
         let (nodes, answer) = try select(name, reply)
         if parts.nodes[name] == nil, !name.contains(",") { throw needOfNode(inPlaceOf: name, nodes) }
-        let isForced = try request.flag("force")
+        let isForced = request.query.isForced
         let keeps = try request.keeps()
         if !isForced, !keeps { try cluster.marks.checkRemoval(of: nodes) }
         cluster.requests.remove(nodes, keepingFolders: keeps, isForced: isForced, done: answer)
@@ -77,12 +73,12 @@ extension ControlServer {
 
     func reset(_ request: ControlRequest, _ reply: Reply) throws(APIError) {
         let reset = Reset.Request(
-            size: try request.count("nodes"),
-            timeToForm: try request.seconds("formed") ?? .zero,
-            allowsSlowDisks: try request.flag("disks", default: true),
-            allowsPowerCuts: try request.flag("power", default: parts.plan.allowsPowerCuts),
-            allowsFileTraps: try request.flag("files"),
-            allowsDiskErrors: try request.flag("errors")
+            size: request.query.size,
+            timeToForm: request.query.timeToForm ?? .zero,
+            allowsSlowDisks: request.query.allowsSlowDisks,
+            allowsPowerCuts: request.query.allowsPowerCuts ?? parts.plan.allowsPowerCuts,
+            allowsFileTraps: request.query.allowsFileTraps,
+            allowsDiskErrors: request.query.allowsDiskErrors
         )
         if reset.allowsPowerCuts, !parts.plan.observesConnections {
             throw APIError(.conflict, "power cuts need `power_cuts: true` or `wire: all` in cluster.yaml")
@@ -110,11 +106,9 @@ extension ControlServer {
     }
 }
 
-extension ControlRequest {
-    fileprivate func comparisonScope() throws(APIError) -> ComparisonScope {
-        let hasNodes = try flag("nodes", default: true)
-        let hasLists = try flag("lists")
-        guard hasNodes else { return .settings }
-        return hasLists ? .nodesAndPeerLists : .nodes
+extension APIQuery {
+    fileprivate var comparisonScope: ComparisonScope {
+        guard comparesNodes else { return .settings }
+        return findsPeerLists ? .nodesAndPeerLists : .nodes
     }
 }

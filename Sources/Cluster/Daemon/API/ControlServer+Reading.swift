@@ -15,7 +15,7 @@ extension ControlServer {
 
     /// Asks all nodes at once unless the request names one, because a transaction may not have reached all of them.
     func lookUp(_ id: String, _ request: ControlRequest, _ reply: Reply) throws(APIError) {
-        let sources = try sources(named: request.head.query("node"))
+        let sources = try sources(named: request.query.node)
         var refusals: [String: APIError] = [:]
         var isAnswered = false
         for source in sources {
@@ -47,7 +47,7 @@ extension ControlServer {
 
     func beginFeed(_ request: ControlRequest, on connection: Connection, _ reply: Reply) throws(APIError) {
         let feed = try withAPIError(.badRequest, "invalid query") { try FeedRequest(request.head) }
-        let name = request.head.query("node")
+        let name = request.query.node
         let owner: PoolOwner
         var refusal: String?
         do {

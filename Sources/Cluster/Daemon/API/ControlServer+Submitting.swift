@@ -24,7 +24,7 @@ extension ControlServer {
         waitsForRestart: Bool,
         done: @escaping ([Result<Receipt, APIError>]) -> Void
     ) {
-        let recipients = Result { () throws(APIError) in try request.head.query("node").map(findNodes) }
+        let recipients = Result { () throws(APIError) in try request.query.node.map(findNodes) }
         Delivery(bodies, to: recipients, parts, done: done).begin(waitingForRestart: waitsForRestart)
     }
 }

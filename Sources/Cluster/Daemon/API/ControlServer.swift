@@ -164,7 +164,7 @@ final class ControlServer: ConnectionDelegate {
             [.status, .node, .nodes].contains(operation) && client != nil && !request.isMinimal && parts.copy == nil
         let problem = compares ? cluster.changeReporter.compareAll().problem : nil
         switch operation {
-        case .status: try answerStatus(request, noting: problem, reply)
+        case .status: answerStatus(request, noting: problem, reply)
         case .start, .stop, .restart, .kill, .pause, .resume: try change(name, operation, request, reply)
         case .node, .environment, .rebind, .clock, .disk, .wipe:
             try forEach(named: name, reply) { node, reply throws(APIError) in
@@ -186,7 +186,7 @@ final class ControlServer: ConnectionDelegate {
             let rate = client == nil ? PageListener.messagesPerSecond : .max
             try eventStreams.begin(request, of: try logs(for: operation, request), on: connection, rate: rate)
         case .logs:
-            try logStreams.begin(request, of: request.head.query("node").map(findNodes)?.map(\.name), on: connection)
+            try logStreams.begin(request, of: request.query.node.map(findNodes)?.map(\.name), on: connection)
         case .transaction: try lookUp(name, request, reply)
         case .feed: try beginFeed(request, on: connection, reply)
         case .submit: submit(request, reply)
@@ -202,7 +202,7 @@ final class ControlServer: ConnectionDelegate {
             let answer: JSONValue = ["released": .bool(network.traps.release(name))]
             reply(.success(call.map { answer.adding("delayed", $0.json) } ?? answer))
         case .down:
-            goDown(keepingData: try request.keeps(), withVolumes: try request.flag("volumes")) {
+            goDown(keepingData: try request.keeps(), withVolumes: request.query.erasesVolumes) {
                 reply(.success($0.json))
             }
         case .metrics:
@@ -240,7 +240,7 @@ final class ControlServer: ConnectionDelegate {
     ) throws(APIError) -> [EventStreams.Start] {
         let cursor = try request.cursor()
         if operation == .messages { return [(try messageLog(), cursor)] }
-        guard let messageCursor = try request.messageCursor() else { return [(parts.events, cursor)] }
+        guard let messageCursor = request.query.messageCursor else { return [(parts.events, cursor)] }
         return [(parts.events, cursor), (try messageLog(), messageCursor)]
     }
 
@@ -252,8 +252,8 @@ final class ControlServer: ConnectionDelegate {
     /// With `sync`, answers only when every worker has reported its current pool or the time is up.
     ///
     /// - Parameter problem: why the files cannot be applied.
-    private func answerStatus(_ request: ControlRequest, noting problem: Sentence?, _ reply: Reply) throws(APIError) {
-        let measures = try request.flag("measure", default: !request.isMinimal && status.measuresByDefault)
+    private func answerStatus(_ request: ControlRequest, noting problem: Sentence?, _ reply: Reply) {
+        let measures = request.query.measures ?? (!request.isMinimal && status.measuresByDefault)
         let answer = { [status] sync in
             status.ofCluster(since: sync, measuring: measures) { status in
                 var status = status
@@ -261,7 +261,7 @@ final class ControlServer: ConnectionDelegate {
                 reply(status)
             }
         }
-        guard let timeout = try request.seconds("sync") else { return answer(0) }
+        guard let timeout = request.query.syncTimeout else { return answer(0) }
         parts.syncs.request(within: timeout, done: answer)
     }
 }

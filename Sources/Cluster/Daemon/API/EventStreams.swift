@@ -77,7 +77,7 @@ final class EventStreams {
         on connection: Connection,
         rate: Int
     ) throws(APIError) {
-        let follows = try request.flag("follow", default: true)
+        let follows = request.query.followsEvents
         guard !follows || readers.count < Self.maxFollowers else {
             throw APIError(
                 .unavailable,

@@ -133,8 +133,7 @@ final class LogStreams {
 
     /// Sends the last lines of the logs; then, with `follow`, new ones until the client disconnects.
     func begin(_ request: ControlRequest, of nodes: [String]?, on connection: Connection) throws(APIError) {
-        let follows = try request.flag("follow")
-        let count = try request.count("lines") ?? 100
+        let follows = request.query.followsLogs
         guard streams.count < Self.maxStreams else {
             throw APIError(
                 .unavailable,
@@ -146,7 +145,7 @@ final class LogStreams {
         }
         streams[connection.id] = stream
         connection.beginStream(request.fieldsOfStream(type: "application/x-ndjson"), isFinite: !follows)
-        stream.begin(last: count)
+        stream.begin(last: request.query.lines)
     }
 
     func drained(_ connection: Connection) {

@@ -126,7 +126,7 @@ final class Churn {
     private func awaitReady(_ node: Int) {
         let name = NodeName.name(of: node)
         // For a node that runs already, this request only waits.
-        request(APICall(.start, on: name, ["ready": Self.joinTimeout.seconds])) { churn, fields throws(Failure) in
+        request(APICall(.start, on: name) { $0.timeToReady = Self.joinTimeout }) { churn, fields throws(Failure) in
             let state = try ControlClient.read(fields.string("state"))
             guard state == "ready" else { throw Failure(.failed, "the new \(name) is \(state), not ready") }
             try reporting(churn.cluster.client.renew(node))

@@ -44,8 +44,9 @@ package final class ControlClient {
     package func statusDocument(syncingFor timeout: Duration? = nil, measuring: Bool = false) throws(Failure) -> [UInt8]
     {
         let lack: Sentence? = timeout.map { _ in "some nodes have not reported their transactions" }
+        let call = APICall(.status) { $0.syncTimeout = timeout }
         // RFC 7240 defines this header field.
-        try send(APICall(.status, ["sync": timeout?.seconds]), fields: measuring ? [] : [("Prefer", "return=minimal")])
+        try send(call, fields: measuring ? [] : [("Prefer", "return=minimal")])
         var bytes = try answer(lacking: lack)
         while bytes.last == UInt8(ascii: "\n") { bytes.removeLast() }
         return bytes
@@ -54,7 +55,7 @@ package final class ControlClient {
     /// Starts nodes that are not running and creates missing ones; returns all of these.
     package func addNodes(_ request: AddNodes, _ mode: StartMode = .plain) throws(Failure) -> NodeNames {
         do {
-            let call = APICall(.addNodes, ["update": mode == .update], body: request.json.bytes())
+            let call = APICall(.addNodes, body: request.json.bytes()) { $0.updates = mode == .update }
             let bytes = try self.request(call, lacking: "the nodes are not created")
             return try Self.read(NodeNames(parsing: bytes))
         } catch let error where error.exitCode == .usage {
@@ -73,18 +74,18 @@ package final class ControlClient {
         for mode: StartMode = .plain,
         in shell: [String: String]? = CurrentProcess.environment()
     ) throws(Failure) -> Comparison {
-        let call = APICall(
-            .compare,
-            ["exact": mode == .update, "nodes": scope != .settings, "lists": scope == .nodesAndPeerLists],
-            body: ShellVariables(environment: shell).json.bytes()
-        )
+        let call = APICall(.compare, body: ShellVariables(environment: shell).json.bytes()) {
+            $0.isExact = mode == .update
+            $0.comparesNodes = scope != .settings
+            $0.findsPeerLists = scope == .nodesAndPeerLists
+        }
         let bytes = try request(call)
         return try Self.read(Comparison(parsing: bytes))
     }
 
     @discardableResult
     package func remove(_ node: String, keepsFolder: Bool, isForced: Bool) throws(Failure) -> NodeNames {
-        let call = APICall(.removeNode, on: node, ["keep": keepsFolder, "force": isForced])
+        let call = APICall.removal(of: node, keepsFolder: keepsFolder, isForced: isForced)
         let answer = try request(
             call,
             lacking: "\(node: node) has not exited, or is still handing over its transactions"
@@ -110,7 +111,7 @@ package final class ControlClient {
     }
 
     private func submit(_ body: [UInt8], with operation: Route.Operation, to node: String?) throws(Failure) -> [UInt8] {
-        let call = APICall(operation, ["node": node], body: body)
+        let call = APICall(operation, body: body) { $0.node = node }
         let receiver = node.map(Sentence.node) ?? "the node"
         return try request(call, lacking: "\(receiver) has not confirmed the transaction")
     }
@@ -155,7 +156,7 @@ package final class ControlClient {
     /// Restores an entry of the bin. Returns the nodes that the daemon starts, without waiting until they are ready.
     package func undelete(_ entry: Int?, shell: [String: String]?) throws(Failure) -> NodeNames {
         let body = shell.map { ShellVariables(environment: $0).json.bytes() } ?? []
-        let call = APICall(.undelete, ["entry": entry], body: body)
+        let call = APICall(.undelete, body: body) { $0.binEntry = entry }
         let bytes = try request(call, lacking: "the nodes in the way have not exited")
         return try Self.read(NodeNames(parsing: bytes))
     }
@@ -167,7 +168,7 @@ package final class ControlClient {
         -> DownResult
     {
         let daemon = try daemon()
-        let call = APICall(.down, ["volumes": withVolumes ? true : nil], body: DownRequest(keep: keep).json.bytes())
+        let call = APICall(.down, body: DownRequest(keep: keep).json.bytes()) { $0.erasesVolumes = withVolumes }
         try send(call)
         switch daemon {
         case .some(let process): meanwhile(process.descriptor.rawValue)

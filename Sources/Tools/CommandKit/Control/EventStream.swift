@@ -64,7 +64,7 @@ package final class EventStream<Event: StreamedEvent> {
     }
 
     private func begin(after cursor: Int?) throws(Failure) {
-        let call = APICall(Event.operation, follows ? [:] : ["follow": false])
+        let call = APICall(Event.operation) { $0.followsEvents = follows }
         let fields = cursor.map { [("Last-Event-ID", String($0))] } ?? []
         try connection.send(call, fields: [("Accept", "text/event-stream")] + fields)
         try readHead()

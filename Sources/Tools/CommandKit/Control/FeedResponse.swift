@@ -49,7 +49,13 @@ package final class FeedResponse {
         _ waiter: DaemonWaiter
     ) throws(Failure) -> Start {
         let connection = try ControlConnection(to: layout, limits: HTTPLimits(bodyBytes: .max), waiter)
-        let call = APICall(.feed, ["since": cursor, "last": last, "match": match, "node": node, "follow": follows])
+        let call = APICall(.feed) {
+            $0.node = node
+            $0.feedCursor = cursor
+            $0.last = last
+            $0.match = match
+            $0.followsFeed = follows
+        }
         try connection.send(call)
         guard case .head(let head) = try connection.next(lacking: "the node has not answered") else {
             throw Failure(.failed, "the daemon's response has no head")

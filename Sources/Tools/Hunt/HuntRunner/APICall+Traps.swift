@@ -7,16 +7,18 @@ import Posix
 /// The request that sets the trap of a fault, and the daemon's answers about it.
 extension APICall {
     init(settingTrap name: String, for trigger: Fault.Trigger, of kind: Fault.Kind, from sender: Int?) {
-        self.init(
-            .setTrap,
-            on: name,
-            [
-                "nth": trigger.nth, "half": kind.tearsMessage, "type": trigger.type, "from": sender,
-                "call": trigger.fileCall?.operation.rawValue, "file": trigger.fileCall?.file,
-                "after": trigger.isAfterCall, "delay": trigger.delay.map { Double($0) / 1_000 },
-                "sectors": trigger.isAcrossSectors, "new_file": trigger.fileCall?.newFile,
-            ]
-        )
+        self.init(.setTrap, on: name) {
+            $0.nth = trigger.nth
+            $0.deliversHalf = kind.tearsMessage
+            $0.messageType = trigger.type
+            $0.sender = sender.map(String.init)
+            $0.fileOperation = trigger.fileCall?.operation
+            $0.file = trigger.fileCall?.file
+            $0.newFile = trigger.fileCall?.newFile
+            $0.isAfterCall = trigger.isAfterCall
+            $0.delay = trigger.delay.map { .milliseconds($0) }
+            $0.isAtSectors = trigger.isAcrossSectors
+        }
     }
 }
 

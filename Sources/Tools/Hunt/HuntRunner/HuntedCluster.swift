@@ -124,19 +124,19 @@ final class HuntedCluster {
         if preparation.tracksWrites {
             client.syncObserver = { [control] path, done in
                 // A daemon that refuses this request refuses the power cut, too.
-                control.sendAside(APICall(.writeBack, ["file": path])) { _ in done() }
+                control.sendAside(APICall(.writeBack) { $0.file = path }) { _ in done() }
             }
         }
         filesOfClients = attempt.surveysFiles ? ([], .now()) : nil
         client.openObserver = attempt.surveysFiles ? { [unowned self] in filesOfClients?.paths.insert($0) } : nil
-        let call = APICall(
-            .reset,
-            [
-                "formed": formation.seconds, "disks": preparation.interceptsSyncs, "power": preparation.tracksWrites,
-                "files": preparation.interceptsFileCalls, "errors": preparation.interceptsWrites,
-                "nodes": mesh.plan.nodes,
-            ]
-        )
+        let call = APICall(.reset) {
+            $0.timeToForm = formation
+            $0.size = mesh.plan.nodes
+            $0.allowsSlowDisks = preparation.interceptsSyncs
+            $0.allowsPowerCuts = preparation.tracksWrites
+            $0.allowsFileTraps = preparation.interceptsFileCalls
+            $0.allowsDiskErrors = preparation.interceptsWrites
+        }
         let roster = Roster(profile, startsOld: preparation.startsOld)
         var versions: Result<[UInt8], Failure>?
         if let call = roster.versionCall { control.send(call) { versions = $0 } }
@@ -392,7 +392,7 @@ final class HuntedCluster {
             let network = ActiveFault.network(under: [.slightDelay], nodes: nodes)
             return try refusal(of: APICall(.setFaults, body: network.json.bytes()))
         case .interceptedSyncs, .trackedWrites, .interceptedWrites: return wireObstacle ?? copyObstacle
-        case .clocks: return try refusal(of: APICall(.clock, on: nodeName(nodes[0]), ["seconds": 0]))
+        case .clocks: return try refusal(of: APICall(.clock, on: nodeName(nodes[0])) { $0.clockOffsetSeconds = 0 })
         case .changingMembers:
             return mesh.plan.carrier.hasConnections ? copyObstacle : "Maelstrom's nodes are fixed at their start"
         // The profile, the kind and the setup check these without a daemon.

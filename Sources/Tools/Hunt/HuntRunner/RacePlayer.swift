@@ -71,13 +71,13 @@ final class RacePlayer {
     }
 
     private func set(_ trap: RaceDirector.Trap) {
-        let from = NodeName.name(of: trap.from)
-        let to = NodeName.name(of: trap.to)
-        let call = APICall(
-            .setTrap,
-            on: "\(name)-\(trap.id)",
-            ["all": true, "nth": trap.nth, "type": trap.type, "from": from, "to": to]
-        )
+        let call = APICall(.setTrap, on: "\(name)-\(trap.id)") {
+            $0.holdsAll = true
+            $0.nth = trap.nth
+            $0.messageType = trap.type
+            $0.sender = NodeName.name(of: trap.from)
+            $0.receiver = NodeName.name(of: trap.to)
+        }
         armed.insert(trap.id)
         cluster.control.sendAside(call) { [weak self] answer in
             // The request for a trap fails when the trap is released.

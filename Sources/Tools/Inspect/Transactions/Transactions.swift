@@ -89,7 +89,7 @@ enum Transactions {
                 of: invocation.verb
             )
         }
-        let call = APICall(.transaction, on: id, ["node": node])
+        let call = APICall(.transaction, on: id) { $0.node = node }
         let text = try ControlClient(invocation).request(call, lacking: "not all nodes have answered").dropLast()
         var output: [UInt8] = []
         if invocation.wantsJSON { output += text } else { text.withUnsafeBytes { appendForSend($0, to: &output) } }

@@ -189,7 +189,7 @@ final class MaelstromTest {
     private func traffic() throws(Failure) -> PipeTraffic {
         // The sync may take any time, because the old counts after a timeout would pass for silent nodes.
         // A plain request tells the user about a long wait, which `status(syncingFor:)` does not.
-        let call = APICall(.status, ["sync": APICall.maxSeconds])
+        let call = APICall(.status) { $0.syncTimeout = .seconds(APICall.maxSeconds) }
         let bytes = try ControlClient(cluster.mesh.layout, cluster.waiter).request(call)
         let status = try ControlClient.read(ClusterStatus(parsing: bytes))
         guard let traffic = status.pipeTraffic else { preconditionFailure("the cluster has the key `maelstrom`") }

@@ -137,7 +137,7 @@ package struct FaultLedger: Sendable {
         roster.completeChange()
         guard ended.direction == .leave else { return [] }
         // The folder stays for its log and its id, and so that no newcomer gets the number.
-        return [Order(call: APICall(.removeNode, on: nodeName(ended.node), ["keep": true]), subject: .members)]
+        return [Order(call: .removal(of: nodeName(ended.node), keepsFolder: true), subject: .members)]
     }
 
     private func memberOrders(beginning fault: ActiveFault) -> [Order] {
@@ -258,7 +258,7 @@ package struct FaultLedger: Sendable {
         // Under other faults the node may never get ready.
         let timeToReady = active.isEmpty ? profile.recoveryTime : profile.startTime
         let waits = ended.kind.nodeEffect?.comeback != nil
-        var calls = [APICall(.start, on: nodeName(node), ["ready": waits ? timeToReady.seconds : nil])]
+        var calls = [APICall(.start, on: nodeName(node)) { $0.timeToReady = waits ? timeToReady : nil }]
         for number in numbers(where: { $0.kind.nodeEffect?.process == .altered && $0.nodes.contains(node) }) {
             guard let fault = self[number], twins(of: fault).last == number else { continue }
             calls += fault.kind.nodeEffect?.begin(fault, .init(dead: dead, twin: nil)) ?? []

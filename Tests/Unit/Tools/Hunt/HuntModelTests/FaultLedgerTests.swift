@@ -53,7 +53,7 @@ import Testing
         try begin("kill node-1")
         #expect(try begin("clock node-1 by 9s").isEmpty)
         #expect(end(1).targets == ["node-1/start", "node-1/clock?seconds=9"])
-        #expect((end(2) + end(0)).targets == ["node-1/clock?seconds=5", "node-1/clock?seconds=0"])
+        #expect((end(2) + end(0)).targets == ["node-1/clock?seconds=5", "node-1/clock"])
     }
 
     @Test mutating func aRefusedKillIsOmittedAndOtherRefusalsEndTheLife() throws {

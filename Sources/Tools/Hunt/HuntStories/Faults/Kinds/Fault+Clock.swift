@@ -15,8 +15,10 @@ extension Fault.Kind {
             Fault.NodeEffect(
                 process: .altered,
                 evidence: .acceptance,
-                begin: { fault, _ in [APICall(.clock, on: fault.node, ["seconds": fault.amount])] },
-                end: { fault, others in [APICall(.clock, on: fault.node, ["seconds": others.twin?.amount ?? 0])] }
+                begin: { fault, _ in [APICall(.clock, on: fault.node) { $0.clockOffsetSeconds = fault.amount }] },
+                end: { fault, others in
+                    [APICall(.clock, on: fault.node) { $0.clockOffsetSeconds = others.twin?.amount ?? 0 }]
+                }
             )
         ),
         beginning: { "the clock of \($0.who) jumps \(abs($0.amount)) s \($0.amount < 0 ? "back" : "ahead")" },

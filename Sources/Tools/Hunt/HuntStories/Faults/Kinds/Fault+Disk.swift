@@ -13,9 +13,9 @@ extension Fault.Kind {
             Fault.NodeEffect(
                 process: .untouched,
                 evidence: .counter("delayed"),
-                begin: { fault, _ in [APICall(.disk, on: fault.node, ["delay": Double(fault.amount) / 1_000])] },
+                begin: { fault, _ in [APICall(.disk, on: fault.node) { $0.delay = .milliseconds(fault.amount) }] },
                 end: { fault, others in
-                    [APICall(.disk, on: fault.node, ["delay": Double(others.twin?.amount ?? 0) / 1_000])]
+                    [APICall(.disk, on: fault.node) { $0.delay = .milliseconds(others.twin?.amount ?? 0) }]
                 }
             )
         ),

@@ -16,8 +16,8 @@ extension Fault.Kind {
                 process: .untouched,
                 evidence: .counter("failed"),
                 endsInRestart: true,
-                begin: { fault, _ in [APICall(.disk, on: fault.node, ["fail": true])] },
-                end: { fault, others in [APICall(.disk, on: fault.node, ["fail": others.twin != nil])] }
+                begin: { fault, _ in [APICall(.disk, on: fault.node) { $0.failsDisk = true }] },
+                end: { fault, others in [APICall(.disk, on: fault.node) { $0.failsDisk = others.twin != nil }] }
             )
         ),
         beginning: {

@@ -29,5 +29,7 @@ extension Fault.Kind {
 
 extension APICall {
     /// Kills a node, which stays dead until the hunt starts it.
-    package static func kill(_ node: String) -> APICall { APICall(.kill, on: node, ["for": Fault.secondsDead]) }
+    package static func kill(_ node: String) -> APICall {
+        APICall(.kill, on: node) { $0.downtime = .seconds(Fault.secondsDead) }
+    }
 }

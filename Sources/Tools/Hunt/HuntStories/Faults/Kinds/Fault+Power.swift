@@ -16,13 +16,14 @@ extension Fault.Kind {
                 process: .killed,
                 evidence: .lostData,
                 begin: { cut, _ in
-                    let nodes = cut.nodes.map(String.init).joined(separator: ",")
-                    let sectors: Bool? = cut.fault.tearsAtSectors ? true : nil
-                    let parameters: APICall.Parameters = [
-                        "nodes": nodes, "for": Fault.secondsDead, "torn": cut.fault.share, "sectors": sectors,
-                        "pattern": cut.fault.sectorPattern?.text,
-                    ]
-                    return [APICall(.cutPower, parameters)]
+                    let call = APICall(.cutPower) {
+                        $0.nodeList = cut.nodes.map(String.init).joined(separator: ",")
+                        $0.downtime = .seconds(Fault.secondsDead)
+                        $0.tornShare = cut.fault.share
+                        $0.isAtSectors = cut.fault.tearsAtSectors
+                        $0.sectorPattern = cut.fault.sectorPattern
+                    }
+                    return [call]
                 },
                 end: { _, _ in [] }
             )

@@ -15,8 +15,8 @@ let executables: [Target] = [
     .executable(
         "Sources/Supervisor",
         on: [
-            "BenchRunner", "CExamples", "Check", "Daemon", "HuntRunner", "NodeWorker", "Send", "Simulate", "Wait",
-            "WireProcess",
+            "BenchRunner", "Check", "Daemon", "Export", "Init", "MaelstromRunner", "NodeWorker", "Send", "Simulate",
+            "Wait", "WireProcess",
         ],
         optimised: .never
     ),
@@ -27,13 +27,16 @@ let executables: [Target] = [
 
 /// What a person does with a cluster.
 let tools: [Target] = [
+    .library("Tools/Init", on: ["CExamples", "CommandKit"], optimised: .never),
+    .library("Tools/Export", on: ["CommandKit"], optimised: .never),
     .library("Tools/Send", on: ["Inspect", "LiveValues"]),
     .library("Tools/Wait", on: ["LiveValues"], optimised: .never),
     .library("Tools/Bench/BenchRunner", on: ["BenchLoad", "Copies", "LiveValues", "PageFiles"], optimised: .never),
     .library("Tools/LiveValues", on: ["Workload"], optimised: .never),
+    .library("Tools/MaelstromRunner", on: ["HuntRunner"], optimised: .never),
     .library("Tools/Hunt/HuntRunner", on: ["Copies", "HuntSearch", "Inspect", "Workload"], optimised: .never),
     .library("Tools/Hunt/HuntSearch", on: ["HuntModel"], optimised: .never),
-    .library("Tools/Hunt/Workload", on: ["CommandKit", "HuntModel", "MaelstromLines", "Submitting", "WireCalls"]),
+    .library("Tools/Workload", on: ["CommandKit", "HuntModel", "MaelstromLines", "Submitting", "WireCalls"]),
     .library("Tools/Hunt/HuntModel", on: ["HuntStories", "MaelstromModel"]),
     // The optimiser of Swift 6.3.1 has crashed here, when it inlined `Fault.Kind.direction` into `FaultLedger`.
     .library("Tools/Hunt/HuntStories", on: ["ClusterConfig", "ControlAPI"], optimised: .never),
@@ -96,7 +99,7 @@ let base: [Target] = [
 let tests: [Target] =
     [
         "Supervisor",
-        "Tools/Hunt/Workload", "Tools/Check", "Tools/Simulate", "Tools/Inspect",
+        "Tools/Workload", "Tools/Check", "Tools/Simulate", "Tools/Inspect",
         "Tools/CommandKit", "Tools/Copies", "Tools/Send", "Tools/Wait", "Tools/Bench/BenchRunner", "Tools/LiveValues",
         "Cluster/Daemon", "Cluster/DaemonNetwork", "Cluster/Wire/WireProcess", "Cluster/Wire/WireCalls",
         "Cluster/Wire/WireModel",
@@ -106,6 +109,8 @@ let tests: [Target] =
         "Network/Transport", "Network/WebSocket", "Network/HTTP1",
         "Base/EventLoop", "Base/Posix", "Base/JSON", "Base/YAML", "Base/Hashing", "Base/Basics",
     ].map { .unitTests(of: $0) } + [
+        .unitTests(of: "Tools/Init", excluding: ["Cases"]),
+        .unitTests(of: "Tools/Export", excluding: ["Cases"]),
         .unitTests(of: "Tools/Hunt/HuntModel", with: ["HuntSearch"]),
         .unitTests(of: "Cluster/ControlAPI", with: ["APIDescription"]),
         .unitTests(of: "Tools/Bench/BenchLoad", with: ["Gossip"]),
@@ -256,18 +261,20 @@ extension Target {
         )
     }
 
-    static func unitTests(of folder: String, with others: [Dependency] = []) -> Target {
+    static func unitTests(of folder: String, with others: [Dependency] = [], excluding: [String] = []) -> Target {
         let subject = name(of: folder)
-        return .tests("\(subject)Tests", in: "Tests/Unit/\(folder)Tests", on: [.byName(name: subject)] + others)
+        let below = [.byName(name: subject)] + others
+        return .tests("\(subject)Tests", in: "Tests/Unit/\(folder)Tests", on: below, excluding: excluding)
     }
 
-    static func tests(_ name: String, in path: String, on below: [Dependency]) -> Target {
+    static func tests(_ name: String, in path: String, on below: [Dependency], excluding: [String] = []) -> Target {
         // One run of the compiler takes all files, because each further run would expand the test macros again.
         let inOneRun = SwiftSetting.unsafeFlags(["-driver-batch-count", "1"])
         return .testTarget(
             name: name,
             dependencies: below + ["TestSupport"],
             path: path,
+            exclude: excluding,
             swiftSettings: Optimisation.inRelease.settings + [inOneRun]
         )
     }

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 ROOT = Path(__file__).resolve().parents[1]
-EXPORT = "Sources/Supervisor/Export/Export.swift"
+EXPORT = "Sources/Tools/Export/Export.swift"
 
 
 def listed(root, *arguments):

@@ -3,8 +3,11 @@ import BenchRunner
 import Check
 import ClusterFiles
 import CommandKit
+import Export
 import HuntRunner
+import Init
 import Inspect
+import MaelstromRunner
 import Posix
 import Send
 import Simulate
@@ -14,12 +17,12 @@ import Wait
 // verb that fails throws a Failure, which has the message and the exit code. These types are in CommandKit.
 //
 //     Cluster/, Nodes/, Faults/   the verbs that change the cluster, single nodes, and links
-//     Init/, Export/, Lesson/     the verbs that write files
+//     Lesson/                     the verb that runs the lesson
 //     Run/                        the verb that gives a command a temporary cluster
 //     Help/                       help texts and shell completions, both made from the verbs' declarations
 //     HiddenVerbs                 the daemon and its other processes, which run from this executable
 //
-// The verbs that watch, test and measure are in Sources/Tools.
+// The verbs that watch, test, measure and translate are in Sources/Tools.
 
 /// The command `supervisor`.
 enum Program {

@@ -3,6 +3,7 @@ import ClusterConfig
 import ClusterFiles
 import CommandKit
 import ControlAPI
+import Init
 import Inspect
 import Posix
 

@@ -159,6 +159,11 @@ extension YAMLNode {
         if case .sequence(let items) = content { items } else { nil }
     }
 
+    /// The text of a scalar that is not null.
+    package var scalarText: String? {
+        if case .scalar(let scalar) = content, scalar.resolved != .null { scalar.text } else { nil }
+    }
+
     /// Advice for `key:value`, which YAML reads as one string.
     fileprivate var spaceHint: String {
         guard case .scalar(let scalar) = content, scalar.style == .plain, scalar.text.contains(":") else { return "" }

@@ -13,7 +13,7 @@ import Transport
 import Workload
 
 /// A temporary copy of the user's cluster, which lives one life after the other.
-final class HuntedCluster {
+package final class HuntedCluster {
     /// How the nodes of a life are started. Intercepting calls on files slows them down, so these are intercepted
     /// only for faults that need it.
     struct Preparation: Equatable {
@@ -41,12 +41,12 @@ final class HuntedCluster {
     /// How long a new cluster may take to make its links.
     private static let formationTime: Duration = .seconds(3)
 
-    let mesh: TemporaryMesh
+    package let mesh: TemporaryMesh
     let plan: HuntPlan
-    let loop: EventLoop
-    let control: ControlQueue
+    package let loop: EventLoop
+    package let control: ControlQueue
     let client: WorkloadClient
-    let waiter: DaemonWaiter
+    package let waiter: DaemonWaiter
     private let daemon: DaemonStart
     /// The hunter's profile at the latest reset.
     private(set) var profile: Profile
@@ -58,7 +58,7 @@ final class HuntedCluster {
     private var eventCursor = 0
     private var isResting = false
     /// The members with which each life begins.
-    let nodes: [Int]
+    package let nodes: [Int]
 
     /// Creates the files; nothing runs yet.
     ///
@@ -76,7 +76,7 @@ final class HuntedCluster {
         self.init(mesh, setup.plan, setup.invocation, loop)
     }
 
-    init(_ mesh: TemporaryMesh, _ plan: HuntPlan, _ invocation: Invocation, _ huntLoop: HuntLoop) {
+    package init(_ mesh: TemporaryMesh, _ plan: HuntPlan, _ invocation: Invocation, _ huntLoop: HuntLoop) {
         let (transport, signals) = (huntLoop.transport, huntLoop.signals)
         self.mesh = mesh
         self.plan = plan
@@ -105,7 +105,7 @@ final class HuntedCluster {
     }
 
     @discardableResult
-    func start() throws(Failure) -> NodeNames {
+    package func start() throws(Failure) -> NodeNames {
         try daemon.start().addNodes(AddNodes(.configured))
     }
 
@@ -174,7 +174,7 @@ final class HuntedCluster {
     }
 
     /// Stops the cluster and deletes it.
-    func end() throws(Failure) {
+    package func end() throws(Failure) {
         cancel()
         if let running = try daemon.answeringDaemon() { _ = try running.client.shutDown(keep: false) }
         try mesh.delete()
@@ -196,9 +196,9 @@ final class HuntedCluster {
 
     // MARK: Questions that the daemon answers at once
 
-    func status() throws(Failure) -> ClusterStatus { try ControlClient(mesh.layout, waiter).status() }
+    package func status() throws(Failure) -> ClusterStatus { try ControlClient(mesh.layout, waiter).status() }
 
-    func messages(after cursor: Int) throws(Failure) -> [NodeMessage] {
+    package func messages(after cursor: Int) throws(Failure) -> [NodeMessage] {
         var messages: [NodeMessage] = []
         let stream = try EventStream<MessageEvent>(mesh.layout, waiter, after: cursor, follows: false)
         try stream.readAll { if case .message(let message) = $0 { messages.append(message) } }
@@ -335,7 +335,7 @@ final class HuntedCluster {
         }
     }
 
-    func logPath(of node: Int) -> String { mesh.layout.logPath(of: NodeName.name(of: node)) }
+    package func logPath(of node: Int) -> String { mesh.layout.logPath(of: NodeName.name(of: node)) }
 
     private func lastLines(of node: String) -> [String] {
         LogFile(of: node, at: mesh.layout.logPath(of: node), timeout: .zero).tail(lines: Self.searchedLogLines)

@@ -4,6 +4,7 @@ import CommandKit
 import ControlAPI
 import EventLoop
 import HuntModel
+import HuntSearch
 import HuntStories
 import Posix
 import Workload
@@ -12,7 +13,7 @@ import Workload
 ///
 /// The story's clock stands still while the daemon carries out a fault. So a write that follows a cut in the story follows
 /// it in every life, however busy the machine is.
-final class StoryPlayer {
+package final class StoryPlayer {
     /// How long after the story's end a fault still waits for its message.
     private static let lastChance: Milliseconds = 50
     private static let lastChanceOfCall: Milliseconds = 500
@@ -27,7 +28,7 @@ final class StoryPlayer {
         case memberChange
     }
 
-    typealias Done = (Result<(history: History, leader: Int), Failure>) -> Void
+    package typealias Done = (Result<(history: History, leader: Int), Failure>) -> Void
 
     private let start: Instant
     private let story: Story
@@ -52,7 +53,7 @@ final class StoryPlayer {
     private var awaited: Wait?
     /// The current race. `index` and `restart` are the places in ``script`` of the race and of its latest restart.
     private var race: (index: Int, player: RacePlayer, restart: Int?)?
-    private let warmUp: WarmUp.Start
+    private let warmUp: FirstWrite.Start
     private lazy var clients = StoryClients(of: story, in: cluster, after: warmUp, since: start) { [unowned self] in
         answered($0)
     }
@@ -69,10 +70,10 @@ final class StoryPlayer {
     /// - Parameters:
     ///   - messages: returns the messages of the life so far.
     ///   - done: called when all faults are over and all requests are answered.
-    init(
+    package init(
         _ story: Story,
         in cluster: HuntedCluster,
-        after warmUp: WarmUp.Start,
+        after warmUp: FirstWrite.Start,
         hearing messages: @escaping () throws(Failure) -> [NodeMessage] = { [] },
         at start: Instant,
         done: @escaping Done

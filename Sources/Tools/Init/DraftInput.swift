@@ -19,12 +19,12 @@ struct DraftInput {
 
     var name: String { File.split(path).name }
     var folder: String { File.split(path).folder }
-    var dotEnvPath: String { Self.path(of: ".env", in: folder) }
+    var dotEnvPath: String { File.absolutePath(of: ".env", in: folder) }
     var isProcfile: Bool {
         name.lowercased().contains("procfile") && !name.hasSuffix(".yaml") && !name.hasSuffix(".yml")
     }
 
-    func hasNeighbour(_ name: String) -> Bool { exists(Self.path(of: name, in: folder)) }
+    func hasNeighbour(_ name: String) -> Bool { exists(File.absolutePath(of: name, in: folder)) }
 
     func isFolder(_ path: String) -> Bool { exists(path) && read(path) == nil && exists("\(path)/.") }
 
@@ -45,20 +45,7 @@ struct DraftInput {
     }
 
     /// Returns a path as cluster.yaml names it.
-    func rebased(_ path: String) -> String { Self.relativePath(to: path, from: clusterDirectory) }
-
-    static func path(of path: String, in folder: String) -> String {
-        File.normalised(path.hasPrefix("/") ? path : "\(folder)/\(path)")
-    }
-
-    /// Returns the path unchanged if it has only the root in common with the folder.
-    static func relativePath(to path: String, from folder: String) -> String {
-        let (target, start) = (path.split(separator: "/"), folder.split(separator: "/"))
-        let common = zip(target, start).prefix { $0 == $1 }.count
-        if common == 0 { return path }
-        let parts = [Substring](repeating: "..", count: start.count - common) + target[common...]
-        return parts.isEmpty ? "." : parts.joined(separator: "/")
-    }
+    func rebased(_ path: String) -> String { File.relativePath(to: path, from: clusterDirectory) }
 
     /// Returns the part of a path that follows a folder which contains it, or `.` for the folder itself.
     static func relativePath(below folder: String, of path: String) -> String {

@@ -17,7 +17,7 @@ extension ComposeRole {
 
     /// The working directory in the container; nil if only the image knows it.
     private var containerDirectory: String? {
-        let written = file.text(service["working_dir"]?.value).map { DraftInput.path(of: $0, in: "/") }
+        let written = file.text(service["working_dir"]?.value).map { File.absolutePath(of: $0, in: "/") }
         return written ?? dockerfile.workingDirectory ?? stockImage?.workingDirectory ?? buildContext.map { _ in "/" }
     }
 
@@ -192,8 +192,8 @@ extension ComposeRole {
         let hasMountInside = inContainer != "/" && disk.mounts.contains { $0.target.isBelow(inContainer) }
         guard disk.copies.isEmpty, !hasMountInside else { return nil }
         return wordsOfCommand.first { word in
-            let isMounted = disk.mount(around: DraftInput.path(of: word, in: inContainer)) != nil
-            return !isMounted && source.read(DraftInput.path(of: "./\(word)", in: context)) != nil
+            let isMounted = disk.mount(around: File.absolutePath(of: word, in: inContainer)) != nil
+            return !isMounted && source.read(File.absolutePath(of: "./\(word)", in: context)) != nil
         }
     }
 

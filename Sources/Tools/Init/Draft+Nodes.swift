@@ -18,7 +18,7 @@ extension Draft {
         let bytes = Array(text(withRemarks: false).utf8)
         let variables = variables(of: shell, in: source)
         let plan = try ClusterPlan.parse(bytes.span, file: "", variables: variables, isDraft: true) { path in
-            source.read(DraftInput.path(of: path, in: source.clusterDirectory)).map(Result.success)
+            source.read(File.absolutePath(of: path, in: source.clusterDirectory)).map(Result.success)
                 ?? .failure(MissingFile())
         }
         let all = (1...plan.nodes).map(plan.node)

@@ -2,6 +2,7 @@ import Basics
 import ClusterConfig
 import ClusterFiles
 import HuntModel
+import HuntRunner
 import Posix
 
 /// What has come of a test.

@@ -186,8 +186,8 @@ struct NodeExporter {
     /// with `directory: .`. In an export, that folder is a volume, which lies elsewhere.
     private func withExportedFolder(in text: String, of node: NodeSettings) -> String {
         guard text.contains("{{name}}") else { return text }
-        let start = DraftInput.path(of: node.workingDirectory, in: files.directory)
-        let way = DraftInput.relativePath(to: "\(files.directory)/{{name}}", from: start)
+        let start = File.absolutePath(of: node.workingDirectory, in: files.directory)
+        let way = File.relativePath(to: "\(files.directory)/{{name}}", from: start)
         let paths = node.runsInOwnFolder ? ["../{{name}}", "../../{{name}}", way] : ["./\(way)", way]
         let isBoundary = { (character: Character) in character.isWhitespace || "=,;:'\"".contains(character) }
         var result = ""

@@ -1,7 +1,7 @@
 import ClusterConfig
 import Testing
 
-@testable import Supervisor
+@testable import Export
 
 @Suite("No part of a node's specification is forgotten in an export")
 struct NodeSettingTests {

@@ -15,8 +15,8 @@ extension Init {
 
     /// Names a compose file or a Procfile in the cluster's directory, and the command that translates it.
     ///
-    /// - Parameter undo: the command that makes room for the draft.
-    static func suggestDraft(
+    /// - Parameter offer: puts the purpose and the command into a sentence, with the step that makes room for the draft.
+    package static func suggestDraft(
         in layout: Layout,
         _ console: Console,
         offer: (_ purpose: String, _ command: String) -> String

@@ -95,7 +95,7 @@ extension ComposeRole {
         guard let context = buildContext, dockerfile.hasBuildSteps, let root = disk.root else { return }
         let provided = source.copiedFiles(disk.entries(ofCopies: .fromContext) + exclusions)
         for word in programsOfCommand {
-            let path = DraftInput.path(of: word, in: workingDirectory)
+            let path = File.absolutePath(of: word, in: workingDirectory)
             let isBuiltAlready = disk.copies.contains { $0.kind != .fromContext && disk.holds($0, path) }
             guard path.isBelow(root), !word.hasPrefix("/") || disk.ownsRoot, disk.mount(around: path) == nil,
                 provided[disk.pathInNode(path)] == nil, !isBuiltAlready
@@ -148,11 +148,11 @@ extension ComposeRole {
     }
 
     private func dockerfilePath(in context: String) -> String {
-        DraftInput.path(of: file.text(service["build"]?.value["dockerfile"]) ?? "Dockerfile", in: context)
+        File.absolutePath(of: file.text(service["build"]?.value["dockerfile"]) ?? "Dockerfile", in: context)
     }
 
     private mutating func copyWholeContext(_ context: String, because problem: String, _ entry: YAMLEntry) {
-        let target = file.text(service["working_dir"]?.value).map { DraftInput.path(of: $0, in: "/") } ?? "/"
+        let target = file.text(service["working_dir"]?.value).map { File.absolutePath(of: $0, in: "/") } ?? "/"
         disk.copies = [ContainerDisk.Copy(source: context, target: target, entersFolder: true, kind: .fromContext)]
         addGap(
             entry,
@@ -163,13 +163,13 @@ extension ComposeRole {
     /// Returns where the files of a COPY are in the project; nil for the files of another stage that no node needs.
     private func copy(_ copy: Dockerfile.Copy, in context: String) -> ContainerDisk.Copy? {
         guard case .stage(let stage) = copy.origin else {
-            let path = DraftInput.path(of: "./\(copy.source)", in: context)
+            let path = File.absolutePath(of: "./\(copy.source)", in: context)
             // A missing source, such as target/app.jar, comes from a build that runs before Docker's.
             let isThere = source.exists(path) || path.contains(where: "*?[".contains)
             let kind: ContainerDisk.Copy.Kind = isThere ? .fromContext : .built
             return ContainerDisk.Copy(source: path, target: copy.target, entersFolder: copy.entersFolder, kind: kind)
         }
-        let path = DraftInput.path(of: copy.source, in: "/")
+        let path = File.absolutePath(of: copy.source, in: "/")
         let name = File.split(path).name
         // An activated virtual environment serves the nodes, wherever it is.
         if ["venv", ".venv"].contains(name) { return nil }
@@ -190,11 +190,11 @@ extension ComposeRole {
         -> String?
     {
         for copy in copies.reversed() where path.isWithin(copy.target) {
-            let folder = DraftInput.path(of: "./\(copy.source)", in: context)
+            let folder = File.absolutePath(of: "./\(copy.source)", in: context)
             guard case .context = copy.origin, source.isFolder(folder) else { continue }
-            return DraftInput.path(of: DraftInput.relativePath(below: copy.target, of: path), in: folder)
+            return File.absolutePath(of: DraftInput.relativePath(below: copy.target, of: path), in: folder)
         }
         guard let root, path.isWithin(root) else { return nil }
-        return DraftInput.path(of: DraftInput.relativePath(below: root, of: path), in: context)
+        return File.absolutePath(of: DraftInput.relativePath(below: root, of: path), in: context)
     }
 }

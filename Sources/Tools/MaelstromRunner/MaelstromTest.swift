@@ -6,6 +6,7 @@ import ControlAPI
 import Copies
 import EventLoop
 import HuntModel
+import HuntRunner
 import HuntSearch
 import MaelstromModel
 import Posix
@@ -80,7 +81,7 @@ final class MaelstromTest {
         clients.begin(rate: setup.rate, for: setup.duration)
         var faults: Result<(history: History, leader: Int), Failure>?
         let story = setup.nemesis.story(nodes: cluster.nodes.count, until: setup.duration, seed: setup.seed)
-        let player = StoryPlayer(story, in: cluster, after: WarmUp.Start(), at: origin) { faults = $0 }
+        let player = StoryPlayer(story, in: cluster, after: FirstWrite.Start(), at: origin) { faults = $0 }
         activity = "testing"
         let isComplete = try turn { clients.isDone && faults != nil }
         clients.record.history.faults = try withExtendedLifetime(player) { () throws(Failure) in

@@ -17,7 +17,7 @@ import YAML
 //     ComposeManifest, SystemdUnits   write a service for each node
 
 extension Verb {
-    static let export = Verb(
+    package static let export = Verb(
         name: "export",
         summary: "translate the cluster for Kubernetes, Docker Compose or systemd",
         operands: "kubernetes|compose|systemd",

@@ -5,6 +5,7 @@ import CommandKit
 import ControlAPI
 import EventLoop
 import HuntModel
+import HuntRunner
 import MaelstromModel
 import Posix
 

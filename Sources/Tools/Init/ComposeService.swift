@@ -1,4 +1,5 @@
 import ClusterConfig
+import Posix
 import YAML
 
 /// A service of a compose file. Its members read both the short and the long syntax of their keys.
@@ -103,7 +104,7 @@ struct ComposeVolume {
             file.text(node)?.split(separator: ":", maxSplits: 2).map(String.init)
             ?? ["source", "target"].compactMap { file.text(node[$0]) }
         source = parts.count > 1 ? parts[0] : nil
-        target = DraftInput.path(of: parts.prefix(2).last ?? "", in: "/")
+        target = File.absolutePath(of: parts.prefix(2).last ?? "", in: "/")
         options = parts.dropFirst(2).first
         isReadOnly = options?.split(separator: ",").contains("ro") == true || file.flag(node["read_only"]) == true
         isBound = parts.count > 1 && ("./~".contains(parts[0].first ?? " ") || file.text(node["type"]) == "bind")
@@ -140,11 +141,6 @@ struct ComposePort {
 }
 
 extension YAMLNode {
-    /// The text of a scalar that is not null.
-    var scalarText: String? {
-        if case .scalar(let scalar) = content, scalar.resolved != .null { scalar.text } else { nil }
-    }
-
     /// The value on one line, for people to recognise.
     var quotation: String {
         switch content {

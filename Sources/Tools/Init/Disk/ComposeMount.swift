@@ -47,7 +47,7 @@ struct ComposeMount {
         } else if !volume.isBound {
             content = .volume(outlastsDown: volume.name != nil)
         } else if let written = volume.source, !written.hasPrefix("~") {
-            let path = DraftInput.path(of: written, in: source.folder)
+            let path = File.absolutePath(of: written, in: source.folder)
             // `node-N` beside cluster.yaml belongs to the supervisor, so such a mount is the node's own folder.
             let isInNodeFolder = NodeName.number(ofName: String(source.rebased(path).prefix { $0 != "/" })) != nil
             content = isInNodeFolder ? .volume(outlastsDown: true) : .bound(path)

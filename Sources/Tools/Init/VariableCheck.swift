@@ -1,5 +1,6 @@
 import Basics
 import ClusterConfig
+import Posix
 
 /// Checks that a role's program gets the values that Compose would give it.
 ///
@@ -118,7 +119,7 @@ struct VariableCheck {
     private func environment(of node: NodeSettings) -> [String: String] {
         var values: [String: String] = [:]
         for path in node.worker.environmentFiles {
-            let contents = role.source.read(DraftInput.path(of: path, in: role.source.clusterDirectory)) ?? []
+            let contents = role.source.read(File.absolutePath(of: path, in: role.source.clusterDirectory)) ?? []
             // The node comes from a draft that was parsed, so its files are within the limit.
             let file = try? EnvironmentFile(contents, path: path, variables: values)
             values.merge(file?.values ?? [:]) { _, later in later }

@@ -150,7 +150,7 @@ struct ComposeFile {
     }
 
     /// Returns the absolute path for one in the compose file.
-    func path(_ node: YAMLNode?) -> String? { text(node).map { DraftInput.path(of: $0, in: source.folder) } }
+    func path(_ node: YAMLNode?) -> String? { text(node).map { File.absolutePath(of: $0, in: source.folder) } }
 
     /// Returns the beginning of a gap or a comment, such as "compose.yaml:3 has `image: redis`".
     func quote(_ entry: YAMLEntry) -> String {

@@ -1,7 +1,7 @@
 import ClusterConfig
 import Testing
 
-@testable import Supervisor
+@testable import Export
 
 @Suite("Nodes with the same settings share a StatefulSet")
 struct NodeSetTests {

@@ -5,7 +5,7 @@ import ControlAPI
 import TestSupport
 import Testing
 
-@testable import Supervisor
+@testable import Init
 
 @Suite("Numbered services become one role")
 struct FoldTests {

@@ -7,7 +7,7 @@ import JSON
 import Posix
 
 extension Verb {
-    static let initialise = Verb(
+    package static let initialise = Verb(
         name: "init",
         summary: "create a cluster.yaml from the defaults, an example or a compose file",
         options: [Init.example, Init.list, Init.from],
@@ -30,7 +30,7 @@ extension Verb {
     )
 }
 
-enum Init {
+package enum Init {
     static let example = CommandOption(
         "example",
         value: "NAME",

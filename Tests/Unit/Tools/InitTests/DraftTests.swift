@@ -4,7 +4,7 @@ import Posix
 import Testing
 import YAML
 
-@testable import Supervisor
+@testable import Init
 
 @Suite("A compose file or a Procfile becomes a draft")
 struct DraftTests {

@@ -31,7 +31,7 @@ struct Dockerfile {
         /// Whether an earlier stage has made the source with `mkdir`, as an image without a shell needs for its data.
         var isOfEmptyFolder: Bool {
             guard case .stage(let stage) = origin else { return false }
-            let path = DraftInput.path(of: source, in: "/")
+            let path = File.absolutePath(of: source, in: "/")
             let isFilled = path == stage.workingDirectory || stage.copies.contains { $0.target.isWithin(path) }
             return stage.folders.contains(path) && !isFilled && !stage.pathsInBuildSteps.contains { $0.isBelow(path) }
         }
@@ -184,7 +184,7 @@ struct Dockerfile {
     private mutating func apply(_ instruction: Instruction, given: [String: String], global: [String: String]) {
         let argument = instruction.argument
         let words = words(of: instruction)
-        let destination = DraftInput.path(of: words.last ?? "", in: workingDirectory ?? "/")
+        let destination = File.absolutePath(of: words.last ?? "", in: workingDirectory ?? "/")
         switch instruction.keyword {
         case "ENTRYPOINT":
             entrypoint = commandLine(argument)
@@ -236,7 +236,7 @@ struct Dockerfile {
         }
         var sources = words(of: Instruction(keyword: instruction.keyword, argument: String(rest)))
         guard let written = sources.popLast() else { return }
-        let target = DraftInput.path(of: written, in: workingDirectory ?? "/")
+        let target = File.absolutePath(of: written, in: workingDirectory ?? "/")
         let isKnownFolder = target == workingDirectory ?? "/" || folders.contains(target) || target.hasSuffix("/bin")
         let entersFolder = written.hasSuffix("/") || sources.count > 1 || isKnownFolder
         for source in sources where !source.contains("://") && !source.hasPrefix("<<") {
@@ -246,7 +246,7 @@ struct Dockerfile {
 
     private mutating func addFolders(_ paths: [String]) {
         folders += paths.filter { !$0.contains(where: "${*~".contains) }
-            .map { DraftInput.path(of: $0, in: workingDirectory ?? "/") }
+            .map { File.absolutePath(of: $0, in: workingDirectory ?? "/") }
     }
 
     /// Returns the folders that the `mkdir` commands of a script create, up to its first `cd`.

@@ -4,6 +4,7 @@ import ClusterFiles
 import CommandKit
 import ControlAPI
 import HuntModel
+import HuntRunner
 import Inspect
 import JSON
 import Posix

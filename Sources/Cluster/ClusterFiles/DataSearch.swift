@@ -74,7 +74,7 @@ package final class DataSearch {
             guard info.kind == .folder else { continue }
             // A folder that cannot be read belongs to a server that runs as another user.
             guard let names = try? Directory.list(path) else { return path }
-            if SourceTree.isCache(names) { continue }
+            if DependencyFolder.isMarked(entries: names) { continue }
             let entries = names.sorted(by: >).map { Directory.path(of: $0, in: path) }
             pending += entries.filter { SourceTree.mayHoldSources($0) && !ignored.contains($0) }
         }

@@ -61,7 +61,7 @@ package struct CopyBaseline {
         if folder == directory, CopyContents.isClustersOwn(name) || name == "cluster.yaml" { return true }
         // The tag is that of the Cache Directory Tagging Specification, which Cargo follows.
         return name == "__pycache__" || "\(folder)/\(name)" == enclosure.seal?.cacheFolder
-            || (try? FileInfo(at: "\(folder)/\(name)/CACHEDIR.TAG")) != nil
+            || DependencyFolder.isCache("\(folder)/\(name)")
     }
 
     private func restore(_ entry: inout Entry) throws(SystemCallError) {

@@ -24,8 +24,8 @@ struct UserData: Sendable {
 
     /// Whether a folder holds what programs only read: modules, a Python environment, or the history of the project.
     static func isLibrary(_ folder: String) -> Bool {
-        (NameHint.packageFolders + [".git"]).contains(File.split(folder).name)
-            || (try? FileInfo(at: "\(folder)/pyvenv.cfg")) != nil
+        (DependencyFolder.certainNames + [".git"]).contains(File.split(folder).name)
+            || DependencyFolder.isVirtualEnvironment(folder)
     }
 
     /// Whether a canonical path is a file or folder with data. The cluster's directory and those above it are not.

@@ -8,7 +8,7 @@ enum GitListing {
         [
             "-c", "core.fsmonitor=false", "ls-files", "-z", "-t", "--cached", "--others", "--exclude-standard",
             "--exclude=node-[1-9]/", "--exclude=node-[1-9][0-9]/", "--exclude=node-[1-9][0-9][0-9]/",
-        ] + (["node-1000", Layout.failedRunsName] + NameHint.packageFolders).map { "--exclude=\($0)/" }
+        ] + (["node-1000", Layout.failedRunsName] + DependencyFolder.certainNames).map { "--exclude=\($0)/" }
     /// Git sets these for its hooks, and they would lead to the wrong repository.
     private static let placeVariables: Set<String> = ["GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE"]
     private static let limitInBytes = 64 << 20

@@ -25,8 +25,6 @@ package enum NameHint: Sendable {
     private static let byEnding: [Substring: NameHint] = Dictionary(
         uniqueKeysWithValues: endings.flatMap { hint, words in words.split(separator: " ").map { ($0, hint) } }
     )
-    /// The folders that package managers and interpreters fill.
-    package static let packageFolders: [String] = ["node_modules", "site-packages", "dist-packages", "__pycache__"]
 
     package init(_ path: String) {
         let name = File.split(path).name
@@ -82,11 +80,11 @@ package enum NameHint: Sendable {
 
     /// Whether a folder often has other people's code or a compiler's output. It may also be the user's.
     package static func mayBeForeign(folder name: String) -> Bool {
-        packageFolders.contains(name) || ["vendor", "target", "venv"].contains(name)
+        DependencyFolder(name).map { $0 != .possibleOutput } ?? false
     }
 
-    /// Whether a path leads into one of the ``packageFolders``.
+    /// Whether a path leads into a folder that only package managers and interpreters write to.
     package static func isInPackage(_ path: String) -> Bool {
-        path.split(separator: "/").contains { packageFolders.contains(String($0)) }
+        path.split(separator: "/").contains { DependencyFolder.certainNames.contains(String($0)) }
     }
 }

@@ -62,7 +62,8 @@ package struct ProjectSources {
     private mutating func walk(_ folder: String, _ inherited: GitIgnore) {
         if MonotonicClock.now() > deadline { tree.wasAbandoned = true }
         // No node can use what cannot be read.
-        guard let names = try? Directory.list(folder), folder == root || !SourceTree.isCache(names) else { return }
+        guard let names = try? Directory.list(folder), folder == root || !DependencyFolder.isMarked(entries: names)
+        else { return }
         var ignore = inherited
         if names.contains(".gitignore") { ignore.enter(folder) }
         for name in names where !tree.isCut {

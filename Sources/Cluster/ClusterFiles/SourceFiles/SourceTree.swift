@@ -34,14 +34,11 @@ package struct SourceTree {
     /// Whether files were left out, because there are too many or the listing took too long.
     package var isCut: Bool { wasAbandoned || max(files.count, evidence.count) >= Self.maxFiles }
 
-    /// Whether a folder with these entries is a compiler's cache or a virtual environment.
-    static func isCache(_ names: [String]) -> Bool { names.contains("CACHEDIR.TAG") || names.contains("pyvenv.cfg") }
-
     /// False for the folders of nodes, of the supervisor, and of tools.
     static func mayHoldSources(_ path: String) -> Bool {
         let (parent, name) = File.split(path)
         guard NodeName.number(ofName: name) != nil else {
-            return !([".git", ".supervisor", Layout.failedRunsName] + NameHint.packageFolders).contains(name)
+            return !([".git", ".supervisor", Layout.failedRunsName] + DependencyFolder.certainNames).contains(name)
         }
         // `conf/node-1` is the user's.
         return ["\(path)/\(NodeTemplate.idFile)", "\(parent)/.supervisor"].allSatisfy { (try? FileInfo(at: $0)) == nil }
@@ -93,7 +90,7 @@ package struct SourceTree {
     private mutating func walk(_ folder: String, above: [String] = [], isWanted: (_ path: String, FileInfo) -> Bool) {
         guard above.count < Self.maxDepth, let real = try? Directory.canonicalPath(folder),
             !above.contains(where: { $0.isWithin(real) }), let names = try? Directory.list(folder),
-            above.isEmpty || !Self.isCache(names)
+            above.isEmpty || !DependencyFolder.isMarked(entries: names)
         else { return }
         folders.insert(folder)
         for name in names where !isCut && NameHint(name) != .litter {

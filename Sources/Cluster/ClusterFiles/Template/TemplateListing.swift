@@ -62,15 +62,6 @@ package struct TemplateListing: Equatable, Sendable {
         parts = parts.filter { part in files[part.target] != nil || folders[part.target] != nil }.distinct
     }
 
-    /// Returns whether a folder holds what a package manager or a compiler has installed. Such a folder is often huge,
-    /// and programs only read it.
-    package static func holdsDependencies(_ path: String) -> Bool {
-        let name = File.split(path).name
-        let hasEntry = { (entry: String) in (try? FileInfo(at: "\(path)/\(entry)")) != nil }
-        return ["node_modules", "vendor"].contains(name) || ["pyvenv.cfg", "conda-meta"].contains(where: hasEntry)
-            || !name.hasPrefix(".") && hasEntry("CACHEDIR.TAG")
-    }
-
     /// Throws if an entry leads into a link. Its files would be written into the user's project.
     private func requireNothingBehindLinks(in entries: [TemplateEntry]) throws(APIError) {
         var links: [String] = []
@@ -107,7 +98,7 @@ package struct TemplateListing: Equatable, Sendable {
             if info.kind != .folder {
                 try add(match, info, as: file, search)
                 parts.append(Part(source: match, target: file))
-            } else if !place.isEmpty, Self.holdsDependencies(match) {
+            } else if !place.isEmpty, DependencyFolder.isLinked(match) {
                 link(match, as: place)
             } else {
                 addFolder(place, mode: info.mode)
@@ -134,7 +125,7 @@ package struct TemplateListing: Equatable, Sendable {
             guard let info = Self.info(at: path), !search.isExcluded(path) else { continue }
             if info.kind != .folder {
                 if !search.isIgnored(path) { try add(path, info, as: place, search) }
-            } else if Self.holdsDependencies(path) {
+            } else if DependencyFolder.isLinked(path) {
                 // A `.dockerignore` lists these folders because the image installs its own.
                 link(path, as: place)
             } else if search.isWorthSearching(path) {
@@ -153,7 +144,7 @@ package struct TemplateListing: Equatable, Sendable {
         files[target] = CopiedFile(source: source, info: info)
         if let name = Self.dependenciesByManifest[File.split(source).name] {
             let folder = "\(File.split(source).folder)/\(name)"
-            if Self.holdsDependencies(folder), Self.info(at: folder) != nil, !search.isExcluded(folder) {
+            if DependencyFolder.isLinked(folder), Self.info(at: folder) != nil, !search.isExcluded(folder) {
                 link(folder, as: Self.joined(Self.parent(of: target), name))
             }
         }
@@ -245,8 +236,7 @@ extension TemplateListing {
         func isIgnored(_ path: String) -> Bool { ignoreFiles.contains { $0.ignores(path) } }
 
         func isWorthSearching(_ folder: String) -> Bool {
-            let isCache = (try? FileInfo(at: "\(folder)/CACHEDIR.TAG")) != nil
-            return SourceTree.mayHoldSources(folder) && !isCache
+            SourceTree.mayHoldSources(folder) && !DependencyFolder.isCache(folder)
                 && ignoreFiles.allSatisfy { !$0.ignores(folder) || $0.hasException(below: folder) }
         }
 

@@ -116,7 +116,7 @@ struct TemplateWalk {
         else { return false }
         return switch info.kind {
         case .regular: !NameHint(path).isProgram && info.mode & 0o111 == 0
-        case .folder: (try? FileInfo(at: "\(place)/pyvenv.cfg")) == nil
+        case .folder: !DependencyFolder.isVirtualEnvironment(place)
         case .special, .symbolicLink: false
         }
     }

@@ -7,8 +7,6 @@ import YAML
 
 /// The build of a service, and the files that it puts into the image.
 extension ComposeRole {
-    /// The folders into which package managers install. A node gets a link to the project's, if it has one.
-    private static let dependencyFolders = ["node_modules", "vendor", "venv", ".venv"]
     private static let packageManagers = ["npm", "yarn", "pnpm"]
 
     /// The folder that the service is built from; nil if it has no build, or if that is not a folder of this machine.
@@ -102,7 +100,7 @@ extension ComposeRole {
             else { continue }
             // Source code needs the modules beside it, but an executable or a jar stands alone.
             let top = Directory.path(of: String(disk.pathInNode(path).prefix { $0 != "/" }), in: root)
-            let needsFolder = NameHint(path) == .code || Self.dependencyFolders.contains(File.split(top).name)
+            let needsFolder = NameHint(path) == .code || DependencyFolder(top)?.isInstallation == true
             let target = needsFolder ? top : path
             let inProject = pathInProject(of: target, among: dockerfile.copies, root: root, context: context)
             guard let inProject else { continue }
@@ -172,7 +170,7 @@ extension ComposeRole {
         let path = File.absolutePath(of: copy.source, in: "/")
         let name = File.split(path).name
         // An activated virtual environment serves the nodes, wherever it is.
-        if ["venv", ".venv"].contains(name) { return nil }
+        if DependencyFolder(path) == .pythonEnvironment { return nil }
         var inProject = pathInProject(of: path, among: stage.copies, root: stage.workingDirectory, context: context)
         // A program that was built elsewhere, as in /go/bin. Anything else there is a part of the system.
         let newName = copy.entersFolder ? name : File.split(copy.target).name

@@ -9,12 +9,6 @@ extension ComposeRole {
     /// PostgreSQL, MySQL and MongoDB run the scripts in this folder when they create a database.
     private static let folderOfSetupScripts = "/docker-entrypoint-initdb.d"
 
-    /// People put an anonymous volume on these folders so that mounting the project does not hide what the image has
-    /// installed there. Such a volume holds no data, so the draft ignores it.
-    private static let buildFolders = [
-        "node_modules", "vendor", "venv", ".venv", "__pycache__", "build", "dist", "target", ".next",
-    ]
-
     /// The working directory in the container; nil if only the image knows it.
     private var containerDirectory: String? {
         let written = file.text(service["working_dir"]?.value).map { File.absolutePath(of: $0, in: "/") }
@@ -68,7 +62,9 @@ extension ComposeRole {
             if let options = mount.volume.options { addComment(item, "`\(options)` is left out") }
             let name = File.split(mount.target).name
             let isAnonymous = mount.content == .volume(outlastsDown: false)
-            if mount.isVolume, name == "node_modules" || isAnonymous && Self.buildFolders.contains(name) {
+            // People put a volume on such a folder so that mounting the project does not hide what the image has
+            // installed there. A named volume may hold data, so the draft ignores it only on node_modules.
+            if mount.isVolume, let folder = DependencyFolder(name), isAnonymous || folder == .nodeModules {
                 addComment(item, "this volume was left out, so the program uses \(name) from your project")
             } else if !isRepeatedByOtherMount(mount) {
                 disk.mounts.append(mount)

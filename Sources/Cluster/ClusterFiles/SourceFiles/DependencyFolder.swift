@@ -1,0 +1,59 @@
+import Posix
+
+/// A folder that a package manager or a compiler fills. This is the only table of such folders.
+///
+/// There are several kinds because a name is weak evidence: `build` may be the user's own package. A caller that would
+/// lose a file by a wrong guess accepts fewer kinds than one that would only copy too much.
+package enum DependencyFolder: Sendable {
+    case nodeModules, pythonModules
+    /// Other people's code, which the user may track in git and patch.
+    case vendor
+    case pythonEnvironment
+    /// The output of Cargo or Maven.
+    case target
+    /// A name that is as common for the user's own code as for the output of a build.
+    case possibleOutput
+
+    private static let byName: [String: Self] = [
+        "node_modules": .nodeModules,
+        "site-packages": .pythonModules, "dist-packages": .pythonModules, "__pycache__": .pythonModules,
+        "vendor": .vendor,
+        "venv": .pythonEnvironment, ".venv": .pythonEnvironment,
+        "target": .target,
+        "build": .possibleOutput, "dist": .possibleOutput, ".next": .possibleOutput,
+    ]
+
+    /// The names of the folders that never contain the user's sources or data.
+    static let certainNames = byName.filter { [.nodeModules, .pythonModules].contains($0.value) }.keys.sorted()
+
+    /// Judges a folder by its name alone, so the path need not exist on this machine.
+    package init?(_ path: String) {
+        guard let kind = Self.byName[File.split(path).name] else { return nil }
+        self = kind
+    }
+
+    /// Whether a program in the folder needs the rest of the folder, as `.venv/bin/gunicorn` does.
+    package var isInstallation: Bool { self != .target && self != .possibleOutput }
+
+    /// Returns whether a node gets a link to a folder instead of a copy. Such a folder is often huge, and programs only
+    /// read it.
+    static func isLinked(_ path: String) -> Bool {
+        [.nodeModules, .vendor].contains(Self(path)) || isVirtualEnvironment(path) || has("conda-meta", in: path)
+            || !File.split(path).name.hasPrefix(".") && isCache(path)
+    }
+
+    // MARK: The marks that tools leave, whatever the folder's name
+
+    private static let environmentMark = "pyvenv.cfg"
+    /// See https://bford.info/cachedir.
+    private static let cacheMark = "CACHEDIR.TAG"
+
+    static func isVirtualEnvironment(_ path: String) -> Bool { has(environmentMark, in: path) }
+
+    static func isCache(_ path: String) -> Bool { has(cacheMark, in: path) }
+
+    /// Returns whether a folder with these entries is a cache or a virtual environment.
+    static func isMarked(entries: [String]) -> Bool { entries.contains(cacheMark) || entries.contains(environmentMark) }
+
+    private static func has(_ entry: String, in path: String) -> Bool { (try? FileInfo(at: "\(path)/\(entry)")) != nil }
+}

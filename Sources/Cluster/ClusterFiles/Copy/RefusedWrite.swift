@@ -53,7 +53,7 @@ package struct RefusedWrite: Equatable, Sendable {
     /// An error message often begins with the path of the program that prints it, or of its script.
     private static func isProgram(_ path: String) -> Bool {
         guard let info = try? FileInfo(at: path, followingLinks: true), info.kind == .regular else { return false }
-        return info.mode & 0o111 != 0 || NameHint(path).isProgram
+        return FileKind.isCode(path, mode: info.mode)
     }
 
     /// Returns the possible paths in a line of output. Quoted texts come first, because a quoted path may contain

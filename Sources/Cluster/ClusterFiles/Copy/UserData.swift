@@ -33,7 +33,7 @@ struct UserData: Sendable {
         guard let info = try? FileInfo(at: path), access(path, W_OK) == 0, !directory.isWithin(path),
             !sharedFolders.contains(path), !Self.systemFolders.contains(where: path.isWithin)
         else { return false }
-        return info.kind == .folder || info.kind == .regular && info.mode & 0o111 == 0 && !NameHint(path).isProgram
+        return info.kind == .folder || info.kind == .regular && !FileKind.isCode(path, mode: info.mode)
     }
 
     /// Whether a file is one that tools keep for themselves, in a cache or as Java's counters.

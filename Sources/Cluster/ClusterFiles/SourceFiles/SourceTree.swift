@@ -74,8 +74,8 @@ package struct SourceTree {
         files[root] = nil
         walk(root) { path, info in
             !NodeTemplate.isWrittenByNodes(File.split(path).name)
-                && (info.kind == .folder || !isNode || NameHint(path).isHandWritten || NameHint(path).isProgram
-                    || info.mode & 0o111 != 0)
+                && (info.kind == .folder || !isNode || NameHint(path).isHandWritten
+                    || FileKind.isCode(path, mode: info.mode))
         }
     }
 

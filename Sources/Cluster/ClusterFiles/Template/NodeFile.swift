@@ -28,11 +28,8 @@ package struct NodeFile: Equatable, Sendable {
     /// Whether a change of it in the user's running node-1 is an edit, and not data that the program has written.
     package var isSource: Bool { isCode || roster != nil || NameHint(path) == .settings }
 
-    /// Whether it is a part of the program, and not data that the program might write.
-    package var isCode: Bool {
-        // On exFAT and on drives of Windows, every file is executable.
-        record != nil && (NameHint(path).isProgram || mode & 0o111 != 0 && !path.hasSuffix(".json"))
-    }
+    /// Whether it is a part of the program that an update may replace.
+    package var isCode: Bool { record != nil && FileKind.isCode(path, mode: mode) }
 
     /// Whether other users must not read the file, even where they can pass through the node's folder.
     package static func isPrivate(_ path: String) -> Bool {

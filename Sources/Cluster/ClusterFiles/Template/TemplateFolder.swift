@@ -108,8 +108,7 @@ package struct TemplateFolder: Sendable {
         let takesData = interest == .edits || !walk.isNode
         let counts = { (file: TemplateWalk.Entry) in
             !NodeTemplate.isWrittenByNodes(file.path)
-                && (takesData || NameHint(file.path).isProgramOrSettings
-                    || file.info.mode & 0o111 != 0)
+                && (takesData || NameHint(file.path) == .settings || FileKind.isCode(file.path, mode: file.info.mode))
         }
         return walk.entries.filter(counts) == versions.filter(counts) && (walk.isNode || walk.structure == structure)
     }

@@ -115,7 +115,7 @@ struct TemplateWalk {
             !NameHint.isInPackage(path)
         else { return false }
         return switch info.kind {
-        case .regular: !NameHint(path).isProgram && info.mode & 0o111 == 0
+        case .regular: !FileKind.isCode(path, mode: info.mode)
         case .folder: !DependencyFolder.isVirtualEnvironment(place)
         case .special, .symbolicLink: false
         }

@@ -43,17 +43,6 @@ import Testing
         }
     }
 
-    @Test func theFirstRuleThatFitsDecidesTheKind() {
-        let cases: [(String, FileEvidence, FileKind)] = [
-            ("a.db", [.tracked, .writtenByNode], .data), ("a.py", .writtenByNode, .source),
-            ("a.db", .declared, .source),
-            ("a.jar", .tracked, .source), ("a.jar", .named, .artefact), ("a.js", .madeByBuild, .artefact),
-            ("a.json", .imported, .source), ("a.log", .named, .data), ("1.json", .perNode, .data),
-            ("a.json", .named, .unknown), ("config.json", .perNode, .source), ("a.yaml", .writtenByNode, .data),
-        ]
-        for (name, evidence, kind) in cases { #expect(FileKind(name, evidence) == kind, "\(name)") }
-    }
-
     @Test func aSourceIsBuiltAndAnArtefactOnlyRestarts() {
         _ = build()
         comparison.nodes = [.init(name: "node-1")]

@@ -8,6 +8,15 @@ package struct Signal: RawRepresentable, Hashable, Sendable {
         self.rawValue = rawValue
     }
 
+    /// Reads a name such as `HUP` or `sighup`, or a number from 1 to 64.
+    package init?(text: String) {
+        let name = String(text.uppercased().trimmingPrefix("SIG"))
+        guard let number = Self.names.firstIndex(of: name).map({ Int32($0 + 1) }) ?? Int32(text),
+            (1...64).contains(number)
+        else { return nil }
+        self.init(rawValue: number)
+    }
+
     /// SIGHUP.
     package static let hangUp = Signal(rawValue: 1)
     /// SIGINT: Ctrl-C.

@@ -1,3 +1,4 @@
+import Basics
 import JSON
 
 /// The query parameters of a request to the control API.
@@ -12,7 +13,7 @@ package struct APIQuery: Equatable, Sendable {
     package var updates = false
     package var timeToReady: Duration?
     package var downtime: Duration?
-    package var signal: String?
+    package var signal: Signal?
     package var keepsFolders = false
     package var isForced = false
     package var erasesVolumes = false
@@ -90,7 +91,9 @@ package struct APIQuery: Equatable, Sendable {
             fields.parameter("for", &downtime, .seconds) {
                 "For how many seconds the node has no process; then it is restarted."
             }
-            fields.parameter("signal", &signal, .text) { "The signal to send, such as HUP, SIGHUP or 1, in any case." }
+            fields.parameter("signal", &signal, .signal) {
+                "A signal for the node's main process, such as HUP or 1. It takes the place of the kill, and is no fault."
+            }
         case .removeNode:
             fields.parameter("keep", &keepsFolders, .flag) { "Whether the folder stays." }
             fields.parameter("force", &isForced, .flag) {

@@ -13,12 +13,19 @@ enum Kill {
         "with --power: simulate a partly finished write. With `--torn 50%`, a file keeps half of the data that "
             + "was appended since its last sync, and loses the rest"
     )
+    static let signal = CommandOption(
+        "signal",
+        letter: "s",
+        value: "NAME",
+        "send this signal instead, such as HUP or USR1"
+    )
     private static let maxDuration: Duration = .seconds(APICall.maxSeconds)
 
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
         let (arguments, verb) = (invocation.arguments, invocation.verb)
         let time = try arguments.duration(Self.time, of: verb)
         if let time, time > maxDuration { throw .usage("--for takes a time up to 24h", of: verb) }
+        if let name = arguments[signal], Signal(text: name) != .kill { return try send(name, invocation) }
         if arguments.has(power) { return try cutPower(for: time, invocation) }
         if arguments.has(torn) { throw .usage("--torn needs --power, as in --power --torn 50%", of: verb) }
         guard let time else {
@@ -30,6 +37,17 @@ enum Kill {
         try NodeAction(operation: .kill, parameters: { $0.downtime = time }, participle: "killed") { before, now in
             .when(now.pid == nil || now.pid != before?.pid)
         }.run(invocation)
+    }
+
+    private static func send(_ name: String, _ invocation: Invocation) throws(Failure) {
+        guard let signal = Signal(text: name) else {
+            throw .usage("\"\(name)\" is not a signal; expected a name such as HUP, or a number", of: invocation.verb)
+        }
+        if let other = [time, power, torn].first(where: invocation.arguments.has) {
+            throw .usage("--signal cannot be combined with --\(other.name)", of: invocation.verb)
+        }
+        try NodeAction(operation: .kill, parameters: { $0.signal = signal }, participle: "signalled") { _, _ in .done }
+            .run(invocation)
     }
 
     private static func cutPower(for time: Duration?, _ invocation: Invocation) throws(Failure) {

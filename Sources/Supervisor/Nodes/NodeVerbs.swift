@@ -33,7 +33,7 @@ extension Verb {
         summary: "kill nodes, to simulate a crash",
         operands: "NODE…",
         operandCount: 1...1_000,
-        options: [Kill.time, Kill.power, Kill.torn],
+        options: [Kill.time, Kill.power, Kill.torn, Kill.signal],
         details: """
             Kills the nodes' processes, and returns when they have exited. The restart policy in cluster.yaml decides
             whether the nodes are restarted. With --for, they stay down for that time, unless you run `start` or `up`
@@ -42,11 +42,14 @@ extension Verb {
             A killed node keeps everything that it has written to its files. With --power, the nodes that you name die
             at the same moment, and lose the data that they have not synced to disk. This needs `power_cuts: true` in
             cluster.yaml.
+
+            With --signal, the command only sends that signal to the main process of each node, and returns at once.
             """,
         examples: [
             ("kill node-2", "watch node-2 crash and come back"),
             ("kill node-2 --for 10s", "see how the others manage without node-2"),
             ("kill all --power", "see what survives a power cut"),
+            ("kill --signal HUP web", "have the nodes of the role `web` reload their settings"),
         ],
         run: Kill.run
     )

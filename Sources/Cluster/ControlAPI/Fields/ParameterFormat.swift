@@ -47,6 +47,15 @@ extension ParameterFormat where Value: FixedWidthInteger {
     }
 }
 
+extension ParameterFormat<Signal> {
+    static let signal = Self(
+        "a signal such as HUP",
+        schema: JSONSchema.text,
+        write: { .string($0.name) },
+        parse: Signal.init
+    )
+}
+
 extension ParameterFormat<Int32> {
     static let thread = integer("the id of a process or thread", in: 1 ... .max)
 }

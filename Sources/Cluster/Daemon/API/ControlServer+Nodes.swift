@@ -1,3 +1,4 @@
+import Basics
 import ClusterConfig
 import ControlAPI
 import JSON
@@ -48,6 +49,7 @@ extension ControlServer {
     func change(_ name: String, _ operation: Route.Operation, _ request: ControlRequest, _ reply: Reply)
         throws(APIError)
     {
+        if let signal = request.query.signal, signal != .kill { return try send(signal, to: name, request, reply) }
         let (nodes, answer) = try select(name, reply)
         let spawning = nodes.filter { operation == .restart || operation == .start && !$0.hasProcess }
         for port in spawning.flatMap(\.wanted.listeningPorts) { BorrowedPort.claim(port) }
@@ -60,6 +62,18 @@ extension ControlServer {
             timeToReady: request.query.timeToReady,
             done: answer
         )
+    }
+
+    private func send(_ signal: Signal, to name: String, _ request: ControlRequest, _ reply: Reply) throws(APIError) {
+        if request.query.downtime != nil { throw APIError(.badRequest, "signal cannot be combined with for") }
+        // The daemon has to know which nodes are suspended, or it would kill them as hung.
+        if signal == .pause || signal == .resume {
+            throw APIError(.badRequest, "\(signal) is not sent; use `pause` and `resume` for that")
+        }
+        try forEach(named: name, reply) { node, reply throws(APIError) in
+            try node.send(signal)
+            reply(.success(node.statusJSON))
+        }
     }
 
     func remove(_ name: String, _ request: ControlRequest, _ reply: Reply) throws(APIError) {

@@ -173,6 +173,15 @@ final class Node {
         handle { $0.stopRequested(at: loop.now) }
     }
 
+    /// Sends a signal of the user's to the main process. The lifecycle learns of it only if the process exits.
+    func send(_ signal: Signal) throws(APIError) {
+        guard process?.isReaped == false else {
+            throw APIError(.conflict, "cannot signal \(node: name): it is not running")
+        }
+        try withAPIError(.internalError, "cannot signal \(node: name)") { try spawner.signalMainProcess(signal) }
+        services.events.record(.nodeState, node: name, message: "\(node: name): got \(signal), as requested")
+    }
+
     func expectReturn() { restartedAt = hasRun && wanted.role != nil && !wanted.isJob ? loop.now : nil }
 
     /// Until when the later roles wait for this node to come back from a restart; nil if they do not.

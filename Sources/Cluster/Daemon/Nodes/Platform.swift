@@ -68,6 +68,8 @@ protocol Spawner: AnyObject {
     func mainProcessExited(_ id: SpawnID, _ status: ExitStatus)
     /// Signals all processes.
     func send(_ signal: Signal, to id: SpawnID)
+    /// Signals only the main process. A server passes a signal such as SIGHUP on to its workers, which might die of it.
+    func signalMainProcess(_ signal: Signal) throws(SystemCallError)
     /// Keeps the node from replacing peers that stop before it. Returns false if the node is left to run.
     func holdUntilSignalled() -> Bool
     /// Forgets the processes and returns true if all have exited.

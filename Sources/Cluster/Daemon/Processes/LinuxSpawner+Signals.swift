@@ -20,6 +20,12 @@ extension LinuxSpawner {
         }
     }
 
+    func signalMainProcess(_ signal: Signal) throws(SystemCallError) {
+        guard let main else { return }
+        launcher.network.signalGuard(under: main.pid)?.prepare(for: signal, under: main.pid)
+        try main.send(signal)
+    }
+
     /// In a partial mesh, each node that stops makes its neighbours dial others. With a thousand nodes, that load
     /// delays the remaining stop signals by seconds. So built-in nodes stand still until their own signal comes.
     func holdUntilSignalled() -> Bool {

@@ -54,6 +54,8 @@ final class MainProcess: EventSource {
         return knownIdentity
     }
 
+    func send(_ signal: Signal) throws(SystemCallError) { try handle.send(signal) }
+
     /// Signals the whole group, unless the leader has been reaped: then the id may have been reused.
     func signalGroup(_ signal: Signal) {
         // Signal 0 only checks that the process exists, running or not.

@@ -132,6 +132,7 @@ final class SimulatedSpawner: Spawner {
         group.signals.append(signal)
     }
 
+    func signalMainProcess(_ signal: Signal) { group?.signals.append(signal) }
     func holdUntilSignalled() -> Bool { false }
 
     func releaseIfAllExited() -> Bool {

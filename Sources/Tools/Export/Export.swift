@@ -88,7 +88,26 @@ enum Export {
         }
     }
 
+    struct Output {
+        let text: String
+        /// The same as separate files; nil for the other engines.
+        var units: SystemdUnits?
+        var notes: [String]
+    }
+
     @Sendable static func run(_ invocation: Invocation) throws(Failure) {
+        var export = try translate(invocation, shell: CurrentProcess.environment())
+        if let units = export.units, let folder = invocation.arguments[output] {
+            try write(units.files, to: folder, invocation)
+            export.notes += try notesOnEarlierExports(of: units, in: folder)
+        } else {
+            try invocation.console.write(export.text.utf8)
+        }
+        for note in export.notes { invocation.console.note(note) }
+    }
+
+    /// Reads the project and returns its export. Writes nothing.
+    static func translate(_ invocation: Invocation, shell: [String: String]) throws(Failure) -> Output {
         let name = invocation.arguments.operands[0]
         guard let engine = Engine(rawValue: name) else {
             let suggestion = NearestName.find(name, in: Engine.allCases.map(\.rawValue)).map { "; did you mean \($0)?" }
@@ -99,11 +118,12 @@ enum Export {
         }
         let layout = try invocation.layout()
         let deferred = DeferredVariables()
-        let plan = try layout.loadPlanForOtherCluster(deferring: deferred)
+        let plan = try layout.loadPlanForOtherCluster(shell: shell, deferring: deferred)
         try NodeSetting.requireExportable(plan, to: engine)
         try requireHostNames(ofRolesIn: plan)
-        let files = try readFiles(of: plan, layout, deferred)
-        let notes: [String]
+        var files = ProgramFiles(directory: layout.directory, shell: shell, deferred: deferred)
+        try readFiles(of: plan, layout, into: &files)
+        var export: Output
         switch engine {
         case .kubernetes:
             let images = try NodeImages(plan, deferred, invocation)
@@ -112,22 +132,19 @@ enum Export {
                 throw .usage("--main has no meaning with roles, which name the StatefulSets", of: invocation.verb)
             }
             // Only an unset variable can make this fail, and the export does not need its value.
-            let filled = deferred.all.isEmpty ? nil : try? layout.loadPlanForOtherCluster()
+            let filled = deferred.all.isEmpty ? nil : try? layout.loadPlanForOtherCluster(shell: shell)
             let manifest = try KubernetesManifest(plan, filled: filled, files, images, namespace: namespace, main: main)
-            try invocation.console.write(manifest.text.utf8)
-            notes = manifest.notes
+            export = Output(text: manifest.text, notes: manifest.notes)
         case .compose:
             let manifest = try ComposeManifest(plan, files, try NodeImages(plan, deferred, invocation))
-            try invocation.console.write(manifest.text.utf8)
-            notes = manifest.notes
+            export = Output(text: manifest.text, notes: manifest.notes)
         case .systemd:
             let units = try SystemdUnits(plan, files, hosts: try hosts(plan, invocation))
-            try write(units.files, invocation)
-            notes = try units.notes + notesOnEarlierExports(of: units, invocation)
+            let text = units.files.map { "# \($0.path)\n\($0.text)\n" }.joined()
+            export = Output(text: text, units: units, notes: units.notes)
         }
-        for note in try notes + notesOnUnsetVariables(of: plan, layout, files) {
-            invocation.console.note(deferred.written(note))
-        }
+        export.notes = try (export.notes + notesOnUnsetVariables(of: plan, layout, files)).map(deferred.written)
+        return export
     }
 
     /// Returns a note for each bare name in `env` that the user's shell has not set. The parser drops such names from
@@ -154,10 +171,9 @@ enum Export {
         }
     }
 
-    private static func readFiles(of plan: ClusterPlan, _ layout: Layout, _ deferred: DeferredVariables) throws(Failure)
-        -> ProgramFiles
+    private static func readFiles(of plan: ClusterPlan, _ layout: Layout, into files: inout ProgramFiles)
+        throws(Failure)
     {
-        var files = ProgramFiles(directory: layout.directory, shell: CurrentProcess.environment(), deferred: deferred)
         do {
             for template in plan.templates {
                 if template.folder == nil {
@@ -174,7 +190,6 @@ enum Export {
             let contents = try? File.read(layout.path(of: path), limitInBytes: DotEnv.limitInBytes)
             files.variableFiles[path] = VariableFile(path: path, contents: contents ?? [])
         }
-        return files
     }
 
     private static func requireHostNames(ofRolesIn plan: ClusterPlan) throws(Failure) {
@@ -235,12 +250,9 @@ enum Export {
         }
     }
 
-    /// Writes the files into the folder of `--output`, or prints them one after another.
-    private static func write(_ files: [(path: String, text: String)], _ invocation: Invocation) throws(Failure) {
-        guard let folder = invocation.arguments[output] else {
-            let text = files.map { "# \($0.path)\n\($0.text)" }.joined(separator: "\n") + "\n"
-            return try invocation.console.write(text.utf8)
-        }
+    private static func write(_ files: [(path: String, text: String)], to folder: String, _ invocation: Invocation)
+        throws(Failure)
+    {
         if folder.isEmpty { throw .usage("--output takes the path of a folder, not \"\"", of: invocation.verb) }
         for file in files where try reporting(FileInfo.ifExists(at: "\(folder)/\(file.path)")) != nil {
             throw Failure(
@@ -257,10 +269,7 @@ enum Export {
     }
 
     /// Returns a note if the folder of `--output` still holds an earlier export of this cluster for other hosts.
-    private static func notesOnEarlierExports(of units: SystemdUnits, _ invocation: Invocation) throws(Failure)
-        -> [String]
-    {
-        guard let folder = invocation.arguments[output] else { return [] }
+    private static func notesOnEarlierExports(of units: SystemdUnits, in folder: String) throws(Failure) -> [String] {
         let targets = [units.target] + (try reporting(Directory.list(folder))).sorted().map { "\($0)/\(units.target)" }
         let written = Set(units.files.map(\.path))
         let earlier = targets.filter { !written.contains($0) }.map { "\(folder)/\($0)" }.filter {

@@ -40,17 +40,7 @@ extension Init {
             throw .usage("--from cannot be combined with --example or --list", of: invocation.verb)
         }
         let layout = try invocation.exactLayout()
-        let source = try source(file, layout)
-        let draft: Draft
-        do {
-            draft = try source.draft()
-        } catch {
-            let line = DraftInput.lines(of: source.contents).prefix(error.line).last ?? ""
-            let cause = line.unicodeScalars.compactMap { Lookalike($0) }.first.map {
-                " (the line has \($0); \($0.advice))"
-            }
-            throw Failure(.failed, "\(file):\(error)\(cause ?? "")")
-        }
+        let (source, draft) = try translate(file, in: layout)
         let advice = "Move it away, or write another file with: supervisor init --file draft.yaml --from "
         let written = try write(
             [("cluster.yaml", Array(draft.text.utf8))],
@@ -89,13 +79,14 @@ extension Init {
         console.note("\(start) the cluster with: supervisor up\(option)")
     }
 
-    private static func source(_ file: String, _ layout: Layout) throws(Failure) -> DraftInput {
+    /// Reads a file of the project and returns its draft. Writes nothing.
+    static func translate(_ file: String, in layout: Layout) throws(Failure) -> (source: DraftInput, draft: Draft) {
         let path = layout.path(of: file)
         guard kind(of: path) == .regular else {
             throw Failure(.failed, "there is no file \(path)", advice: "--from takes a compose file or a Procfile")
         }
         let (folder, name) = File.split(path)
-        return DraftInput(
+        let source = DraftInput(
             path: Directory.path(of: name, in: Directory.resolved(folder)),
             contents: try reporting(File.read(path, limitInBytes: limitInBytes)),
             clusterDirectory: layout.directory,
@@ -104,6 +95,15 @@ extension Init {
             // `up` reports a template that cannot be read.
             copiedFiles: { (try? TemplateListing($0, in: layout))?.files.mapValues(\.source) ?? [:] }
         )
+        do {
+            return (source, try source.draft())
+        } catch {
+            let line = DraftInput.lines(of: source.contents).prefix(error.line).last ?? ""
+            let cause = line.unicodeScalars.compactMap { Lookalike($0) }.first.map {
+                " (the line has \($0); \($0.advice))"
+            }
+            throw Failure(.failed, "\(file):\(error)\(cause ?? "")")
+        }
     }
 
     private static func kind(of path: String) -> FileInfo.Kind? {

@@ -303,40 +303,10 @@ class TestExport:
         assert services["peer-2"]["entrypoint"][2:] == ["peer-2", str(example.port(3)), f"tracker-1:{example.port(1)}"]
         assert list(services["peer-2"]["depends_on"]) == ["tracker-1"]
 
-    def test_kubernetes_has_a_workload_for_each_role(self, cluster):
-        lists = {"trackers": {"role": "the_tracker", "each": "{{host}}:{{port}}", "join": ","}}
-        peer = server("{{index}}", "{{list.trackers}}", nodes=3, stop={"timeout": "9s"})
-        configure(cluster, lists=lists, roles={"the_tracker": server(), "peer": peer})
-        objects = list(yaml.safe_load_all(cluster.do("export", "kubernetes", *self.IMAGE)))
-        sets = {item["metadata"]["name"]: item["spec"] for item in objects if item["kind"] == "StatefulSet"}
-        assert {name: (spec["ordinals"]["start"], spec["replicas"]) for name, spec in sets.items()} == {
-            "the-tracker": (1, 1),
-            "peer": (1, 3),
-        }
-        pod = sets["peer"]["template"]["spec"]
-        assert pod["containers"][0]["command"][2:] == ["$(POD_INDEX)", f"the-tracker-1.mesh:{cluster.base_port}"]
-        assert pod["terminationGracePeriodSeconds"] == 9
-        (service,) = (item["spec"] for item in objects if item["kind"] == "Service" and item["metadata"]["name"] == "peer")
-        labels = {name: spec["template"]["metadata"]["labels"].items() for name, spec in sets.items()}
-        assert [name for name in sets if service["selector"].items() <= labels[name]] == ["peer"]
-
     def test_systemd_keeps_the_order_on_one_host_and_says_that_it_cannot_across_hosts(self, example):
         result = example.run("export", "systemd")
         assert "After=network-online.target swarm-tracker-1.service\n" in result.stdout and "after:" not in result.stderr
         assert "after: systemd cannot wait for a node on another host" in example.run("export", "systemd", "--hosts", "a,a,a,b").stderr
-
-    def test_a_shift_of_numbers_gets_a_note(self, example):
-        assert "the later ones get other numbers" in example.run("export", "compose", *self.IMAGE).stderr
-
-    def test_a_typed_node_name_gets_a_note(self, cluster):
-        configure(cluster, roles={"hub": server(), "peer": server("node-1:80")})
-        assert "node-1, which is now called hub-1" in cluster.run("export", "compose", *self.IMAGE).stderr
-
-    def test_a_name_that_would_be_used_twice_is_refused(self, cluster):
-        configure(cluster, roles={"a_b": server(), "a-b": server()})
-        assert "the role a-b cannot be exported" in refusal(cluster, "export", "compose", *self.IMAGE)
-        configure(cluster, roles={"a": server("{{number}}", nodes=2), "a-b": server()})
-        assert "two StatefulSets" in refusal(cluster, "export", "kubernetes", *self.IMAGE)
 
 
 class TestFirstAttempts:

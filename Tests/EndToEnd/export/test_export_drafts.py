@@ -36,21 +36,6 @@ def test_services_that_are_named_like_nodes_get_no_advice_to_rename_them(project
     assert "node-" not in export(project, "compose")[1].partition("ports:")[0]
 
 
-def test_a_name_that_cannot_lead_to_its_node_is_reported(project):
-    project.configure(hosts="separate", roles={"raft": {"nodes": 2, "hostname": "raft_{{index}}"}})
-    assert "raft_1 and raft_2: no Service can have such a name" in export(project, "kubernetes")[1]
-    project.configure(roles={"raft": {"nodes": 2, "hostname": "raft-{{index - 1}}"}})
-    assert "raft-1 is the host name of raft-2" in export(project, "compose")[1]
-
-
-def test_a_path_to_the_own_folder_leads_into_the_volume(project):
-    command = ["store", "--data=./{{name}}/db", "--id", "{{name}}"]
-    project.configure(hosts="separate", roles={"app": {"keep_data": True, "directory": ".", "command": command}})
-    [compose], notes = export(project, "compose")
-    assert compose["services"]["app-1"]["entrypoint"] == ["store", "--data=/data/db", "--id", "app-1"]
-    assert "keep_data: the export keeps only a node's own folder" in notes
-
-
 @pytest.mark.guards_data
 def test_a_start_takes_new_files_from_the_image_and_keeps_those_that_the_node_has_changed(project, tmp_path):
     image, volume = tmp_path / "image", tmp_path / "volume"

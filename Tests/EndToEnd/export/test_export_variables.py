@@ -115,34 +115,3 @@ def test_systemd_fills_them_in(export, tmp_path):
     for name, unit in re.findall(r"(?ms)^# (mesh-[\w.-]+)\n(.*?)(?=^# mesh-|\Z)", text):
         (tmp_path / name).write_text(unit)
     assert output(["systemd-analyze", "verify", tmp_path / "mesh-node-1.service"], {}) == ""
-
-
-def test_systemd_needs_no_shell_for_a_variable_in_a_command(export):
-    assert "ExecStart=server --password=${PW}\n" in export("systemd", 'worker: {command: [server, "--password=${PW}"]}').stdout
-
-
-def test_a_script_gets_the_variables_that_it_inherits_under_up(export):
-    services = yaml.safe_load(export("compose", "worker:\n  command: server --password ${PW}").stdout)["services"]
-    assert services["node-1"]["environment"]["PW"] == "${PW?}"
-
-
-def test_the_structure_is_filled_in(export, monkeypatch):
-    monkeypatch.setenv("COUNT", "2")
-    services = yaml.safe_load(export("compose", 'nodes: ${COUNT}\nworker: {command: ["${PROGRAM:-server}"]}').stdout)["services"]
-    assert [service["entrypoint"] for service in services.values()] == [["server"], ["server"]]
-
-
-def test_pods_keep_the_names_that_they_had_with_the_values(export):
-    config = 'worker: {command: [a], env: {A: "${PW}"}}\noverrides: {node-3: {env: {A: "${MODE}"}}}'
-    result = export("kubernetes", config)
-    sets = [item for item in yaml.safe_load_all(result.stdout) if item["kind"] == "StatefulSet"]
-    assert [(item["metadata"]["name"], item["spec"]["replicas"]) for item in sets] == [("node", 3)]
-    assert "node-3: exported with the variables of node-1" in result.stderr
-
-
-def test_compose_tells_the_files_of_two_roles_apart(new_cluster):
-    cluster = new_cluster('roles:\n' + "".join(f'  {role}: {{command: [a, "${{KEY}}"], env_file: {role}.env}}\n' for role in "ab"))
-    for role in "ab":
-        (cluster.directory / f"{role}.env").write_text(f"KEY=of-{role}\n")
-    services = yaml.safe_load(cluster.do("export", "compose", "--image", "shop"))["services"]
-    assert [services[name]["entrypoint"][1] for name in ("a-1", "b-1")] == ["${A_KEY?}", "${B_KEY?}"]

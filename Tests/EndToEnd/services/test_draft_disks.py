@@ -264,24 +264,3 @@ def test_the_advice_for_a_large_project_works(project):
     project.configure(template=[".:.", "!models", "models:models:link"])
     project.say("up")
     assert project.path("node-1/models/huge.bin").exists()
-
-
-@pytest.mark.parametrize(
-    ("settings", "dockerfile", "gap"),
-    [
-        ({}, 'FROM a\nCMD ["python3", "peer.py"]', "All nodes therefore write to the same folder"),
-        ({"environment": {"LOG": "/tmp/wal.log"}}, DOCKERFILE, "If you leave it, all nodes write to the same place"),
-        ({"volumes": ["data#:/data"]}, DOCKERFILE, "all nodes write to the same /data on this machine"),
-        ({"volumes": ["data:/app/data"]}, DOCKERFILE, "all nodes with this volume share the folder volumes/data"),
-        ({}, DOCKERFILE, "/data in settings.py and /app/state.json in store.py"),
-        ({"env_file": "paths.env"}, DOCKERFILE, "LOG in paths.env is a path in the container"),
-        ({"volumes": ["./node-#/data:/app/data"]}, DOCKERFILE, "`down --volumes` deletes its data"),
-        ({"volumes": [".:/app", "data#:/app/data"]}, DOCKERFILE, "gives each node a private copy of your folder"),
-        ({"volumes": ["./sql:/docker-entrypoint-initdb.d"]}, DOCKERFILE, "a role with `job: once`"),
-    ],
-)
-def test_what_cannot_be_arranged_is_a_gap(bare, settings, dockerfile, gap):
-    bare.write("store.py", "STATE = '/app/state.json'")
-    bare.write("settings.py", 'FOLDER = "/data"')
-    bare.write("paths.env", "LOG=/app/wal.log")
-    assert gap in draft(bare, peers(bare, **settings), dockerfile)

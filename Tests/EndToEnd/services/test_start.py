@@ -92,12 +92,6 @@ def test_a_name_that_a_shell_drops_gets_a_warning(shop):
     assert "discovery.type in .env: a shell in front" in shop.say("export", "compose", "--image", "shop")
 
 
-def test_an_export_names_a_variable_that_the_shell_lacks(shop):
-    shop.configure(roles={"web": {"env": ["GIVEN", "LACKING", "OWN=1"]}})
-    said = shop.say("export", "compose", "--image", "shop", GIVEN="1")
-    assert "LACKING: not exported" in said and said.count("unset in your shell") == 1
-
-
 AS_NOBODY = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
 
 

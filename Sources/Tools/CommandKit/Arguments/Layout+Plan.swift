@@ -14,9 +14,12 @@ extension Layout {
 
     /// Reads cluster.yaml for a temporary copy or an export. These get only the variables of the user's shell, because a
     /// value that the existing cluster has kept may lead to real data.
-    package func loadPlanForOtherCluster(deferring deferred: DeferredVariables? = nil) throws(Failure) -> ClusterPlan {
+    package func loadPlanForOtherCluster(
+        shell: [String: String] = CurrentProcess.environment(),
+        deferring deferred: DeferredVariables? = nil
+    ) throws(Failure) -> ClusterPlan {
         do {
-            return try ClusterPlan.load(self, variables: CurrentProcess.environment(), deferring: deferred)
+            return try ClusterPlan.load(self, variables: shell, deferring: deferred)
         } catch {
             throw Failure(error)
         }

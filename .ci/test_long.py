@@ -54,13 +54,13 @@ def test_a_change_that_no_step_guards_runs_none(repository):
 
 def test_edited_committed_new_and_moved_files_count(repository):
     write(repository, EXPORT)
-    assert list(listed(repository, "HEAD")) == ["engines", "guides"]
+    assert list(listed(repository, "HEAD")) == ["engines", "drafts", "guides"]
     git(repository, "commit", "--quiet", "--all", "--message", "Change")
     write(repository, "Fuzz/new")
     assert list(listed(repository, "HEAD")) == ["fuzz"]
-    assert list(listed(repository, "HEAD~")) == ["fuzz", "engines", "guides"]
+    assert list(listed(repository, "HEAD~")) == ["fuzz", "engines", "drafts", "guides"]
     git(repository, "mv", EXPORT, "elsewhere")
-    assert list(listed(repository, "HEAD")) == ["fuzz", "engines", "guides"]
+    assert list(listed(repository, "HEAD")) == ["fuzz", "engines", "drafts", "guides"]
 
 
 def test_an_unknown_word_runs_nothing(repository):

@@ -46,6 +46,7 @@ def stripped(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return path
 
 
+@pytest.mark.long
 @pytest.mark.skipif(not VALGRIND.exists(), reason="no valgrind here: run Tests/Support/install")
 @pytest.mark.parametrize(("arguments", "files"), CASES.values(), ids=CASES)
 def test_the_cost_is_linear(stripped: Path, tmp_path: Path, arguments: str, files: dict[str, str]) -> None:

@@ -86,7 +86,14 @@ COMMANDS = [
 OTHER_VERBS = "attach completions help hunt init lesson maelstrom rebind remove restore simulate top transactions version"
 
 
-@pytest.fixture(params=[folded_peers, seed_with_peers, gateway_with_peers, store_with_jobs])
+@pytest.fixture(
+    params=[
+        folded_peers,
+        store_with_jobs,
+        pytest.param(seed_with_peers, marks=pytest.mark.long),
+        pytest.param(gateway_with_peers, marks=pytest.mark.long),
+    ]
+)
 def drafted(request, project):
     draft(project, request.param(project))
     project.write("hunt.yaml", HUNT)

@@ -119,7 +119,7 @@ enum Down {
         let daemon = DaemonStart(layout, invocation.console, DaemonWaiter(invocation, layout))
         do {
             if let running = try daemon.answeringDaemon() { return running.client }
-        } catch let error where error == .incompatibleCluster {
+        } catch let error where error.kind == .incompatibleCluster {
             return try daemon.start(isForStopping: true, replacing: try daemon.incompatibleDaemon())
         }
         let hasRemains = CreationMark(layout).exists || (try? FileInfo(at: Bin(layout).path)) != nil

@@ -89,7 +89,7 @@ struct NodeReport {
         for note in notes { console.note(note) }
         for pool in keptPools { console.note(sentence: pool.text) }
         guard let first = failures.first?.failure else { return }
-        if done.isEmpty, failures.allSatisfy({ $0.failure == first }) { throw first }
+        if done.isEmpty, failures.allSatisfy({ $0.failure.text == first.text }) { throw first }
         let lines = failures.map { node, failure -> Sentence in
             // Put the node's name before the message, unless the message already contains it. Compare whole words, so
             // that a message about node-12 is not mistaken for one about node-1.

@@ -71,7 +71,7 @@ enum Events {
                     "no daemon is running in \(directory); these events are from the last one"
                 )
             }
-            if !isConnected || error == .daemonGone(in: layout.directory) { throw error }
+            if !isConnected || error.kind == .daemonGone { throw error }
         }
         if follows { invocation.console.note("the cluster was taken down") }
     }

@@ -80,7 +80,7 @@ enum Status {
             } while try waitForNews(events, window, until: invocation.endOfFollowing)
         } catch {
             // The daemon may exit between the event and the request for the status.
-            if error.exitCode != .noCluster || error == .daemonGone(in: client.layout.directory) { throw error }
+            if error.exitCode != .noCluster || error.kind == .daemonGone { throw error }
         }
         invocation.console.note("the cluster was taken down")
     }

@@ -85,7 +85,7 @@ private func runTests(_ first: TestSetup) throws(Failure) {
             // The usual advice is about a cluster that stays, and this one is gone by now.
             if error.exitCode == .noCluster { throw TestNodeMonitor.daemonHasExited }
             // Exit code 1 says that the program is wrong. Our own failures, such as a full disk, exit as unknown.
-            throw error.exitCode == .failed && error != .silent(.failed) ? error.exiting(with: .unknown) : error
+            throw error.exitCode == .failed && error.kind != .silent ? error.exiting(with: .unknown) : error
         }
         setup.advanceSeed()
     }

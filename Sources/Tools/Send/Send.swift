@@ -117,7 +117,7 @@ enum Send {
             else { throw error }
             // Replace a WebSocket error such as "expected 101", which would confuse a user whose program speaks
             // another protocol.
-            guard error.reason == .programUnreachable else { throw error.advisingToDescribe }
+            guard error.kind == .refused(.programUnreachable) else { throw error.advisingToDescribe }
             throw Failure(
                 error.exitCode,
                 "cannot submit a transaction, because the program does not speak the protocol of the built-in node",

@@ -209,7 +209,8 @@ package final class BroadcastBench {
             throw Failure(
                 .failed,
                 "nothing to measure: the benchmark tried to join the mesh as a peer, to watch transactions spread. "
-                    + "No node connected back to it and sent a valid HANDSHAKE"
+                    + "No node connected back to it and sent a valid HANDSHAKE",
+                kind: .notJoined
             )
         }
         if isFullMesh { try awaitPrivateNodes(until: began + Self.introductionTimeout) }

@@ -143,7 +143,7 @@ enum BenchVerb {
                 restarted: conditions.restartedNodes(),
                 labels: NodeLabels(conditions.before)
             )
-        } catch let error where error.exitCode == .failed && error.advice == nil {
+        } catch let error where error.kind == .notJoined {
             if canRead { return nil }
             guard conditions.before.hasPools else { throw error.advisingToDescribe }
             throw error.advising("Read the nodes' pools instead, with: --poll 10ms")

@@ -33,16 +33,37 @@ package enum ExitCode: Int32, CaseIterable, Sendable {
 }
 
 /// Why a command failed, and what to type next.
-package struct Failure: Error, Equatable, Sendable {
+///
+/// Failures cannot be compared, because any release may reword them. Code decides by ``kind`` or ``exitCode``.
+package struct Failure: Error, Sendable {
+    /// The failures that some caller has to recognise. A failure keeps its kind when its texts or its exit code change.
+    package enum Kind: Equatable, Sendable {
+        /// The command has printed why it fails as its result.
+        case silent
+        /// The directory has neither a daemon nor kept nodes.
+        case noCluster(directory: String)
+        /// The daemon was killed and has left its socket behind.
+        case daemonGone
+        /// The daemon is running, but has closed the connection: it has too many clients, or this one reads too slowly.
+        case disconnected
+        /// The daemon or the nodes have another ``Version/compatibility``.
+        case incompatibleCluster
+        /// The daemon has refused a request, and has given this reason.
+        case refused(APIError.Reason)
+        /// No node has accepted the bench as a peer.
+        case notJoined
+        case other
+    }
+
+    package private(set) var kind: Kind
     package private(set) var exitCode: ExitCode
     /// What went wrong, and where; may have several lines.
     package private(set) var message: Sentence
     /// What to type next.
     package private(set) var advice: Sentence?
-    /// The reason that the daemon gave for refusing a request, if it gave one.
-    package private(set) var reason: APIError.Reason?
 
-    package init(_ exitCode: ExitCode, _ message: Sentence, advice: Sentence? = nil) {
+    package init(_ exitCode: ExitCode, _ message: Sentence, advice: Sentence? = nil, kind: Kind = .other) {
+        self.kind = kind
         self.exitCode = exitCode
         self.message = message
         self.advice = advice
@@ -64,7 +85,7 @@ package struct Failure: Error, Equatable, Sendable {
             .unavailable, .internalError, .transactionNotFound, .unknownCursor:
             self.init(.failed, error.message)
         }
-        reason = error.reason
+        if let reason = error.reason { kind = .refused(reason) }
     }
 
     /// The message, and the advice below it.
@@ -105,10 +126,13 @@ package struct Failure: Error, Equatable, Sendable {
 extension Failure {
     package static let interrupted = Failure(.interrupted, "interrupted")
 
-    /// Ends a command that has printed why it fails as its result.
-    package static func silent(_ code: ExitCode) -> Failure { Failure(code, "") }
+    package static func silent(_ code: ExitCode) -> Failure { Failure(code, "", kind: .silent) }
 
-    package static let incompatibleCluster = Failure(APIError.incompatibleCluster)
+    package static let incompatibleCluster = Failure(
+        .failed,
+        APIError.incompatibleCluster.message,
+        kind: .incompatibleCluster
+    )
 
     /// A command line that cannot be parsed; `verb` is nil if the mistake comes before the verb.
     package static func usage(_ message: String, of verb: Verb? = nil) -> Failure {
@@ -137,7 +161,8 @@ extension Failure {
         return Failure(
             .noCluster,
             "no cluster is running in \(directory)",
-            advice: "Start one with: supervisor up\(count)"
+            advice: "Start one with: supervisor up\(count)",
+            kind: .noCluster(directory: directory)
         )
     }
 
@@ -155,21 +180,21 @@ extension Failure {
         )
     }
 
-    /// The daemon was killed and has left its socket behind.
-    package static func daemonGone(in directory: String) -> Failure {
+    private static func daemonGone(in directory: String) -> Failure {
         Failure(
             .noCluster,
             "the daemon of \(directory) was killed; its nodes may still be running",
-            advice: "Start a new daemon for them with: supervisor up\nStop them with: supervisor down --keep"
+            advice: "Start a new daemon for them with: supervisor up\nStop them with: supervisor down --keep",
+            kind: .daemonGone
         )
     }
 
-    /// The daemon is running, but has closed the connection: it has too many clients, or this one reads too slowly.
-    package static func disconnected(_ layout: Layout) -> Failure {
+    static func disconnected(_ layout: Layout) -> Failure {
         Failure(
             .failed,
             "the daemon of \(layout.directory) has closed the connection",
-            advice: "It may have too many clients. Stop some commands such as `logs --follow`, then try again"
+            advice: "It may have too many clients. Stop some commands such as `logs --follow`, then try again",
+            kind: .disconnected
         )
     }
 

@@ -37,7 +37,7 @@ extension Invocation {
         guard failure.advice != nil, let project = projectAbove, let used = try? layout() else { return failure }
         if used == project.layout {
             let advice =
-                failure == .noCluster(in: used.directory)
+                failure.kind == .noCluster(directory: used.directory)
                 ? "Start the cluster with: supervisor up" : failure.advice
             let command = command(in: project)
             return failure.advising(
@@ -47,7 +47,7 @@ extension Invocation {
                 }
             )
         }
-        guard failure == .noCluster(in: used.directory) else { return failure }
+        guard failure.kind == .noCluster(directory: used.directory) else { return failure }
         let cluster = project.isOwn ? "The project's cluster" : "Another user's cluster"
         return failure.advising(
             "\(cluster) is in \(project.layout.directory); to use that one, type: \(command(words, in: project))"

@@ -72,7 +72,7 @@ package final class EventStream<Event: StreamedEvent> {
 
     /// Reconnects, unless no event has arrived since the last time.
     private func resume(after failure: Failure) throws(Failure) {
-        let isLost = failure.exitCode == .noCluster || failure == .disconnected(layout)
+        let isLost = failure.exitCode == .noCluster || failure.kind == .disconnected
         guard isLost, follows, let cursor, cursor != resumption else { throw failure }
         resumption = cursor
         connection = try Self.connect(layout, waiter)

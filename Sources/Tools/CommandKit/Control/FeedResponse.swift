@@ -73,7 +73,7 @@ package final class FeedResponse {
             do {
                 incoming = try connection.next(until: deadline)
             } catch {
-                guard error.exitCode == .noCluster || error == .disconnected(layout) else { throw error }
+                guard error.exitCode == .noCluster || error.kind == .disconnected else { throw error }
                 return .cutOff
             }
             switch incoming {

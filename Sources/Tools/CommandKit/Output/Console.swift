@@ -80,7 +80,7 @@ package struct Console {
     }
 
     package func report(_ failure: Failure) {
-        if failure == .silent(failure.exitCode) { return }
+        if failure.kind == .silent { return }
         // In an error about the command line or cluster.yaml, node-N is an example or a key.
         let needsLabels = ![.usage, .configuration].contains(failure.exitCode)
         let shown = needsLabels ? failure.text.text(with: labels) : failure.text.plain

@@ -154,7 +154,7 @@ package final class HuntedCluster {
 
     /// Adds what the copy may have to do with nodes that have never got ready in it.
     private func explained(_ failure: Failure) -> Failure {
-        guard eventCursor == 0, failure.reason == .startupTimedOut, let note = mesh.noteOnPorts else {
+        guard eventCursor == 0, failure.kind == .refused(.startupTimedOut), let note = mesh.noteOnPorts else {
             return failure
         }
         return Failure(

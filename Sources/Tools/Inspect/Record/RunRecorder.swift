@@ -61,8 +61,7 @@ final class RunRecorder {
             try finishStreams()
         } catch {
             // Keep the recording if the daemon was killed or hangs: it is then most useful.
-            guard [.noCluster, .interrupted, .timedOut].contains(error.exitCode) || error == .disconnected(layout)
-            else {
+            guard [.noCluster, .interrupted, .timedOut].contains(error.exitCode) || error.kind == .disconnected else {
                 throw error
             }
             if error.exitCode == .noCluster { run.note("The daemon was gone at the end") }

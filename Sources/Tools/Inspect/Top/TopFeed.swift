@@ -172,7 +172,7 @@ final class TopFeed {
 
     /// Shows what the files tell until a daemon runs again.
     private func daemonIsLost(_ failure: Failure, _ state: inout TopState, at now: Instant) throws(Failure) {
-        let isLost = [.noCluster, .timedOut].contains(failure.exitCode) || failure == .disconnected(layout)
+        let isLost = [.noCluster, .timedOut].contains(failure.exitCode) || failure.kind == .disconnected
         if !isLost { throw failure }
         disconnect()
         // A file that cannot be read now tells nothing new.

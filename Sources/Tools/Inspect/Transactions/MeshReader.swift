@@ -66,8 +66,7 @@ struct MeshReader {
                 invocation.noteEndOfFollowing()
             }
         } catch {
-            let wasKilled = error == .daemonGone(in: layout.directory)
-            guard error.exitCode == .noCluster, currentNode != nil, !wasKilled else { throw error }
+            guard error.exitCode == .noCluster, currentNode != nil, error.kind != .daemonGone else { throw error }
             throw Failure(.noCluster, "the cluster was taken down, and the output may lack its last transactions")
         }
     }

@@ -32,7 +32,7 @@ package struct FieldCoder {
     // MARK: Declarations
 
     /// Declares a field that is always present.
-    mutating func required<Value>(_ name: String, _ value: inout Value, _ format: FieldFormat<Value>) {
+    package mutating func required<Value>(_ name: String, _ value: inout Value, _ format: FieldFormat<Value>) {
         switch job {
         case .read(let reader):
             value = read(name, format, from: reader) ?? value
@@ -56,7 +56,7 @@ package struct FieldCoder {
     }
 
     /// Declares a field that is left out if the value is nil.
-    mutating func optional<Value>(_ name: String, _ value: inout Value?, _ format: FieldFormat<Value>) {
+    package mutating func optional<Value>(_ name: String, _ value: inout Value?, _ format: FieldFormat<Value>) {
         switch job {
         case .read(let reader):
             value = readIfPresent(name, format, from: reader)

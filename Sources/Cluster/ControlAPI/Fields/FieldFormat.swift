@@ -4,7 +4,7 @@ import JSON
 /// How one kind of value is read, written and described.
 ///
 /// The common formats are here. A format that only one document uses is in that document's file.
-struct FieldFormat<Value>: Sendable {
+package struct FieldFormat<Value>: Sendable {
     /// Reads the field with the given name.
     let read: @Sendable (FieldReader, String) throws(DocumentError) -> Value
     let write: @Sendable (Value) -> JSONValue
@@ -40,7 +40,7 @@ struct FieldFormat<Value>: Sendable {
 // MARK: Text
 
 extension FieldFormat<String> {
-    static let text = FieldFormat(
+    package static let text = FieldFormat(
         read: { reader, name throws(DocumentError) in try reader.string(name) },
         write: { .string($0) },
         schema: { JSONSchema.text }
@@ -78,7 +78,7 @@ extension FieldFormat<[String: String]> {
 // MARK: Flags and numbers
 
 extension FieldFormat<Bool> {
-    static let flag = FieldFormat(
+    package static let flag = FieldFormat(
         read: { reader, name throws(DocumentError) in try reader.bool(name) },
         write: { .bool($0) },
         schema: { JSONSchema.flag }
@@ -87,9 +87,9 @@ extension FieldFormat<Bool> {
 
 extension FieldFormat<Int> {
     /// A whole number from 0 to `Int32.max`.
-    static let count = count(in: 0...Int(Int32.max))
+    package static let count = count(in: 0...Int(Int32.max))
     /// A whole number from 0 to `Int.max`.
-    static let largeCount = count(in: 0...Int.max)
+    package static let largeCount = count(in: 0...Int.max)
     static let port = count(in: 0...65_535)
 
     /// Returns the format of a whole number. The reader checks the range, but the schema does not state it.

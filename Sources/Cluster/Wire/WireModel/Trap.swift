@@ -1,10 +1,9 @@
 import ControlAPI
-import JSON
 
 /// Describes a message that the wire is to hold, so that a fault can begin at that very moment.
 package struct Trap: Equatable, Sendable {
     /// The daemon's number for the trap. Names would not do, because a client may reuse one while a report is on its way.
-    package let id: Int
+    package private(set) var id: Int
     /// The message's type, sender and receiver; nil for any.
     package var type: String?
     package var from: String?
@@ -33,26 +32,22 @@ package struct Trap: Equatable, Sendable {
         self.holdsAll = holdsAll
     }
 
-    init(_ fields: FieldReader) throws(DocumentError) {
-        id = try fields.integer("id", in: 0...Int.max)
-        type = try fields.optional("type", fields.string)
-        from = try fields.optional("from", fields.string)
-        to = try fields.optional("to", fields.string)
-        nth = try fields.integer("nth", in: 1...Int.max)
-        deliversHalf = try fields.bool("half")
-        holdsAll = try fields.optional("all", fields.bool) ?? false
-    }
-
-    var json: JSONValue {
-        [
-            "id": .integer(id), "type": .optional(type, JSONValue.string), "from": .optional(from, JSONValue.string),
-            "to": .optional(to, JSONValue.string), "nth": .integer(nth), "half": .bool(deliversHalf),
-            "all": .bool(holdsAll),
-        ]
-    }
-
     fileprivate func matches(_ other: UnsafeRawBufferPointer, on link: LinkDirection) -> Bool {
         (from ?? link.from) == link.from && (to ?? link.to) == link.to && type.map(other.isType) ?? true
+    }
+}
+
+extension Trap: APIDocument {
+    package static var blank: Self { Trap(id: 0) }
+
+    package mutating func declareFields(_ fields: inout FieldCoder) {
+        fields.required("id", &id, .largeCount)
+        fields.optional("type", &type, .text)
+        fields.optional("from", &from, .text)
+        fields.optional("to", &to, .text)
+        fields.required("nth", &nth, .count)
+        fields.required("half", &deliversHalf, .flag)
+        fields.required("all", &holdsAll, .flag)
     }
 }
 

@@ -109,7 +109,7 @@ struct NodeReport {
     private var notes: [String] {
         guard let status else { return [] }
         guard let news else {
-            let isBehind = status.unappliedConfiguration != nil || status.nodes.contains { !$0.outdated.isEmpty }
+            let isBehind = status.unappliedConfiguration != nil || status.nodes.contains { !$0.skippedFiles.isEmpty }
             return isBehind
                 ? ["your latest changes have not been applied to the nodes. To apply them: supervisor up --update"] : []
         }

@@ -59,8 +59,9 @@ extension FileDescriptor {
         }
     }
 
-    /// Gives a TCP socket the address from which it will connect. The kernel chooses the port only then, so that the
-    /// ports last as long as without this call.
+    /// Sets the source address of a TCP socket, but leaves the choice of its port to `connect`.
+    ///
+    /// A plain `bind` would reserve a port for this socket alone, so a busy node would run out of ports sooner.
     package func bind(source: SocketAddress) throws(SystemCallError) {
         try with(SOL_IP, IP_BIND_ADDRESS_NO_PORT, 1) { () throws(SystemCallError) in try bind(to: source.with(port: 0))
         }

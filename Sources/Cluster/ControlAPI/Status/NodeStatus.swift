@@ -79,7 +79,7 @@ package struct NodeStatus: Equatable, Sendable {
     /// The files that the latest requested start has taken over from the template, because they had changed there.
     package var updated: [String] = []
     /// The files that had changed in the template at that start, and that the node has kept as they were.
-    package var outdated: [String] = []
+    package var skippedFiles: [String] = []
     /// The keys of cluster.yaml, the programs and the files that have changed since the node was started.
     package var outOfDate: [String] = []
     package var nextRestartSeconds: Double?
@@ -141,7 +141,7 @@ extension NodeStatus: APIDocument {
         fields.nullable("reason", &reason, .sentence)
         fields.optional("labelled_reason", &reason.labelledText, .text)
         fields.required("updated", &updated, .texts)
-        fields.required("outdated", &outdated, .texts)
+        fields.required("outdated", &skippedFiles, .texts)
         fields.required("out_of_date", &outOfDate, .texts)
         fields.nullable("next_restart_seconds", &nextRestartSeconds, .seconds)
         fields.nullable("uptime_seconds", &uptimeSeconds, .seconds)

@@ -67,7 +67,7 @@ extension Node {
         status.lastExit = lastExit
         if history.logStart > 0 { status.lastRunLogStart = Int(history.logStart) }
         status.updated = ledger.applied.copiedFiles
-        status.outdated = ledger.applied.skippedFiles
+        status.skippedFiles = ledger.applied.skippedFiles
         status.outOfDate = ledger.pending.names
         if let remark = spawner.hangInspector?.remark(after: status.reason) {
             status.isSlowToStart = state == .starting && status.reason == nil

@@ -70,15 +70,18 @@ package struct Aims: Sendable {
         }
     }
 
-    /// Returns the probability of keeping a drawn fault or trigger that works with this chance.
+    /// Returns the probability of keeping a drawn fault or trigger, given its chance of having an effect. Unlikely ones
+    /// are kept much more rarely once the search has used up its idle budget.
     package func acceptance(of chance: Double) -> Double {
         let isWithinBudget = Double(faults.idle) <= Self.idleBudget * Double(faults.all)
         let power = isWithinBudget ? Self.strictness.withinBudget : Self.strictness.beyondBudget
         return repeatElement(chance, count: power).reduce(1, *)
     }
 
-    /// Returns the probability of keeping a drawn kind. One that works half the time keeps its whole share, whatever the
-    /// budget: `reorder` often finds no two datagrams to swap, yet some bugs need it.
+    /// Returns the probability of keeping a drawn kind of fault.
+    ///
+    /// A kind that has an effect at least half the time is always kept, even beyond the idle budget. For example,
+    /// `reorder` often finds no two datagrams to swap, but some bugs need it.
     package func acceptance(of kind: Fault.Kind) -> Double {
         let share = min(1, 2 * chance(of: .any(kind)))
         return share * share

@@ -29,7 +29,7 @@ final class NodePipes {
     private var port: ClientPort?
     /// The advice already given. Programs repeat their mistakes, and one report of each is enough.
     private var advised: Set<String> = []
-    private lazy var timer = DeadlineTimer(wire.loop) { [unowned self] in lookAtProcess() }
+    private lazy var timer = DeadlineTimer(wire.loop) { [unowned self] in checkSilentProcess() }
     private var wire: WireProcess { carrier.wire }
 
     init(_ order: PipeOrder, _ channel: LineChannel, _ carrier: PipeCarrier) {
@@ -121,8 +121,9 @@ final class NodePipes {
 
     // MARK: A process that is stuck
 
-    /// Tells a process that has forgotten to answer, to end its line or to flush from one that is only slow.
-    private func lookAtProcess() {
+    /// Checks why a process has not answered yet. A slow process gets more time. One that sleeps has probably forgotten
+    /// to reply, to write a newline or to flush its output, and is reported.
+    private func checkSilentProcess() {
         guard greeting.awaited != nil || !channel.unfinishedLine.isEmpty else { return }
         let pid = Int32(clamping: order.pid)
         let threads = ProcessTree.threads(under: pid)
@@ -132,7 +133,8 @@ final class NodePipes {
         timer.set(after: Self.checkInterval)
         // The process may have written its answer just before it went to sleep.
         if channel.read() || threads.isEmpty { return }
-        // A full buffer spills in the middle of a line, and a timer may flush the rest.
+        // Half a line is not always a mistake: a full buffer is written in the middle of a line, and the program may
+        // flush the rest on a timer.
         let isForgotten =
             greeting.awaited != nil || isOnlyReading || wire.loop.now - lineGrew >= MaelstromLimits.replyTime
         if isAsleep, isForgotten, !channel.unfinishedLine.isEmpty {

@@ -12,7 +12,7 @@ import YAML
 //     Deployment                      the resulting nodes, with notes on what the export leaves to the user (Omissions)
 //     TargetVariables                 the `${NAME}` that the target fills in; PodSecrets and SystemdVariables say how
 //     FolderScript                    gives a node the files of a template that is a list
-//     NodeSetting                     says for each setting and Engine whether it is exported, noted or refused
+//     ExportTopic                     says for each setting and Engine whether it is exported, noted or refused
 //     KubernetesManifest              writes a StatefulSet or Jobs for each NodeSet; PodNames keeps their names stable
 //     ComposeManifest, SystemdUnits   write a service for each node
 
@@ -119,7 +119,7 @@ enum Export {
         let layout = try invocation.layout()
         let deferred = DeferredVariables()
         let plan = try layout.loadPlanForOtherCluster(shell: shell, deferring: deferred)
-        try NodeSetting.requireExportable(plan, to: engine)
+        try ExportTopic.requireExportable(plan, to: engine)
         try requireHostNames(ofRolesIn: plan)
         var files = ProgramFiles(directory: layout.directory, shell: shell, deferred: deferred)
         try readFiles(of: plan, layout, into: &files)

@@ -205,7 +205,7 @@ extension NodeExporter {
     private func settings(of nodes: [ExportedNode]) -> [String] {
         var omitted = keysOfSupervisor.map { (key: $0, reason: "\(place.engine.name) has no such setting") }
         var notes: [String] = []
-        for setting in NodeSetting.allCases {
+        for setting in ExportTopic.allCases {
             for node in nodes {
                 switch setting.fate(of: node.settings, hasShell: node.hasShell, on: place.engine) {
                 case .omitted(let reason): omitted.append((setting.rawValue, reason))

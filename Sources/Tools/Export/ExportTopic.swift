@@ -17,11 +17,11 @@ enum Engine: String, CaseIterable {
     }
 }
 
-/// Lists the settings of a node, and decides for each engine whether to export, note or refuse them.
+/// Groups the settings of a node, and decides for each engine whether to export, note or refuse them.
 ///
-/// ``fate(of:on:)`` has no default case, so a new setting or engine does not compile without a decision. A unit test
-/// finds any property of ``NodeSettings`` that belongs to no setting.
-enum NodeSetting: String, CaseIterable {
+/// ``fate(of:on:)`` has no default case, so a new topic or engine does not compile without a decision. A unit test
+/// finds any property of ``NodeSettings`` that belongs to no topic.
+enum ExportTopic: String, CaseIterable {
     case addresses, program, template, lists, hooks, gossip
     case job, publish, directory, variableFiles = "env_file", hostName = "hostname", keptData = "keep_data"
     case id = "hooks.init", maelstrom

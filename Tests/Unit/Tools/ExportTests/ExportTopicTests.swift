@@ -4,9 +4,9 @@ import Testing
 @testable import Export
 
 @Suite("No part of a node's specification is forgotten in an export")
-struct NodeSettingTests {
+struct ExportTopicTests {
     /// The stored properties that each setting stands for.
-    private static func properties(of setting: NodeSetting) -> [String] {
+    private static func properties(of setting: ExportTopic) -> [String] {
         switch setting {
         case .addresses:
             [
@@ -68,12 +68,12 @@ struct NodeSettingTests {
 
     @Test func eachPropertyBelongsToOneSetting() {
         #expect(
-            properties(of: ClusterPlan().node(1)).sorted() == NodeSetting.allCases.flatMap(Self.properties).sorted()
+            properties(of: ClusterPlan().node(1)).sorted() == ExportTopic.allCases.flatMap(Self.properties).sorted()
         )
     }
 
     @Test(arguments: Engine.allCases) func theBuiltInNodeIsExportedWhole(to engine: Engine) {
-        let fates = NodeSetting.allCases.map { $0.fate(of: ClusterPlan().node(1), hasShell: false, on: engine) }
+        let fates = ExportTopic.allCases.map { $0.fate(of: ClusterPlan().node(1), hasShell: false, on: engine) }
         #expect(fates.allSatisfy { $0 == .exported || $0 == .notedElsewhere })
     }
 }
